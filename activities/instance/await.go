@@ -21,9 +21,11 @@ const (
 	reportAfter = time.Minute
 )
 
-// Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier in two cases: the
-// deadline in.Until has passed, or it has waited for in.Patience and the instance's message differs from
-// in.Told, the last one that the workflow saw.
+// Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier if:
+//   - the deadline in.Until has passed;
+//   - it has waited for in.Patience, and the instance's message differs from in.Told, the last one that the
+//     workflow saw;
+//   - the provider has failed for reportAfter, or has recovered from a reported failure (see poll).
 func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
@@ -41,14 +43,14 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 }
 
 // Vanish waits for the deletion of an instance. The deletion is confirmed when the provider has twice reported
-// the instance as not found, with no create call or operation in progress. If the instance still exists after
-// the timeout in.Patience, the result has the state Unknown.
+// the instance as not found, with no create call or operation in progress. If the instance or its insert
+// operation is still there after the timeout in.Patience, the result has the state Unknown.
 func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
 
 func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	// Listing operations is costly, and pointless while the instance exists.
+	// CreatePending is costly, so skip it while the instance exists.
 	if _, async := provider.As[provider.AsyncCreator](a.Provider); async && !in.Settled {
 		if inst, err := a.find(ctx, in); err == nil {
 			return awaitDeletion(ctx, in, inst)

@@ -100,8 +100,8 @@ func attemptDeadline(ctx context.Context, e wire.Entry) time.Time {
 	return deadline
 }
 
-// request builds the provider request. It returns ErrSuperseded if the Proxy has
-// changed since the workflow read it.
+// request builds the provider request. It returns ErrSuperseded if the request is no longer wanted: the Proxy
+// was deleted, its spec hash changed, a Secret became unusable, or its status no longer records this attempt.
 func (a *Activities) request(ctx context.Context, in wire.InstanceInput) (provider.Request, error) {
 	var p crawl.Proxy
 	err := a.Client.Get(ctx, types.NamespacedName{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name}, &p)
@@ -148,8 +148,9 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 }
 
 // isOwnInstance reports whether in.Entry names an instance of this Proxy, so that editing a status cannot give
-// access to another Proxy's instance. If the name derives from the UID that the Proxy had before a restore, the
-// owner recorded on the instance must match.
+// access to another Proxy's instance. The name must derive from the Proxy's UID, or from the UID that it had
+// before a restore. In the second case, an existing instance must also record this Proxy's namespace and name
+// as its owner.
 func (a *Activities) isOwnInstance(ctx context.Context, in wire.InstanceInput) (bool, error) {
 	if a.ClusterID != "" && in.ClusterID != a.ClusterID { // The provider would wrongly report the instance as not found.
 		return false, fmt.Errorf("this worker manages cluster %s, not %s: %w", a.ClusterID, in.ClusterID, provider.ErrTransient)

@@ -24,9 +24,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Claim reads a Proxy's desired state and status. It adds the finalizer to a Managed
-// Proxy, so that the object outlives its instances. For a Proxy that is being deleted,
-// it adds no finalizer and reads no Secret.
+// Claim reads a Proxy's desired state and status. It adds the finalizer to a Managed Proxy, so that the object
+// outlives its instances.
+//
+// For a Proxy that is being deleted, Claim adds no finalizer and reads no Secret. If that Proxy was restored
+// from a backup, Claim may finish the deletion itself and report it as Gone (see spareInstance).
 func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
 	id, err := a.clusterID(ctx)
 	if err != nil {

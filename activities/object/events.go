@@ -43,7 +43,7 @@ var eventStates = []struct {
 }{
 	{corev1.EventTypeNormal, eventDraining, "waiting for active leases to end", func(phase crawl.Phase, _ string) bool { return phase == crawl.PhaseDraining }},
 	{corev1.EventTypeNormal, eventReplacing, "replacing the instance", func(phase crawl.Phase, reason string) bool {
-		return phase == crawl.PhaseReplacing && reason == wire.ReasonReplacing // With another reason, the message describes something else.
+		return phase == crawl.PhaseReplacing && reason == wire.ReasonReplacing // Other reasons in this phase, such as a provider error, are not the cause of the replacement.
 	}},
 	{corev1.EventTypeNormal, wire.ReasonReplacementPending, "replacement is queued", reasonIs(wire.ReasonReplacementPending)},
 	{corev1.EventTypeWarning, eventBanned, "ban limit reached", reasonIs(wire.ReasonBanned)},
@@ -100,14 +100,14 @@ func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events
 	if old.ObservedGeneration == p.Status.ObservedGeneration || !p.DeletionTimestamp.IsZero() {
 		return out
 	}
-	user, ignored := "mode External", desired.IgnoredByMode(p)
+	ignoredBy, ignored := "mode External", desired.IgnoredByMode(p)
 	if p.Spec.Mode != crawl.ModeExternal && a.Providers != nil {
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
-			user, ignored = "provider "+p.Spec.Provider, desired.IgnoredByProvider(p, prov)
+			ignoredBy, ignored = "provider "+p.Spec.Provider, desired.IgnoredByProvider(p, prov)
 		}
 	}
 	if len(ignored) > 0 {
-		out = append(out, events.Warning(eventIgnored, user+" does not use spec."+strings.Join(ignored, ", spec.")))
+		out = append(out, events.Warning(eventIgnored, ignoredBy+" does not use spec."+strings.Join(ignored, ", spec.")))
 	}
 	return out
 }

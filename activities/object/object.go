@@ -37,7 +37,7 @@ type Providers interface {
 type Activities struct {
 	// Client must be uncached, because a cache may lag behind a workflow's own writes.
 	Client client.Client
-	// Cache lists Proxies for AwaitTurn. It defaults to Client.
+	// Cache lists Proxies, to count replacement turns and find healthy pool members. It defaults to Client.
 	Cache     client.Reader
 	Providers Providers
 	// Cluster identifies the cluster that holds the Proxies.

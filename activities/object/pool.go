@@ -11,11 +11,12 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// labelPoolRevision has the same value on the members of a pool that were built from the same template.
+// labelPoolRevision has the same value on the Managed members of a pool that were built from the same template.
 const labelPoolRevision = "crawl.example.com/pool-revision"
 
-// poolUnproven reports whether p is a pool member that has not passed a probe, and no member
-// of its revision is healthy.
+// poolUnproven reports whether p is a pool member whose latest instance has never passed a probe, while no
+// member of the same revision is healthy. The workflow then does not replace the instance for being
+// unresponsive, because the template is probably at fault.
 func (a *Activities) poolUnproven(ctx context.Context, p *crawl.Proxy) (bool, error) {
 	pool := p.Labels[crawl.LabelPool]
 	if pool == "" || p.Status.UnprovenInstances == 0 {

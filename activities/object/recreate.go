@@ -27,8 +27,10 @@ const recreateTimeout = 2 * time.Minute
 var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, Factor: 2}
 
 // spareInstance lets the deletion of a restored Proxy finish without deleting its instance, and reports whether
-// it did so. There are two such cases: a pool member that the garbage collector deleted because of a stale
-// owner reference, which is recreated, and a copy of another cluster's Proxy.
+// it did so. There are two cases:
+//   - p is a pool member with a stale owner reference, so the garbage collector deleted it. spareInstance
+//     recreates p. This case does not apply if p has the skip-cleanup annotation.
+//   - p is a copy of another cluster's Proxy. spareInstance only removes the finalizer.
 func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
 	restored := origin.IsCopy(p) || p.Status.InstanceUID != "" || r.problem != nil
 	if !restored || p.DeletionTimestamp.IsZero() || p.Released() {
@@ -46,7 +48,8 @@ func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restor
 	return false, nil
 }
 
-// ownerIsStale reports whether p's controller is a ProxyPool that does not exist.
+// ownerIsStale reports whether p's controller is a ProxyPool that no longer exists, or that now has another
+// UID, as after a restore.
 func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, error) {
 	owner := metav1.GetControllerOf(p)
 	if owner == nil || owner.Kind != "ProxyPool" {

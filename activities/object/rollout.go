@@ -37,10 +37,11 @@ const (
 )
 
 // AwaitTurn requests a turn: the permission to start a voluntary replacement, which counts against the
-// provider's maxUnavailable. It reports whether the turn was granted, and is idempotent.
+// provider's maxUnavailable. It reports whether the turn was granted, and is idempotent. If no turn is free and
+// in.Wait is set, it polls by returning an *outcome.NotYet.
 //
-// A turn is never released explicitly. It ends when the Proxy is Ready again, paused or deleted, so failing
-// replacements use up the budget and stop the rollout.
+// A turn is never released explicitly. It ends when the Proxy is Ready again, or is paused, deleted or made
+// External. Failing replacements therefore use up maxUnavailable and stop the rollout.
 func (a *Activities) AwaitTurn(ctx context.Context, in wire.TurnInput) (bool, error) {
 	granted, err := a.takeTurn(ctx, in)
 	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
@@ -93,7 +94,7 @@ func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 // passTurn offers p's turn to another Proxy if the status update has ended it. before is p's previous status.
 func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
 	current := before.Current()
-	// Skip a Proxy that cannot have held a turn: it had no instance, was Ready, or was provisioning its first
+	// Skip a Proxy that was not being replaced: it had no instance, was Ready, or was provisioning its first
 	// instance.
 	if current == nil || before.Phase == crawl.PhaseReady || current.Incarnation == 1 && before.Phase == crawl.PhaseProvisioning {
 		return
@@ -167,11 +168,11 @@ func newRollout(provider string, health *crawl.ProviderHealth, proxies []crawl.P
 			r.holders = append(r.holders, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Status.Phase))
 		}
 		current := p.Status.Current()
-		runs := current != nil && current.Provider == provider
-		if runs || p.Spec.Provider == provider {
+		hasInstance := current != nil && current.Provider == provider
+		if hasInstance || p.Spec.Provider == provider {
 			r.total++
 		}
-		if runs && awaitsTurn(p) {
+		if hasInstance && awaitsTurn(p) {
 			r.waiting = append(r.waiting, p)
 		}
 	}
@@ -189,9 +190,9 @@ func awaitsTurn(p *crawl.Proxy) bool {
 	return provisioned(&p.Status).Reason == wire.ReasonReplacementPending
 }
 
-// pollInterval grows from a second to about an hour and a half. It can be that long because a waiting Proxy is
-// signaled when a turn is free, and it should be because Temporal Cloud bills every attempt. The first polls
-// come quickly, in case the cache was stale.
+// pollInterval grows from a second to about an hour and a half, because Temporal Cloud bills every attempt. A
+// long interval delays nothing, since a waiting Proxy is signaled when a turn is free. The first polls come
+// quickly, in case the cache was stale.
 func pollInterval(ctx context.Context) time.Duration {
 	return wait.Jitter(time.Second<<(2*min(activity.GetInfo(ctx).Attempt-1, 6)), 0.5)
 }

@@ -122,9 +122,11 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return a.update(ctx, want, stored, edit) })
 }
 
-// update reads the object into stored, applies edit and the labels and owner references of want, and patches
-// the difference. It skips an object that is being deleted: the workflow of a restored member retains the
-// instance only if the member still has its stale owner reference.
+// update reads the object into stored, calls edit, copies the labels and owner references of want, and patches
+// the difference. It fails if the object does not have the pool's label.
+//
+// It skips an object that is being deleted. A restored member that is being deleted must keep its stale owner
+// reference, or its workflow would delete the instance.
 func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
 	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
 		return err

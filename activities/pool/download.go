@@ -21,10 +21,11 @@ const (
 	// toleratedInvalid is the number of invalid lines that a download may always have, even if they outnumber
 	// the valid ones.
 	toleratedInvalid = 10
-	// maxShrinkPercent is the largest share of a pool's members that a single download may remove. A larger
-	// reduction must be confirmed by another download.
+	// maxShrinkPercent is how much a single download may reduce the size of a pool. A larger reduction must be
+	// confirmed by another download.
 	maxShrinkPercent = 30
-	// suspectShrinkDelay is how long a shorter list is held back if its body may be truncated.
+	// suspectShrinkDelay is how long such a reduction is held back if the body may be truncated and this worker
+	// has no accepted download to compare it with.
 	suspectShrinkDelay = time.Hour
 )
 
@@ -32,8 +33,8 @@ const (
 type download struct {
 	list *proxylist.List
 	body []byte
-	// openEnded means that the body may be truncated: the response has no length, and its last line does not
-	// end with a line break.
+	// openEnded means that the body may be truncated. The transport could not have noticed an early end (see
+	// framed), and the last byte is neither a line break nor the closing bracket of a JSON value.
 	openEnded bool
 }
 
@@ -99,10 +100,12 @@ func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 	return nil
 }
 
-// confirm rejects a suspicious download until a second download has about the same number of entries. A
-// download is suspicious if it shrinks the pool by more than maxShrinkPercent, or if it is open-ended and the
-// last accepted one was not. Sizes are compared instead of entries, because vendors may replace every entry at
-// once.
+// confirm rejects a suspicious download until a second download has the same number of entries, within 10%.
+// Sizes are compared instead of entries, because vendors may replace every entry at once.
+//
+// A download is suspicious if it shrinks the pool by more than maxShrinkPercent, or if it is open-ended and the
+// last accepted one was not. If it is open-ended and no download has been accepted yet, its size must also stay
+// the same for suspectShrinkDelay.
 func (g *guard) confirm(d *download, members int, now time.Time) error {
 	size := len(d.list.Entries)
 	shrinks := (members-size)*100 > members*maxShrinkPercent

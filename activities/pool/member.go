@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	// labelRevision is a hash of the template, and list entry, that a member was built from.
+	// labelRevision holds a hash of what a member was built from: the template and, in a pool with a list, the
+	// member's entry.
 	labelRevision         = "crawl.example.com/pool-revision"
 	secretSuffix          = "-login"
 	defaultUnhealthyAfter = 10 * time.Minute
@@ -38,8 +39,8 @@ type member struct {
 	secret *corev1.Secret
 }
 
-// listed is a list entry and the revision of its member.
-type listed struct {
+// listedMember is a list entry and the revision of its member.
+type listedMember struct {
 	entry    *proxylist.Entry
 	revision string
 }
@@ -63,23 +64,23 @@ func sameInstance(a, b crawl.ProxySpec) bool {
 	return equality.Semantic.DeepEqual(a, b)
 }
 
-// listMembers returns the members for entries, by name. A name depends on the address and
-// user name, so a new password updates a member in place. Some vendors select the exit by
-// password alone; only then is the password part of the identity.
-func listMembers(pool *crawl.ProxyPool, entries []proxylist.Entry) map[string]listed {
+// listMembers returns the members for entries, by name. A name depends on the scheme, address and user name, so
+// a new password updates a member in place. If several entries share those three, their names also depend on
+// the password, because some vendors select the exit address by password alone.
+func listMembers(pool *crawl.ProxyPool, entries []proxylist.Entry) map[string]listedMember {
 	identity := func(e proxylist.Entry) string { return fmt.Sprintln(e.Scheme, e.Host, e.Port, e.Username) }
 	uses := map[string]int{}
 	for _, e := range entries {
 		uses[identity(e)]++
 	}
-	members := make(map[string]listed, len(entries))
+	members := make(map[string]listedMember, len(entries))
 	for i, e := range entries {
 		id := identity(e)
 		if uses[id] > 1 {
 			id += e.Password
 		}
 		name := pool.Name + "-" + revision(id)
-		members[name] = listed{&entries[i], listMember(pool, name, e, false).proxy.Labels[labelRevision]}
+		members[name] = listedMember{&entries[i], listMember(pool, name, e, false).proxy.Labels[labelRevision]}
 	}
 	return members
 }

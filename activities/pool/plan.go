@@ -99,7 +99,8 @@ func (s *snapshot) planReplicas(p *plan) {
 	p.retire = slices.Concat(p.current[:excess], replaceable(outdated, p.current[excess:], p.desired, unavailable))
 }
 
-// planUpdate applies an edit in place, and adopts a member that was orphaned or restored.
+// planUpdate plans an in-place update of m if edited is true or the pool does not own m. In the second case,
+// the update adopts an orphaned or restored member.
 func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
 	if leaving(m) || !edited && s.owns(m) {
 		return
@@ -137,7 +138,8 @@ func rolloutLimits(spec crawl.ProxyPoolSpec, replicas int) (surge, unavailable i
 	return surge, unavailable
 }
 
-// byRemovalOrder sorts the members: failing, not yet Ready, fewest leases, newest.
+// byRemovalOrder returns the members in the order in which to remove them: first the failing ones, then others
+// that are not Ready, then the Ready ones with the fewest leases. Among equals, the newest comes first.
 func (s *snapshot) byRemovalOrder() []*crawl.Proxy {
 	rank := func(m *crawl.Proxy) int {
 		switch {
@@ -163,7 +165,7 @@ func (s *snapshot) planList(p *plan) {
 	missing := maps.Clone(s.source.wanted)
 	p.desired = len(missing)
 	s.planUnusedSecrets(p, missing)
-	stale := map[string]listed{}
+	stale := map[string]listedMember{}
 	for i := range s.members {
 		m := &s.members[i]
 		want, isListed := missing[m.Name]
@@ -182,7 +184,7 @@ func (s *snapshot) planList(p *plan) {
 
 // build builds the members for up to n of the entries. Map iteration order is random, so entries that keep
 // failing cannot fill every batch.
-func (s *snapshot) build(entries map[string]listed, n int) (members []member) {
+func (s *snapshot) build(entries map[string]listedMember, n int) (members []member) {
 	for name, want := range entries {
 		if len(members) == n {
 			break
@@ -192,7 +194,7 @@ func (s *snapshot) build(entries map[string]listed, n int) (members []member) {
 	return members
 }
 
-func (s *snapshot) matches(m *crawl.Proxy, want listed) bool {
+func (s *snapshot) matches(m *crawl.Proxy, want listedMember) bool {
 	if m.Retired() || !s.owns(m) || m.Labels[labelRevision] != want.revision {
 		return false
 	}
@@ -208,7 +210,8 @@ func (s *snapshot) matches(m *crawl.Proxy, want listed) bool {
 // leases have ended or its drain has timed out.
 func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	since, err := retiredAt(m)
-	// A member that the API still considers leasable may be leased at any moment.
+	// The drain is complete only if the member has no leases and the API no longer considers it leasable.
+	// Otherwise it could be leased again just before its deletion.
 	use, known := s.usage[m.Name]
 	switch {
 	case deleting(m):
@@ -219,7 +222,7 @@ func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	}
 }
 
-func (s *snapshot) planUnusedSecrets(p *plan, wanted map[string]listed) {
+func (s *snapshot) planUnusedSecrets(p *plan, wanted map[string]listedMember) {
 	unused := maps.Clone(s.secrets)
 	if !deleting(s.pool) {
 		delete(unused, probestate.VerdictsName(s.pool.Name))

@@ -60,9 +60,11 @@ type snapshot struct {
 	pool *crawl.ProxyPool
 	// members and secrets may share memory with the cache, and must not be modified.
 	members []crawl.Proxy
-	// inputs is the hash of the pool, its members and its Secrets, before probe verdicts are applied.
+	// inputs is a hash of the pool, its members, and the versions of the Secrets that hold its list and its
+	// probe verdicts. It is computed before the verdicts are applied to members.
 	inputs string
-	// source and secrets are set for a pool with a list.
+	// source is set for a pool that has a list and is not being deleted. secrets holds the Secrets with the
+	// pool's label, by name.
 	source  source
 	secrets map[string]*corev1.Secret
 	// usage is the API's view of the members by name, or nil if it was not consulted.
@@ -105,7 +107,8 @@ func (a *Activities) gather(ctx context.Context, ref wire.PoolRef, load loader) 
 	return s, nil
 }
 
-// claim reads the pool and adds its finalizer. It returns nil if the pool is gone.
+// claim reads the pool and adds its finalizer. It returns nil if no pool with that UID exists, or if the pool
+// is being deleted and no longer has the finalizer.
 func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyPool, error) {
 	pool := &crawl.ProxyPool{}
 	err := a.Client.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, pool)

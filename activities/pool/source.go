@@ -34,12 +34,13 @@ var errSuperseded = errors.New("another worker has the current download of the l
 type source struct {
 	list *proxylist.List
 	// wanted has the list's members by name. It is computed once per list and generation.
-	wanted map[string]listed
+	wanted map[string]listedMember
 	err    error
 	// revision identifies the content of the list. secretVersion is the resourceVersion of the list's Secret,
 	// and is set even if parsing failed.
 	revision, secretVersion string
-	// expires is when to read the list again. It is zero for a Secret whose change triggers a reconcile.
+	// expires is when to read the list again. It is zero for a list in a Secret, because a change of the Secret
+	// triggers a reconcile. The exception is an API error while reading the Secret.
 	expires time.Time
 	// generation is the pool's generation, and sequence its status.list.sequence, when the list was read.
 	generation, sequence int64
@@ -51,7 +52,8 @@ type source struct {
 	handedAt  time.Time
 }
 
-// load returns the pool's list, and downloads it if that is due.
+// load returns the pool's list. It reads a Secret on every call, but caches a download until it expires or the
+// pool's spec changes. The result has the error errSuperseded if another worker has applied a newer download.
 func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []crawl.Proxy) source {
 	if pool.Spec.List.SecretRef != nil {
 		return a.loadSecret(ctx, pool)
@@ -74,7 +76,9 @@ func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []
 	return s
 }
 
-// reload returns the list that a plan was made from, which has the given revision. It never downloads.
+// reload returns the list for a step, and never downloads it. For a URL, that is the cached download with the
+// given revision, from which the plan was made. For a Secret, it is the current content, and revision is
+// ignored.
 func (a *Activities) reload(ctx context.Context, pool *crawl.ProxyPool, revision string) source {
 	switch s := a.cached(pool); {
 	case pool.Spec.List.SecretRef != nil:

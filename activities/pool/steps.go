@@ -44,8 +44,8 @@ func Steps() []string { return slices.Clone(stepOrder) }
 // equals req.Known and the pool has to be polled, it returns an *outcome.NotYet instead.
 func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
-	// Ignore cancellation: every signal cancels this activity, and frequent signals must not prevent a download
-	// from finishing.
+	// Ignore cancellation. A signal cancels this activity while it polls, and frequent signals must not prevent
+	// a download from finishing.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), planTimeout)
 	defer cancel()
 	s, err := a.gather(ctx, req.Pool, a.load)
@@ -105,7 +105,8 @@ func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.Pool
 	counts := map[string]int{}
 	for _, step := range plan.Steps {
 		result, stepErr := a.Step(ctx, wire.PoolStepRequest{Pool: ref, Revision: plan.Revision, Step: step})
-		// Report at least one change, which makes the old run continue as new with the current workflow logic.
+		// Report at least one change. After an empty result, the next run would wait for a signal instead of
+		// continuing with the remaining work.
 		counts[step.Activity], err = max(1, result.Count), cmp.Or(err, stepErr)
 	}
 	return wire.PoolResult{
