@@ -63,7 +63,8 @@ type site struct {
 	// reset when a later probe through that proxy fails.
 	witness   string
 	witnessAt time.Time
-	// downAt is when the URL was last found down, or zero if it has been reached since.
+	// downAt is when the URL was last found down, or zero if it has been reached since. recoveredAt is when the
+	// last outage ended. announced means that the current outage was passed to notify.
 	downAt, recoveredAt time.Time
 	announced           bool
 }
@@ -82,12 +83,12 @@ func (a *arbiter) probe(ctx context.Context, t Target) Result {
 	passed := combine(attempts, t.Check.Quorum).Verdict.OK()
 	var wg sync.WaitGroup
 	for i, at := range attempts {
-		s := a.site(t.Check, at.answer.url)
+		s := a.site(t.Check, at.response.url)
 		s.observe(t.UID, at.Verdict.OK(), start)
 		switch {
 		case at.Verdict.OK():
-			a.markUp(s, t, at.answer.url, start)
-		case !passed && at.Verdict == Dead && at.answer.local.IsValid():
+			a.markUp(s, t, at.response.url, start)
+		case !passed && at.Verdict == Dead && at.response.local.IsValid():
 			wg.Go(func() { attempts[i].Result = a.blame(ctx, s, t, at, start) })
 		}
 	}
@@ -111,14 +112,15 @@ func (a *arbiter) site(c Check, u string) *site {
 // blame decides whether the proxy or the probe URL caused the failure of an attempt that had connected to the
 // proxy.
 func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, start time.Time) Result {
-	u, since := at.answer.url, a.failingSince(t)
+	u, since := at.response.url, a.failingSince(t)
 	direct := a.checkDirectly(ctx, s, t, u, start)
-	// A failed direct check proves little, since the worker may have no route out.
+	// The direct check may fail only because the worker has no route to the URL, so a success through another
+	// proxy also proves that the URL is up.
 	up := direct.Verdict.OK() || s.reachedAfter(since)
 	if up && !s.recoveredAfter(start) {
 		return failed(Dead, "%s; the probe URL is up, so check the proxy", at.Message)
 	}
-	if at.answer.status == 0 && !at.answer.tunneled && !responsive(ctx, t) || ctx.Err() != nil {
+	if at.response.status == 0 && !at.response.tunneled && !responsive(ctx, t) || ctx.Err() != nil {
 		return at.Result
 	}
 	if up {
@@ -176,8 +178,8 @@ func (a *arbiter) markUp(s *site, t Target, u string, start time.Time) {
 	s.downAt, s.recoveredAt, s.announced = time.Time{}, a.clock.Now(), false
 }
 
-// markDown records an outage, and reports whether the caller should announce it. It ignores a
-// probe that started before the last recovery.
+// markDown records an outage, and reports whether the caller should announce it. An outage is announced once,
+// at the first call with confirmed set. markDown ignores a probe that started before the last recovery.
 func (s *site) markDown(start, now time.Time, confirmed bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -200,8 +202,8 @@ func (s *site) observe(uid string, reached bool, start time.Time) {
 	}
 }
 
-// reachedAfter reports whether another proxy has reached the URL since the given time of a failure. It returns
-// false if that time is zero.
+// reachedAfter reports whether the witness reached the URL in a probe that started after failure. It returns
+// false if failure is the zero time.
 func (s *site) reachedAfter(failure time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -12,14 +12,16 @@ import (
 )
 
 // generatedByProxy reports whether the response to a plain HTTP request came from the proxy rather than the
-// target. Not every proxy rejects a login with 407: tinyproxy sends 401, and others 402 or 403. For such a
-// status it sends a CONNECT request, which only the proxy can answer. If the response is the same, the proxy
-// also generated the first one.
-func generatedByProxy(ctx context.Context, t Target, u *url.URL, a answer) bool {
-	if a.status == http.StatusProxyAuthRequired || a.header.Get(squidError) != "" || a.header.Get("Proxy-Authenticate") != "" {
+// target.
+//
+// Not every proxy rejects a login with 407: tinyproxy sends 401, and others 402 or 403. So if a 4xx response
+// does not identify its sender, generatedByProxy sends a CONNECT request, which only the proxy can answer. If
+// the two responses look alike, the proxy also generated the first one.
+func generatedByProxy(ctx context.Context, t Target, u *url.URL, resp response) bool {
+	if resp.status == http.StatusProxyAuthRequired || resp.header.Get(squidError) != "" || resp.header.Get("Proxy-Authenticate") != "" {
 		return true
 	}
-	if !clientError(a.status) {
+	if !isClientError(resp.status) {
 		return false
 	}
 	address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))
@@ -29,8 +31,8 @@ func generatedByProxy(ctx context.Context, t Target, u *url.URL, a answer) bool 
 		request += "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)) + "\r\n"
 	}
 	return exchange(ctx, t, request+"\r\n", func(r *bufio.Reader) bool {
-		resp, err := http.ReadResponse(r, nil)
-		return err == nil && resp.StatusCode == a.status && sameSender(resp.Header, a.header)
+		connectResp, err := http.ReadResponse(r, nil)
+		return err == nil && connectResp.StatusCode == resp.status && sameSender(connectResp.Header, resp.header)
 	})
 }
 

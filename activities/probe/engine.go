@@ -24,8 +24,8 @@ const (
 // startEvery limits the rate of probes, so that many new targets do not connect all at once.
 const startEvery = 500 * time.Microsecond
 
-// refreshPerTarget is the minimum time between refreshes, per target. It bounds the CPU time that is spent on
-// refreshes, and with one refresh a second it takes effect above 10,000 targets.
+// refreshPerTarget bounds the CPU time that is spent on refreshes: if Options.Refresh is set, they are at least
+// this far apart per target. With a Refresh of one second, it takes effect above 10,000 targets.
 const refreshPerTarget = 100 * time.Microsecond
 
 // Options configure an Engine.
@@ -36,7 +36,8 @@ type Options struct {
 	// Report delivers a transition, and may block without delaying any probe. It logs its own
 	// errors; a failed report is retried after the next probe. Required.
 	Report func(context.Context, Transition) error
-	// OnOutage, if set, is called once when a probe URL goes down and once when it recovers.
+	// OnOutage, if set, is called once when a probe URL goes down and once when it recovers. It is never called
+	// if the Probe field is set.
 	OnOutage func(Outage)
 	// Metrics, if set, receives every result.
 	Metrics Metrics
@@ -50,7 +51,8 @@ type Options struct {
 	Jitter func() float64
 	// Tick is the resolution of the schedule.
 	Tick time.Duration
-	// Refresh is the least time between calls of Targets. The default is every tick.
+	// Refresh is the time between calls of Targets, rounded to ticks. It is extended if there are very many
+	// targets. The default is every tick.
 	Refresh time.Duration
 	// Workers limits concurrent probes. A silent proxy holds a worker for its whole timeout.
 	Workers int
@@ -68,8 +70,8 @@ type Engine struct {
 	states map[key]*state
 	// pacers has an entry for each host of an External proxy.
 	pacers map[string]*pacer
-	// detailAt is when a change of the kind detail was last reported. The engine reports at most one such
-	// change per second.
+	// detailAt is when a detailChange was last reported. The engine reports at most one per second, across all
+	// targets.
 	detailAt time.Time
 }
 

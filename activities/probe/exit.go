@@ -37,7 +37,7 @@ func checkExit(ctx context.Context, t Target, r Result, attempts []attempt) Resu
 	case x.required():
 		return failed(ExitUnknown, "%s", whyUnknown)
 	case x.EchoURL != "" && r.Message == "":
-		r.Message = clean(whyUnknown)
+		r.Message = sanitizeMessage(whyUnknown)
 	}
 	switch {
 	case x.Expect.IsValid() && !x.Expect.Contains(seen.exit):
@@ -52,27 +52,27 @@ func checkExit(ctx context.Context, t Target, r Result, attempts []attempt) Resu
 func findExit(ctx context.Context, t Target, attempts []attempt) (seen echoed, whyUnknown string) {
 	const remedy = "set healthCheck.exit.echoURL to a URL that returns the caller's address as text or JSON"
 	if u := t.Check.Exit.EchoURL; u != "" {
-		a := fetch(ctx, t, u)
-		got := fmt.Sprintf("answered %d without an address", a.status)
-		if a.err != nil {
-			got = "failed: " + a.explain()
+		resp := fetch(ctx, t, u)
+		got := fmt.Sprintf("answered %d without an address", resp.status)
+		if resp.err != nil {
+			got = "failed: " + resp.explain()
 		}
-		return a.echoed(), fmt.Sprintf("exit address unknown: %s %s; %s", origin(u), got, remedy)
+		return resp.echoed(), fmt.Sprintf("exit address unknown: %s %s; %s", origin(u), got, remedy)
 	}
-	for _, a := range attempts {
-		if a.Verdict.OK() {
-			e := a.answer.echoed()
+	for _, resp := range attempts {
+		if resp.Verdict.OK() {
+			e := resp.response.echoed()
 			seen = echoed{cmp.Or(seen.exit, e.exit), cmp.Or(seen.leak, e.leak)}
 		}
 	}
 	return seen, "exit address unknown: " + remedy
 }
 
-func (a answer) echoed() (e echoed) {
-	if a.err != nil || a.status != http.StatusOK {
+func (resp response) echoed() (e echoed) {
+	if resp.err != nil || resp.status != http.StatusOK {
 		return e
 	}
-	fields := parseFields(strings.TrimSpace(strings.TrimPrefix(string(a.body), "\ufeff")))
+	fields := parseFields(strings.TrimSpace(strings.TrimPrefix(string(resp.body), "\ufeff")))
 	for _, name := range addressFields {
 		// httpbin returns the whole forwarding chain, which ends with the exit address.
 		if chain := parseAddresses(fields[name]); len(chain) > 0 {
@@ -82,9 +82,9 @@ func (a answer) echoed() (e echoed) {
 		}
 	}
 	for _, header := range forwardingHeaders {
-		// A chain that starts with the exit address was added by the target's load balancer.
+		// A chain that starts with the exit address is not a leak, because the target's load balancer added it.
 		chain := parseAddresses(fields[fieldName(header)])
-		if len(chain) > 0 && (chain[0] == a.local || e.exit.IsValid() && chain[0] != e.exit) {
+		if len(chain) > 0 && (chain[0] == resp.local || e.exit.IsValid() && chain[0] != e.exit) {
 			e.leak = header
 			break
 		}

@@ -24,7 +24,7 @@ func TestEchoFormats(t *testing.T) {
 		"REMOTE_ADDR = 192.0.2.1\nHTTP_X_REAL_IP = 203.0.113.7\n":                           {"192.0.2.1", "X-Real-IP"},
 		"Host: shop\r\nX-Forwarded-For: 10.0.0.9\r\n":                                       {"invalid IP", "X-Forwarded-For"},
 	} {
-		e := answer{status: 200, body: []byte(body), local: netip.MustParseAddr("10.0.0.9")}.echoed()
+		e := response{status: 200, body: []byte(body), local: netip.MustParseAddr("10.0.0.9")}.echoed()
 		if got := [2]string{e.exit.String(), e.leak}; got != want {
 			t.Errorf("%q: got exit and leak %q, want %q", body, got, want)
 		}

@@ -22,8 +22,8 @@ const (
 	squidError = "X-Squid-Error"
 )
 
-// answer is the response to one request.
-type answer struct {
+// response is the result of one request: the reply, or the error that prevented it.
+type response struct {
 	url     string
 	latency time.Duration
 	status  int
@@ -49,24 +49,24 @@ type refusal struct {
 func (*refusal) Error() string { return "the proxy refused CONNECT" }
 
 // fetch gets u through the proxy of t, and determines who answered.
-func fetch(ctx context.Context, t Target, u string) answer {
+func fetch(ctx context.Context, t Target, u string) response {
 	ctx, cancel := context.WithTimeout(ctx, t.Check.Timeout)
 	defer cancel()
-	a := getThrough(ctx, t, u)
+	resp := getThrough(ctx, t, u)
 	parsed, err := url.Parse(u)
 	if err != nil || parsed.Scheme != "http" || t.Proxy.Scheme == "socks5" {
-		a.throttled = a.fromProxy && a.status == http.StatusTooManyRequests
-		return a // The request was tunneled, and a proxy cannot answer inside a tunnel.
+		resp.throttled = resp.fromProxy && resp.status == http.StatusTooManyRequests
+		return resp // The request was tunneled, and a proxy cannot answer inside a tunnel.
 	}
-	if cached(a.header) {
+	if cached(resp.header) {
 		parsed.RawQuery = strings.TrimPrefix(parsed.RawQuery+"&fairlead-probe="+rand.Text(), "&")
-		a = getThrough(ctx, t, parsed.String())
-		a.url = u
+		resp = getThrough(ctx, t, parsed.String())
+		resp.url = u
 	}
 	// Treat every 429 as throttling, because finding out who sent it would take another request.
-	a.throttled = a.status == http.StatusTooManyRequests
-	a.fromProxy = a.err == nil && !a.throttled && generatedByProxy(ctx, t, parsed, a)
-	return a
+	resp.throttled = resp.status == http.StatusTooManyRequests
+	resp.fromProxy = resp.err == nil && !resp.throttled && generatedByProxy(ctx, t, parsed, resp)
+	return resp
 }
 
 // cached reports whether a cache served the response in spite of Cache-Control: no-cache.
@@ -75,7 +75,7 @@ func cached(h http.Header) bool {
 	return h.Get("Age") != "" || strings.Contains(strings.ToLower(status), "hit")
 }
 
-func getThrough(ctx context.Context, t Target, u string) answer {
+func getThrough(ctx context.Context, t Target, u string) response {
 	var local atomic.Pointer[net.TCPAddr] // the dial may outlive a request that timed out
 	var tunneled atomic.Bool
 	tr := newTransport(t.Check)
@@ -96,13 +96,13 @@ func getThrough(ctx context.Context, t Target, u string) answer {
 		tunneled.Store(true)
 		return nil
 	}
-	a := get(ctx, tr, u)
-	a.local, a.tunneled = local.Load().AddrPort().Addr().Unmap(), tunneled.Load()
+	resp := get(ctx, tr, u)
+	resp.local, resp.tunneled = local.Load().AddrPort().Addr().Unmap(), tunneled.Load()
 	var refused *refusal
-	if errors.As(a.err, &refused) {
-		a.status, a.header, a.fromProxy, a.err = refused.status, refused.header, true, nil
+	if errors.As(resp.err, &refused) {
+		resp.status, resp.header, resp.fromProxy, resp.err = refused.status, refused.header, true, nil
 	}
-	return a
+	return resp
 }
 
 func dialProxy(ctx context.Context, t Target) (net.Conn, error) {
@@ -126,24 +126,24 @@ func newTransport(c Check) *http.Transport {
 }
 
 // get fetches u with tr. It does not follow redirects.
-func get(ctx context.Context, tr *http.Transport, u string) answer {
+func get(ctx context.Context, tr *http.Transport, u string) response {
 	defer tr.CloseIdleConnections() // also aborts an unfinished handshake
-	a := answer{url: u}
+	resp := response{url: u}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
 	if err != nil {
-		a.err = errors.New("invalid URL; correct it in healthCheck")
-		return a
+		resp.err = errors.New("invalid URL; correct it in healthCheck")
+		return resp
 	}
 	req.Header = http.Header{"User-Agent": {userAgent}, "Cache-Control": {"no-cache, no-store"}, "Pragma": {"no-cache"}}
 	start := time.Now()
-	resp, err := tr.RoundTrip(req)
+	httpResp, err := tr.RoundTrip(req)
 	if err != nil {
-		a.err = err
-		return a
+		resp.err = err
+		return resp
 	}
-	defer func() { _ = resp.Body.Close() }()
-	a.status, a.header = resp.StatusCode, resp.Header
-	a.body, a.err = io.ReadAll(io.LimitReader(resp.Body, maxBody))
-	a.latency = time.Since(start)
-	return a
+	defer func() { _ = httpResp.Body.Close() }()
+	resp.status, resp.header = httpResp.StatusCode, httpResp.Header
+	resp.body, resp.err = io.ReadAll(io.LimitReader(httpResp.Body, maxBody))
+	resp.latency = time.Since(start)
+	return resp
 }

@@ -18,7 +18,7 @@ const (
 type Metrics interface {
 	// Probed records the result of one probe.
 	Probed(namespace, name string, r Result)
-	// Forget drops the data of a deleted proxy.
+	// Forget drops the data of a proxy that is no longer probed.
 	Forget(namespace, name string)
 }
 

@@ -6,13 +6,14 @@ import (
 )
 
 const (
-	// urgentProbes is the number of running probes of one host below which an urgent (first or requested) probe
-	// may start without waiting for the pace. A host that answers quickly is therefore not held back.
+	// An urgent probe may start without waiting for the pace if its host has fewer than urgentProbes running
+	// and is not slowed down. A host that answers quickly is therefore not held back. A probe is urgent if it
+	// was requested, confirms a reported failure, or is the first of a proxy without a verdict.
 	urgentProbes = 4
-	// maxGap is the longest time between two probes of a host that has not answered 429.
+	// maxGap limits the gap that the pacer enforces between two probes of a host, before any slowdown.
 	maxGap = time.Second
-	// A 429 doubles the gap between probes, up to maxSlowdown times the normal gap. Every other result
-	// multiplies the slowdown by speedup.
+	// A 429 doubles the gap between probes, up to maxSlowdown times the normal gap. Each result that is not a
+	// 429 multiplies the slowdown by speedup, until the gap is normal again.
 	maxSlowdown = 16
 	speedup     = 0.98
 )

@@ -31,9 +31,9 @@ const (
 	Forbidden Verdict = "forbidden"
 	// WrongExit means that the exit address is unexpected or not unique.
 	WrongExit Verdict = "wrong-exit"
-	// Blocked means that the probe URL refused the request.
+	// Blocked means that the probe URL refused the request with an unexpected 401, 403 or 429.
 	Blocked Verdict = "blocked"
-	// TargetDown means that the probe URL also fails without the proxy.
+	// TargetDown means that the probe URL also fails without the proxy, or was down when the probe started.
 	TargetDown Verdict = "target-down"
 	// ExitUnknown means that the exit address must be checked but could not be determined.
 	ExitUnknown Verdict = "exit-unknown"
@@ -81,7 +81,7 @@ func Probe(ctx context.Context, t Target) Result {
 type attempt struct {
 	Result
 
-	answer answer
+	response response
 }
 
 func attemptAll(ctx context.Context, t Target) []attempt {
@@ -89,8 +89,8 @@ func attemptAll(ctx context.Context, t Target) []attempt {
 	var wg sync.WaitGroup
 	for i, u := range t.Check.URLs {
 		wg.Go(func() {
-			a := fetch(ctx, t, u)
-			attempts[i] = attempt{a.judge(t.Check), a}
+			resp := fetch(ctx, t, u)
+			attempts[i] = attempt{resp.judge(t.Check), resp}
 		})
 	}
 	wg.Wait()

@@ -32,9 +32,9 @@ func (e *Engine) reportChange(ctx context.Context, s *state) {
 	now := e.Clock.Now()
 	switch change := s.pendingChange(now); {
 	case s.target.Deferred:
-	case change == flip:
+	case change == healthFlip:
 		e.startReport(ctx, s)
-	case change == detail && !s.reporting && now.Sub(e.detailAt) >= time.Second:
+	case change == detailChange && !s.reporting && now.Sub(e.detailAt) >= time.Second:
 		e.detailAt = now
 		s.budget().AllowN(now, 1)
 		e.startReport(ctx, s)

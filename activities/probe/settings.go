@@ -51,7 +51,7 @@ type Target struct {
 	// placeholders.
 	Rotating bool
 	// GraceUntil is the end of a new instance's startup grace period. Until then, a Dead result does not count
-	// as a failure.
+	// as a failure, unless the proxy is already known to be healthy or unhealthy.
 	GraceUntil time.Time
 	// Bulk marks a member of a long list, whose probes and reports must not delay others.
 	Bulk bool
@@ -232,8 +232,8 @@ func checkOf(h *crawl.HealthCheck, defaultURL string, ca []byte) (Check, error) 
 	return c, c.trust(ca)
 }
 
-// certPools caches the Roots and ProxyRoots of each CA bundle. Targets are rebuilt every second,
-// and the arbiter groups them by the identity of their Roots.
+// certPools caches the Roots and ProxyRoots of each CA bundle. The arbiter compares Roots by pointer, so
+// targets with the same bundle must get the same pool in order to share evidence about a probe URL.
 var certPools = lru.New(1024)
 
 // trust makes ca the only roots for probe URLs, and adds it to the system roots for HTTPS proxies.

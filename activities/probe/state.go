@@ -17,7 +17,7 @@ const (
 	// confirmEvery is the probe interval while a failure that a client reported is confirmed.
 	confirmEvery = time.Second
 	// detailEvery is the minimum time between reports of a target whose health is unchanged. The shorter
-	// warningEvery applies if a warning has appeared or cleared.
+	// warningEvery applies if the verdict has changed to or from LeaksClient or an inconclusive one.
 	detailEvery  = time.Minute
 	warningEvery = 10 * time.Second
 	// Each report costs about five Temporal actions, so reports without a change of health are also
@@ -27,11 +27,11 @@ const (
 	reasonEvery, reasonBurst   = 30 * time.Minute, 8
 	// latencySamples is the number of probes whose median latency is reported.
 	latencySamples = 9
-	// badExits is how many consecutive probes of a rotating proxy must be inconclusive before that
-	// is reported. Some exit addresses are always blocked.
-	badExits = 5
-	// resendAfter is how long the status may contradict a report before it is sent again. It
-	// doubles with each resend, up to maxResendShift times.
+	// rotatingInconclusive is how many consecutive probes of a healthy rotating proxy must be inconclusive
+	// before that is reported. Fewer are normal, because a probe URL usually blocks some of its exit addresses.
+	rotatingInconclusive = 5
+	// resendAfter is how long the status may contradict a report before the report is sent again. The wait
+	// doubles after each of the first maxResendShift resends.
 	resendAfter    = 15 * time.Second
 	maxResendShift = 5
 	// A latency change is reported if it exceeds minLatencyChange and half the reported value.
@@ -43,10 +43,10 @@ type changeKind int
 
 const (
 	noChange changeKind = iota
-	// detail is a new latency, exit address or reason.
-	detail
-	// flip is a first result, or a change between healthy and unhealthy.
-	flip
+	// detailChange is a new latency, exit address or reason.
+	detailChange
+	// healthFlip is a first result, or a change between healthy and unhealthy.
+	healthFlip
 )
 
 // health is whether a target is healthy after applying the success and failure thresholds. known is false until
@@ -59,7 +59,8 @@ type health struct {
 // state is the probe history of one target. The caller holds the lock and supplies the time.
 type state struct {
 	target Target
-	// inFlight is set from when a probe is due until it ends.
+	// inFlight is set from when a probe is due until it ends. reporting is set while a report is queued or
+	// running.
 	inFlight, reporting bool
 	// throttled is the Throttled field of the last result.
 	throttled bool
@@ -72,8 +73,8 @@ type state struct {
 
 	health                            health
 	successes, failures, inconclusive int
-	// lastFailure is when the latest counted failure ended. failingSince is when the first probe after the last
-	// success ended.
+	// lastFailure is when the latest counted failure ended. failingSince is when the first of the current
+	// series of failed or inconclusive probes ended, or zero if the last probe passed.
 	lastFailure, failingSince time.Time
 	// evidence is the latest result that does not contradict health, and evidenceAt is when that probe ended.
 	// Reports are built from it.
@@ -164,14 +165,14 @@ func (s *state) record(r Result, now time.Time) {
 
 func (s *state) recordInconclusive(r Result, now time.Time) {
 	s.inconclusive++
-	if s.target.Rotating && s.health.healthy && s.inconclusive < badExits {
+	if s.target.Rotating && s.health.healthy && s.inconclusive < rotatingInconclusive {
 		return
 	}
 	r.Latency, r.ExitIP = s.evidence.Latency, s.evidence.ExitIP
 	s.evidence, s.evidenceAt = r, now
 }
 
-// smooth adds a sample and returns the median, or the sample itself if there are too few.
+// smooth adds a sample and returns the median, or the sample itself if there are fewer than three.
 func (s *state) smooth(latency time.Duration) time.Duration {
 	if len(s.latencies) == latencySamples {
 		s.latencies = slices.Delete(s.latencies, 0, 1)
@@ -201,8 +202,8 @@ func (s *state) count(v Verdict, now time.Time) {
 }
 
 // tooSoon reports whether a failure must be ignored because it came less than an interval after the last
-// counted failure. This keeps the fast startup probes from marking a managed proxy unhealthy before it has
-// started.
+// counted failure. This applies only to a Managed proxy whose health is still unknown. It keeps the fast
+// startup probes from marking the proxy unhealthy before it has started.
 func (s *state) tooSoon(now time.Time) bool {
 	interval := s.target.Check.Interval
 	return !s.health.known && !s.target.External && s.failures > 0 && interval > startupEvery && now.Sub(s.lastFailure) < interval
@@ -213,13 +214,13 @@ func (s *state) pendingChange(now time.Time) changeKind {
 	case s.evidenceAt.IsZero():
 		return noChange
 	case s.health != s.sent, !s.health.known && s.sentAt.IsZero():
-		return flip
+		return healthFlip
 	case s.budget().TokensAt(now) < 1:
 		return noChange
 	case s.warningChanged() && now.Sub(s.sentAt) >= warningEvery:
-		return detail
+		return detailChange
 	case s.detailChanged() && now.Sub(s.sentAt) >= detailEvery:
-		return detail
+		return detailChange
 	}
 	return noChange
 }

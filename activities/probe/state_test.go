@@ -19,15 +19,15 @@ func TestWhichDetailChangesAreReported(t *testing.T) {
 		want   changeKind
 	}{
 		{"jitter between 40 and 60 ms is not", healthy(40 * ms), healthy(60 * ms), time.Hour, noChange},
-		{"more than 20 ms and more than half is", healthy(40 * ms), healthy(61 * ms), time.Hour, detail},
+		{"more than 20 ms and more than half is", healthy(40 * ms), healthy(61 * ms), time.Hour, detailChange},
 		{"more than 20 ms, less than half is not", healthy(100 * ms), healthy(149 * ms), time.Hour, noChange},
 		{"half of next to nothing is not", healthy(1 * ms), healthy(20 * ms), time.Hour, noChange},
-		{"an improvement is", healthy(100 * ms), healthy(40 * ms), time.Hour, detail},
+		{"an improvement is", healthy(100 * ms), healthy(40 * ms), time.Hour, detailChange},
 		{"not within a minute", healthy(40 * ms), healthy(400 * ms), time.Minute - 1, noChange},
-		{"a minute later", healthy(40 * ms), healthy(400 * ms), time.Minute, detail},
-		{"slow is a reason", healthy(40 * ms), Result{Verdict: Slow, Latency: 50 * ms, ExitIP: "192.0.2.1"}, time.Hour, detail},
-		{"another exit is", healthy(40 * ms), Result{Verdict: Healthy, Latency: 40 * ms, ExitIP: "192.0.2.2"}, time.Hour, detail},
-		{"another reason to be unhealthy is", Result{Verdict: Dead}, Result{Verdict: Auth}, time.Hour, detail},
+		{"a minute later", healthy(40 * ms), healthy(400 * ms), time.Minute, detailChange},
+		{"slow is a reason", healthy(40 * ms), Result{Verdict: Slow, Latency: 50 * ms, ExitIP: "192.0.2.1"}, time.Hour, detailChange},
+		{"another exit is", healthy(40 * ms), Result{Verdict: Healthy, Latency: 40 * ms, ExitIP: "192.0.2.2"}, time.Hour, detailChange},
+		{"another reason to be unhealthy is", Result{Verdict: Dead}, Result{Verdict: Auth}, time.Hour, detailChange},
 		{"the same reason is not", Result{Verdict: Dead, Message: "a"}, Result{Verdict: Dead, Message: "b"}, time.Hour, noChange},
 		{"latency of an unhealthy proxy is not", Result{Verdict: WrongExit, Latency: 40 * ms}, Result{Verdict: WrongExit, Latency: 400 * ms}, time.Hour, noChange},
 		{"a single failure is not", healthy(40 * ms), Result{Verdict: Dead}, time.Hour, noChange},
@@ -57,7 +57,7 @@ func TestFlappingDetailsAreReportedWithinABudget(t *testing.T) {
 		s := newState(Target{Check: Check{SuccessThreshold: 1, FailureThreshold: 1}, Published: Published{Known: true, Healthy: true, Verdict: Healthy}}, now, 0)
 		for i := range 24 * 120 {
 			now = now.Add(DefaultInterval)
-			if s.record([]Result{fast, other}[i/7%2], now); s.pendingChange(now) == detail && s.budget().AllowN(now, 1) {
+			if s.record([]Result{fast, other}[i/7%2], now); s.pendingChange(now) == detailChange && s.budget().AllowN(now, 1) {
 				s.reported(s.transition(), now)
 				reports++
 			}
