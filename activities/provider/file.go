@@ -131,8 +131,8 @@ func label(i int, fields map[string]json.RawMessage) string {
 	return fmt.Sprintf("provider entry %d", i+1)
 }
 
-// DecodeSettings decodes a provider's settings block. Unknown fields are errors. An
-// omitted block leaves into unchanged.
+// DecodeSettings decodes a provider's settings block into the value that into points to. Unknown fields are
+// errors. If the block was omitted, the value is unchanged.
 func DecodeSettings(settings json.RawMessage, into any) error {
 	if len(settings) == 0 {
 		return nil

@@ -17,9 +17,9 @@ const HashVersion = "v1:"
 // hashIterations make guessing a password from a published hash slow.
 const hashIterations = 20_000
 
-// Hash digests the inputs whose change requires a new instance: the port, the provider
-// settings except placement, the user data and the credentials. uid salts the secret
-// inputs.
+// Hash digests the inputs whose change requires a new instance: the port, the user data, the credentials, and
+// the kubernetes, gcp and kvm blocks of spec without their zones and host. uid salts the user data and
+// credentials.
 func Hash(uid string, spec *crawl.ProxySpec, userData []byte, cred *secrets.Credentials) (string, error) {
 	shape := struct {
 		Port       int32

@@ -14,8 +14,10 @@ type AsyncCreator interface {
 }
 
 // Retainer is implemented by providers with resources that can outlive an instance, such as a static address. A
-// replacement is created under the same ID. Before the workflow stops tracking an ID, it always calls Delete,
-// even if the instance no longer exists. Delete must return an error until those resources are released.
+// replacement in the same place has the same ID, so it can reuse them.
+//
+// If no replacement inherits the resources, the workflow calls Delete, even if the instance no longer exists.
+// Delete must return an error until they are released. The skip-cleanup annotation skips that call.
 type Retainer interface {
 	// DeleteRetaining is like Delete, but retains what the next instance reuses.
 	DeleteRetaining(ctx context.Context, id ID) error
@@ -47,8 +49,8 @@ const (
 	FieldKVM        Field = "kvm"
 )
 
-// FieldUser is implemented by providers that ignore some fields. Setting an
-// ignored field causes a Warning Event, and editing it replaces no instance.
+// FieldUser is implemented by providers that ignore some fields. Setting an ignored field causes a Warning
+// Event. Editing it replaces no instance, except one from release 0.1.0, whose hash covers all fields.
 type FieldUser interface {
 	// UsedFields lists the provider-specific fields that affect an instance.
 	UsedFields() []Field

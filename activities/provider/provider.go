@@ -18,9 +18,9 @@ type Provider interface {
 	// The result is never empty; an invalid spec is ErrPermanent. An instance whose place is not listed is
 	// replaced.
 	//
-	// A place must also identify its backend. After the settings are changed to another backend, a call for an
-	// instance on the previous backend must then either reach the instance or fail, and never return
-	// ErrNotFound.
+	// A place must also identify its backend, as in "project/zone", because the settings may later name another
+	// backend. A call with the old place must then still reach the instance, or fail. It must not return
+	// ErrNotFound, which would report a running instance as deleted.
 	Places(ctx context.Context, namespace string, spec *crawl.ProxySpec) ([]string, error)
 	// Prepare does slow work that instances can share, such as uploading a base image. It
 	// may run for up to two hours, should call ReportProgress, and must return quickly if

@@ -44,9 +44,9 @@ type nameOnly struct {
 
 // Registry holds the providers of the providers file.
 type Registry struct {
-	path  string
-	log   *slog.Logger
-	every time.Duration
+	path           string
+	log            *slog.Logger
+	reloadInterval time.Duration
 
 	mu          sync.Mutex
 	builders    map[string]Builder
@@ -66,7 +66,7 @@ type registered struct {
 
 // Load reads the providers file at path. builders maps each provider type to its Builder.
 func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry, error) {
-	r := &Registry{path: path, builders: builders, log: log, every: reloadEvery}
+	r := &Registry{path: path, builders: builders, log: log, reloadInterval: reloadEvery}
 	content, err := os.ReadFile(path) // #nosec G304 -- the file the operator named
 	if err != nil {
 		return nil, fmt.Errorf("read providers file: %w", err)
@@ -77,14 +77,14 @@ func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry
 	return r, nil
 }
 
-// Get returns the provider with this name, or ErrUnknownProvider. It is the same
-// value until its entry in the file changes.
+// Get returns the provider with this name, or ErrUnknownProvider. It returns the same value until the
+// provider's type or settings change, or SetCluster rebuilds it.
 func (r *Registry) Get(name string) (Provider, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p, ok := r.providers[name]
 	if !ok {
-		return nil, fmt.Errorf("%w %q: %s has %s", ErrUnknownProvider, name, r.path, r.known())
+		return nil, fmt.Errorf("%w %q: %s has %s", ErrUnknownProvider, name, r.path, r.describeNames())
 	}
 	return p.provider, nil
 }
@@ -135,8 +135,8 @@ func (r *Registry) Type(name string) string {
 	return r.providers[name].Type
 }
 
-// MaxUnavailable returns how many of a provider's total proxies may undergo a
-// voluntary replacement at once. The result is at least 1.
+// MaxUnavailable returns how many of a provider's proxies may undergo a voluntary replacement at once. total is
+// the number of its proxies, to which a percentage applies. The result is at least 1.
 func (r *Registry) MaxUnavailable(name string, total int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -145,8 +145,8 @@ func (r *Registry) MaxUnavailable(name string, total int) int {
 	return max(n, 1)
 }
 
-// Certain reports whether the last read of the file succeeded. If not, the registry
-// may be out of date.
+// Certain reports whether the file was readable and valid when it was last checked. If not, the registry may be
+// out of date.
 func (r *Registry) Certain() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,8 +160,8 @@ func (r *Registry) Names() []string {
 	return r.names()
 }
 
-// Changed returns a new channel that receives a value when the providers change.
-// Notifications are coalesced.
+// Changed returns a new channel that receives a value when a provider is added, removed or rebuilt. A change of
+// maxUnavailable alone sends nothing. Notifications are coalesced.
 func (r *Registry) Changed() <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -173,7 +173,7 @@ func (r *Registry) Changed() <-chan struct{} {
 // Follow reloads the file when it changes, until ctx is done. An invalid or missing
 // file is logged once and leaves the providers unchanged.
 func (r *Registry) Follow(ctx context.Context) error {
-	tick := time.NewTicker(r.every)
+	tick := time.NewTicker(r.reloadInterval)
 	defer tick.Stop()
 	var last string
 	for {
@@ -270,7 +270,7 @@ func (r *Registry) build(content string) (providers map[string]registered, chang
 
 func (r *Registry) names() []string { return slices.Sorted(maps.Keys(r.providers)) }
 
-func (r *Registry) known() string {
+func (r *Registry) describeNames() string {
 	if len(r.providers) == 0 {
 		return "no providers"
 	}

@@ -158,7 +158,7 @@ func TestFollow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.every = 10 * time.Millisecond
+	r.reloadInterval = 10 * time.Millisecond
 	changed := r.Changed()
 	ctx, cancel := context.WithCancel(t.Context())
 	var followed sync.WaitGroup

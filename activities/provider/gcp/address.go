@@ -22,14 +22,15 @@ const deniedRetry = time.Hour
 // need a second request, and a crash in between would leak the address.
 func (b *backend) addressDescription() string { return "Reserved by Fairlead cluster " + b.clusterID }
 
-// reserveAddress returns the static IP address that is named after the instance.
-func (b *backend) reserveAddress(ctx context.Context, t target, req provider.Request) (*string, error) {
-	address, err := b.getAddress(ctx, t)
+// reserveAddress returns the static IP address that is named after the instance. It reserves the address if it
+// does not exist.
+func (b *backend) reserveAddress(ctx context.Context, ref instanceRef, req provider.Request) (*string, error) {
+	address, err := b.getAddress(ctx, ref)
 	if absent(err) {
-		if err := b.insertAddress(ctx, t, req); err != nil {
+		if err := b.insertAddress(ctx, ref, req); err != nil {
 			return nil, err
 		}
-		address, err = b.getAddress(ctx, t)
+		address, err = b.getAddress(ctx, ref)
 	}
 	switch {
 	case absent(err):
@@ -37,27 +38,27 @@ func (b *backend) reserveAddress(ctx context.Context, t target, req provider.Req
 	case err != nil:
 		return nil, err
 	case address.GetDescription() != b.addressDescription():
-		return nil, fmt.Errorf("address %s exists and was not reserved by this cluster: %w", t.name, provider.ErrPermanent)
+		return nil, fmt.Errorf("address %s exists and was not reserved by this cluster: %w", ref.name, provider.ErrPermanent)
 	case address.GetStatus() == "RESERVING":
-		return nil, fmt.Errorf("address %s is being reserved: %w", t.name, provider.ErrBusy)
-	case usedElsewhere(address, t):
-		return nil, fmt.Errorf("address %s is in use by %s", t.name, address.Users[0])
+		return nil, fmt.Errorf("address %s is being reserved: %w", ref.name, provider.ErrBusy)
+	case usedElsewhere(address, ref):
+		return nil, fmt.Errorf("address %s is in use by %s", ref.name, address.Users[0])
 	}
 	return address.Address, nil
 }
 
-func (b *backend) insertAddress(ctx context.Context, t target, req provider.Request) error {
-	history, err := b.addressInserts(ctx, t)
+func (b *backend) insertAddress(ctx context.Context, ref instanceRef, req provider.Request) error {
+	history, err := b.addressInserts(ctx, ref)
 	if err != nil {
 		return err
 	}
-	requestID, earlier := history.next("address", req)
+	requestID, earlier := history.nextRequestID("address", req)
 	if earlier != nil {
-		return b.awaitInsert(ctx, t, earlier)
+		return b.awaitInsert(ctx, ref, earlier)
 	}
 	op, err := b.addresses.Insert(ctx, &computepb.InsertAddressRequest{
-		Project: t.project, Region: t.region(), RequestId: &requestID,
-		AddressResource: &computepb.Address{Name: &t.name, Description: new(b.addressDescription())},
+		Project: ref.project, Region: ref.region(), RequestId: &requestID,
+		AddressResource: &computepb.Address{Name: &ref.name, Description: new(b.addressDescription())},
 	})
 	if hasCode(err, existsCodes) {
 		return nil
@@ -65,34 +66,34 @@ func (b *backend) insertAddress(ctx context.Context, t target, req provider.Requ
 	if err != nil {
 		return err
 	}
-	return b.awaitInsert(ctx, t, op.Proto())
+	return b.awaitInsert(ctx, ref, op.Proto())
 }
 
-// releaseAddress waits until the instance has detached from its static address,
-// if it has one, and deletes the address.
-func (b *backend) releaseAddress(ctx context.Context, t target) error {
-	history, err := b.addressInserts(ctx, t)
+// releaseAddress waits until the instance has detached from its static address, if it has one, and deletes the
+// address. It skips an address that another resource uses, or that this cluster did not reserve.
+func (b *backend) releaseAddress(ctx context.Context, ref instanceRef) error {
+	history, err := b.addressInserts(ctx, ref)
 	if op := history.pending(); op != nil {
-		if err = b.awaitInsert(ctx, t, op); errors.Is(err, provider.ErrInsertFailed) {
+		if err = b.awaitInsert(ctx, ref, op); errors.Is(err, provider.ErrInsertFailed) {
 			err = nil
 		}
 	}
 	if err != nil {
 		return ignoreAbsent(err)
 	}
-	return ignoreAbsent(poll(ctx, "the release of address "+t.name, func() (bool, error) {
-		address, err := b.getAddress(ctx, t)
-		if err != nil || address.GetDescription() != b.addressDescription() || usedElsewhere(address, t) {
+	return ignoreAbsent(poll(ctx, "the release of address "+ref.name, func() (bool, error) {
+		address, err := b.getAddress(ctx, ref)
+		if err != nil || address.GetDescription() != b.addressDescription() || usedElsewhere(address, ref) {
 			return true, err
 		}
 		if address.GetStatus() != "RESERVED" {
 			return false, nil
 		}
-		op, err := b.addresses.Delete(ctx, &computepb.DeleteAddressRequest{Project: t.project, Region: t.region(), Address: t.name})
+		op, err := b.addresses.Delete(ctx, &computepb.DeleteAddressRequest{Project: ref.project, Region: ref.region(), Address: ref.name})
 		if err != nil {
 			return false, err
 		}
-		return true, b.await(ctx, t, op.Proto())
+		return true, b.await(ctx, ref, op.Proto())
 	}))
 }
 
@@ -129,12 +130,12 @@ func (b *backend) Reclaim(ctx context.Context, id provider.ID) error {
 	return classify(region, ignoreAbsent(err))
 }
 
-func (b *backend) getAddress(ctx context.Context, t target) (*computepb.Address, error) {
-	return b.addresses.Get(ctx, &computepb.GetAddressRequest{Project: t.project, Region: t.region(), Address: t.name})
+func (b *backend) getAddress(ctx context.Context, ref instanceRef) (*computepb.Address, error) {
+	return b.addresses.Get(ctx, &computepb.GetAddressRequest{Project: ref.project, Region: ref.region(), Address: ref.name})
 }
 
 // usedElsewhere reports whether a resource other than the instance t uses the address, such as a replacement in
 // another zone.
-func usedElsewhere(address *computepb.Address, t target) bool {
-	return len(address.Users) > 0 && !strings.HasSuffix(address.Users[0], "/"+t.path())
+func usedElsewhere(address *computepb.Address, ref instanceRef) bool {
+	return len(address.Users) > 0 && !strings.HasSuffix(address.Users[0], "/"+ref.path())
 }

@@ -28,8 +28,8 @@ import (
 const (
 	scopePrefix    = "https://www.googleapis.com/auth/"
 	requestTimeout = 30 * time.Second
-	// backlogSeconds sizes the limit in admit: there are at most as many concurrent calls as the rate limiter
-	// allows requests in this many seconds. That bounds how long they can delay another request.
+	// backlogSeconds times requestsPerSecond is the number of slots in admit. If every admitted call has a
+	// request waiting for the rate limiter, another request is delayed by about this many seconds.
 	backlogSeconds = 3
 	// admissionTimeout limits the wait in admit, so that a call still has most of its one-minute activity
 	// attempt left.
@@ -72,9 +72,9 @@ func newClients(s settings, t *transport) (c clients, err error) {
 	return c, nil
 }
 
-// admit waits for one of a limited number of slots for creates and deletes. Each such call needs several
-// requests in a row. If hundreds of calls shared the request rate, all of them would time out, and so would
-// sweeps.
+// admit waits for one of a limited number of slots for Prepare, Create and Delete calls. It returns ErrBusy
+// after admissionTimeout. A create or delete needs several requests in a row. If hundreds of calls shared the
+// request rate, all of them would time out, and so would sweeps.
 func (c clients) admit(ctx context.Context) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()

@@ -17,10 +17,11 @@ type capacityPool struct {
 	spot               bool
 }
 
-// Prepare checks access to the zone before anything is created. Compute Engine answers 403 for a mistyped zone
-// or project, so after a failed Create the workflow could never confirm that the instance does not exist.
+// Prepare checks access to the zone before anything is created. For a mistyped zone or project, Compute Engine
+// answers 403 rather than 404. If a Create were sent there, the workflow could never confirm that the instance
+// does not exist.
 func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
-	t, err := locate(req.ID)
+	ref, err := locate(req.ID)
 	if err != nil {
 		return err
 	}
@@ -30,16 +31,16 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	}
 	defer release()
 	// A 404 that names the instance proves access. A missing project also yields a 404, but without that name.
-	if _, err = b.getInstance(ctx, t); hasCode(err, notFoundCodes) && strings.Contains(asAPIError(err).message, t.name) {
+	if _, err = b.getInstance(ctx, ref); hasCode(err, notFoundCodes) && strings.Contains(asAPIError(err).message, ref.name) {
 		return nil
 	}
-	return classify(t.zone, err)
+	return classify(ref.zone, err)
 }
 
 // Create inserts the instance, or resumes an earlier insert, and waits for the
 // operation to finish.
 func (b *backend) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
-	t, err := locate(req.ID)
+	ref, err := locate(req.ID)
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -51,83 +52,85 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		return provider.Instance{}, err
 	}
 	defer release()
-	vm, err := b.ensureInstance(ctx, t, req, provider.Settled(ctx))
+	vm, err := b.ensureInstance(ctx, ref, req, provider.Settled(ctx))
 	if err == nil && vm.GetStatus() != "RUNNING" {
-		// Another insert may have started in the meantime.
-		vm, err = b.ensureInstance(ctx, t, req, false)
+		// The instance may belong to another insert that is still running. List the operations, even if ctx is
+		// settled, and wait for that insert.
+		vm, err = b.ensureInstance(ctx, ref, req, false)
 	}
 	if hasCode(err, stockoutCodes) {
-		b.stockouts.Set(poolOf(req), asAPIError(err).Error(), b.settings.stockoutCooldown())
+		b.stockouts.Set(capacityPoolOf(req), asAPIError(err).Error(), b.settings.stockoutCooldown())
 	}
 	if err == nil {
-		err = b.claim(ctx, t, req, vm)
+		err = b.claim(ctx, ref, req, vm)
 	}
 	if err != nil {
-		return provider.Instance{}, classify(t.zone, err)
+		return provider.Instance{}, classify(ref.zone, err)
 	}
-	return b.observe(t.project, vm), nil
+	return b.observe(ref.project, vm), nil
 }
 
 // ensureInstance returns the instance, inserting it if it does not exist. It first waits for an unfinished
 // earlier insert, unless settled is true, which means that there is none.
-func (b *backend) ensureInstance(ctx context.Context, t target, req provider.Request, settled bool) (vm *computepb.Instance, err error) {
+func (b *backend) ensureInstance(ctx context.Context, ref instanceRef, req provider.Request, settled bool) (vm *computepb.Instance, err error) {
 	var history inserts
 	if !settled {
-		if history, err = b.instanceInserts(ctx, t); err != nil {
+		if history, err = b.instanceInserts(ctx, ref); err != nil {
 			return nil, err
 		}
 	}
-	// An instance is visible while it is being inserted, and disappears if that fails.
+	// Wait for the insert before getting the instance. An instance is visible while it is being inserted, and
+	// disappears if the insert fails.
 	if op := history.pending(); op != nil {
-		if err := b.awaitInsert(ctx, t, op); err != nil {
+		if err := b.awaitInsert(ctx, ref, op); err != nil {
 			return nil, err
 		}
 	}
-	if vm, err := b.getInstance(ctx, t); !absent(err) {
+	if vm, err := b.getInstance(ctx, ref); !absent(err) {
 		return vm, err
 	}
-	if err := b.insertInstance(ctx, t, req, history); err != nil {
+	if err := b.insertInstance(ctx, ref, req, history); err != nil {
 		return nil, err
 	}
-	vm, err = b.getInstance(ctx, t)
+	vm, err = b.getInstance(ctx, ref)
 	if absent(err) {
 		return nil, fmt.Errorf("%w: the instance was deleted immediately: %w", provider.ErrInsertFailed, provider.ErrTransient)
 	}
 	return vm, err
 }
 
-func (b *backend) insertInstance(ctx context.Context, t target, req provider.Request, history inserts) error {
-	requestID, earlier := history.next("instance", req)
+func (b *backend) insertInstance(ctx context.Context, ref instanceRef, req provider.Request, history inserts) error {
+	requestID, earlier := history.nextRequestID("instance", req)
 	if earlier != nil {
-		return b.awaitInsert(ctx, t, earlier)
+		return b.awaitInsert(ctx, ref, earlier)
 	}
 	// The stockout cooldown is shared by all Proxies, so that a large pool causes no more failing inserts than
 	// one Proxy.
-	if message, ok := b.stockouts.Get(poolOf(req)); ok {
+	if message, ok := b.stockouts.Get(capacityPoolOf(req)); ok {
 		return fmt.Errorf("%s: %w", message, provider.ErrQuotaExceeded)
 	}
-	vm, err := b.definition(t, req)
+	vm, err := b.definition(ref, req)
 	if err != nil {
 		return err
 	}
 	if req.Spec.GCP.Address == addressStatic {
-		vm.NetworkInterfaces[0].AccessConfigs[0].NatIP, err = b.reserveAddress(ctx, t, req)
+		vm.NetworkInterfaces[0].AccessConfigs[0].NatIP, err = b.reserveAddress(ctx, ref, req)
 	} else if req.Incarnation > 1 { // The previous incarnation may have had a static address.
-		err = b.releaseAddress(ctx, t)
+		err = b.releaseAddress(ctx, ref)
 	}
 	if err != nil {
 		return err
 	}
-	op, err := b.instances.Insert(ctx, &computepb.InsertInstanceRequest{Project: t.project, Zone: t.zone, RequestId: &requestID, InstanceResource: vm})
+	op, err := b.instances.Insert(ctx, &computepb.InsertInstanceRequest{Project: ref.project, Zone: ref.zone, RequestId: &requestID, InstanceResource: vm})
 	if hasCode(err, existsCodes) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return b.awaitInsert(ctx, t, op.Proto())
+	return b.awaitInsert(ctx, ref, op.Proto())
 }
 
-func poolOf(req provider.Request) capacityPool {
+func capacityPoolOf(req provider.Request) capacityPool {
 	return capacityPool{req.Place, req.Spec.GCP.MachineType, req.Spec.GCP.Spot}
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // definition returns the body of the insert request.
-func (b *backend) definition(t target, req provider.Request) (*computepb.Instance, error) {
+func (b *backend) definition(ref instanceRef, req provider.Request) (*computepb.Instance, error) {
 	spec := req.Spec.GCP
 	items, err := b.metadata(req)
 	if err != nil {
@@ -32,13 +32,13 @@ func (b *backend) definition(t target, req provider.Request) (*computepb.Instanc
 		disk.DiskSizeGb = &spec.DiskSizeGB
 	}
 	vm := &computepb.Instance{
-		Name:              &t.name,
-		MachineType:       new(qualify("zones/"+t.zone+"/machineTypes/", spec.MachineType)),
+		Name:              &ref.name,
+		MachineType:       new(qualify("zones/"+ref.zone+"/machineTypes/", spec.MachineType)),
 		Labels:            b.labels(req),
 		Metadata:          &computepb.Metadata{Items: items},
 		Tags:              &computepb.Tags{Items: spec.Tags},
 		Disks:             []*computepb.AttachedDisk{{Boot: new(true), AutoDelete: new(true), InitializeParams: disk}},
-		NetworkInterfaces: []*computepb.NetworkInterface{networkInterface(t, spec)},
+		NetworkInterfaces: []*computepb.NetworkInterface{networkInterface(ref, spec)},
 	}
 	if spec.Spot {
 		vm.Scheduling = &computepb.Scheduling{
@@ -63,7 +63,7 @@ func (b *backend) metadata(req provider.Request) ([]*computepb.Items, error) {
 	items := []*computepb.Items{{Key: new(metadataName), Value: &req.Owner.Name}}
 	key, value := "user-data", string(data)
 	if req.UserData == nil {
-		key = "startup-script" // Every image has the guest environment, but not all have cloud-init.
+		key = "startup-script" // Not every image has cloud-init, but all have Google's guest agent, which runs this script.
 	}
 	if !utf8.Valid(data) { // for example, gzip
 		value = base64.StdEncoding.EncodeToString(data)
@@ -75,13 +75,13 @@ func (b *backend) metadata(req provider.Request) ([]*computepb.Items, error) {
 	return append(items, &computepb.Items{Key: &key, Value: &value}), nil
 }
 
-func networkInterface(t target, spec *crawl.GCPSettings) *computepb.NetworkInterface {
+func networkInterface(ref instanceRef, spec *crawl.GCPSettings) *computepb.NetworkInterface {
 	nic := &computepb.NetworkInterface{}
 	if spec.Network != "" {
 		nic.Network = new(qualify("global/networks/", spec.Network))
 	}
 	if spec.Subnetwork != "" {
-		nic.Subnetwork = new(qualify("regions/"+t.region()+"/subnetworks/", spec.Subnetwork))
+		nic.Subnetwork = new(qualify("regions/"+ref.region()+"/subnetworks/", spec.Subnetwork))
 	}
 	if spec.Address != addressNone {
 		nic.AccessConfigs = []*computepb.AccessConfig{{Name: new("External NAT"), Type: new("ONE_TO_ONE_NAT")}}

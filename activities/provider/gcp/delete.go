@@ -8,10 +8,10 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Delete starts deleting the instance. If the instance has a static address,
-// Delete returns ErrBusy until that is released too.
+// Delete starts deleting the instance. If the instance has a static address, Delete also waits to release it,
+// and returns ErrBusy if ctx is done first.
 func (b *backend) Delete(ctx context.Context, id provider.ID) error {
-	t, err := locate(id)
+	ref, err := locate(id)
 	if err != nil {
 		return err
 	}
@@ -20,16 +20,16 @@ func (b *backend) Delete(ctx context.Context, id provider.ID) error {
 		return err
 	}
 	defer release()
-	foreign, err := b.deleteInstance(ctx, t)
+	foreign, err := b.deleteInstance(ctx, ref)
 	if err == nil && !foreign {
-		err = b.releaseAddress(ctx, t)
+		err = b.releaseAddress(ctx, ref)
 	}
-	return classify(t.zone, err)
+	return classify(ref.zone, err)
 }
 
 // DeleteRetaining starts deleting the instance and retains its static address.
 func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
-	t, err := locate(id)
+	ref, err := locate(id)
 	if err != nil {
 		return err
 	}
@@ -38,21 +38,21 @@ func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
 		return err
 	}
 	defer release()
-	_, err = b.deleteInstance(ctx, t)
-	return classify(t.zone, err)
+	_, err = b.deleteInstance(ctx, ref)
+	return classify(ref.zone, err)
 }
 
 // deleteInstance does not touch an instance of another owner, and reports it as foreign.
-func (b *backend) deleteInstance(ctx context.Context, t target) (foreign bool, err error) {
-	err = poll(ctx, "another operation on "+t.name, func() (bool, error) {
-		vm, err := b.getInstance(ctx, t)
+func (b *backend) deleteInstance(ctx context.Context, ref instanceRef) (foreign bool, err error) {
+	err = poll(ctx, "another operation on "+ref.name, func() (bool, error) {
+		vm, err := b.getInstance(ctx, ref)
 		if err != nil {
 			return false, err
 		}
 		if foreign = !b.owns(vm) && !adoptable(vm); foreign {
 			return true, nil
 		}
-		_, err = b.instances.Delete(ctx, &computepb.DeleteInstanceRequest{Project: t.project, Zone: t.zone, Instance: t.name})
+		_, err = b.instances.Delete(ctx, &computepb.DeleteInstanceRequest{Project: ref.project, Zone: ref.zone, Instance: ref.name})
 		if hasCode(err, notReadyCodes) {
 			return false, nil
 		}

@@ -87,7 +87,7 @@ func classify(location string, err error) error {
 	case hasCode(err, stockoutCodes), hasCode(err, quotaCodes):
 		return fmt.Errorf("%s: %w: %w", location, err, provider.ErrQuotaExceeded)
 	case hasCode(err, rateLimitCodes), hasCode(err, notReadyCodes), e.code == "":
-	case e.code == "UNSUPPORTED_OPERATION": // A Spot VM was preempted during its creation.
+	case e.code == "UNSUPPORTED_OPERATION": // Transient: a Spot VM was preempted during its creation.
 	case slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusPreconditionFailed}, e.status):
 		return fmt.Errorf("%s: %w: %w", location, err, provider.ErrPermanent)
 	}

@@ -1,6 +1,5 @@
-// Package gcp runs proxies as Compute Engine instances. Every insert is followed
-// to the end of its operation, because that is where Compute Engine reports
-// stockouts, exhausted quotas and many configuration errors.
+// Package gcp runs proxies as Compute Engine instances. It waits for every insert operation to finish, because
+// only then does Compute Engine report stockouts, exhausted quotas and many configuration errors.
 package gcp
 
 import (
@@ -156,17 +155,17 @@ func zones(spec crawl.GCPSettings) []string {
 	return spec.Zones
 }
 
-// target locates an instance. Its project is the one it was created in, even if
-// the settings have changed since.
-type target struct{ project, zone, name string }
+// instanceRef locates an instance. Its project is the one that the instance was created in, even if the
+// settings have changed since.
+type instanceRef struct{ project, zone, name string }
 
-func locate(id provider.ID) (target, error) {
+func locate(id provider.ID) (instanceRef, error) {
 	project, zone, _ := strings.Cut(id.Place, "/")
 	if !projectPattern.MatchString(project) || !zonePattern.MatchString(zone) || len(validation.IsDNS1035Label(id.Name)) > 0 {
-		return target{}, fmt.Errorf("invalid instance %q in %q: %w", id.Name, id.Place, provider.ErrPermanent)
+		return instanceRef{}, fmt.Errorf("invalid instance %q in %q: %w", id.Name, id.Place, provider.ErrPermanent)
 	}
-	return target{project, zone, id.Name}, nil
+	return instanceRef{project, zone, id.Name}, nil
 }
 
-func (t target) region() string { return t.zone[:strings.LastIndex(t.zone, "-")] }
-func (t target) path() string   { return "zones/" + t.zone + "/instances/" + t.name }
+func (ref instanceRef) region() string { return ref.zone[:strings.LastIndex(ref.zone, "-")] }
+func (ref instanceRef) path() string   { return "zones/" + ref.zone + "/instances/" + ref.name }

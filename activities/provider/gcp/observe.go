@@ -18,20 +18,21 @@ import (
 // pageSize is the largest that the API allows.
 const pageSize uint32 = 500
 
-// Get returns ErrNotFound for an instance that this cluster does not own.
+// Get returns the instance. It returns ErrNotFound if the instance does not exist, or belongs neither to this
+// cluster nor to the legacy operator.
 func (b *backend) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
-	t, err := locate(id)
+	ref, err := locate(id)
 	if err != nil {
 		return provider.Instance{}, err
 	}
-	vm, err := b.getInstance(ctx, t)
+	vm, err := b.getInstance(ctx, ref)
 	if absent(err) || err == nil && !b.owns(vm) && !adoptable(vm) {
-		return provider.Instance{}, fmt.Errorf("%s: %w", t.path(), provider.ErrNotFound)
+		return provider.Instance{}, fmt.Errorf("%s: %w", ref.path(), provider.ErrNotFound)
 	}
 	if err != nil {
-		return provider.Instance{}, classify(t.zone, err)
+		return provider.Instance{}, classify(ref.zone, err)
 	}
-	return b.observe(t.project, vm), nil
+	return b.observe(ref.project, vm), nil
 }
 
 // List reads one aggregated list. Unreachable zones make it incomplete.
@@ -66,19 +67,19 @@ func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	}
 }
 
-func (b *backend) getInstance(ctx context.Context, t target) (*computepb.Instance, error) {
-	return b.instances.Get(ctx, &computepb.GetInstanceRequest{Project: t.project, Zone: t.zone, Instance: t.name})
+func (b *backend) getInstance(ctx context.Context, ref instanceRef) (*computepb.Instance, error) {
+	return b.instances.Get(ctx, &computepb.GetInstanceRequest{Project: ref.project, Zone: ref.zone, Instance: ref.name})
 }
 
 func (b *backend) observe(project string, vm *computepb.Instance) provider.Instance {
-	t := target{project, path.Base(vm.GetZone()), vm.GetName()}
+	ref := instanceRef{project, path.Base(vm.GetZone()), vm.GetName()}
 	// Values that are missing or were edited by hand are zero, which means unknown.
 	incarnation, _ := strconv.ParseInt(vm.Labels[labelIncarnation], 10, 64)
 	port, _ := strconv.ParseInt(vm.Labels[labelPort], 10, 32)
 	created, _ := time.Parse(time.RFC3339, vm.GetCreationTimestamp())
 	inst := provider.Instance{
-		ID:          provider.ID{Place: project + "/" + t.zone, Name: t.name},
-		ProviderID:  t.path(),
+		ID:          provider.ID{Place: project + "/" + ref.zone, Name: ref.name},
+		ProviderID:  ref.path(),
 		Owner:       provider.Owner{Namespace: vm.Labels[labelNamespace], UID: vm.Labels[labelUID], ClusterID: b.clusterID},
 		Incarnation: incarnation, Hash: strings.Replace(vm.Labels[labelHash], "_", ":", 1), CreatedAt: created.UTC(),
 	}

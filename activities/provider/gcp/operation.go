@@ -21,33 +21,34 @@ const (
 )
 
 // inserts are the insert operations that Compute Engine remembers for one resource name. They let a retry, on
-// any worker, find an insert whose reply was lost. They are listed only if a reply may have been lost, because
-// filtered list requests have a quota that cannot be raised and that gets tighter as a zone accumulates
-// operations.
+// any worker, find an insert whose reply was lost.
+//
+// Listing them is avoided if the outcome of every earlier insert is known (see provider.Settled). Filtered list
+// requests have a quota that cannot be raised, and that gets tighter as a zone accumulates operations.
 type inserts []*computepb.Operation
 
 // CreatePending reports whether an insert of the instance is unfinished.
 func (b *backend) CreatePending(ctx context.Context, id provider.ID) (bool, error) {
-	t, err := locate(id)
+	ref, err := locate(id)
 	if err != nil {
 		return false, err
 	}
-	history, err := b.instanceInserts(ctx, t)
-	return history.pending() != nil, classify(t.zone, ignoreAbsent(err))
+	history, err := b.instanceInserts(ctx, ref)
+	return history.pending() != nil, classify(ref.zone, ignoreAbsent(err))
 }
 
-func (b *backend) instanceInserts(ctx context.Context, t target) (inserts, error) {
+func (b *backend) instanceInserts(ctx context.Context, ref instanceRef) (inserts, error) {
 	return collectInserts(b.zoneOperations.List(ctx, &computepb.ListZoneOperationsRequest{
-		Project: t.project, Zone: t.zone, Filter: new(`targetLink eq ".*/instances/` + t.name + `"`),
+		Project: ref.project, Zone: ref.zone, Filter: new(`targetLink eq ".*/instances/` + ref.name + `"`),
 	}))
 }
 
-func (b *backend) addressInserts(ctx context.Context, t target) (inserts, error) {
+func (b *backend) addressInserts(ctx context.Context, ref instanceRef) (inserts, error) {
 	if provider.Settled(ctx) {
 		return nil, nil
 	}
 	return collectInserts(b.regionOperations.List(ctx, &computepb.ListRegionOperationsRequest{
-		Project: t.project, Region: t.region(), Filter: new(`targetLink eq ".*/addresses/` + t.name + `"`),
+		Project: ref.project, Region: ref.region(), Filter: new(`targetLink eq ".*/addresses/` + ref.name + `"`),
 	}))
 }
 
@@ -71,10 +72,12 @@ func (history inserts) pending() *computepb.Operation {
 	return nil
 }
 
-// next returns the request ID for inserting a resource that does not exist, and the operation with that ID if
-// there is one. It skips the IDs of successful inserts, whose resources must since have been deleted, because
-// the API would ignore a request that reuses such an ID.
-func (history inserts) next(kind string, req provider.Request) (string, *computepb.Operation) {
+// nextRequestID returns the request ID for inserting a resource that does not exist. If an unfinished or failed
+// operation already has that ID, it returns the operation too.
+//
+// It skips the ID of a successful insert, whose resource must since have been deleted. The API would ignore a
+// request that reuses such an ID.
+func (history inserts) nextRequestID(kind string, req provider.Request) (string, *computepb.Operation) {
 	id := fmt.Sprintf("%s/%s/%s/%d/%d", kind, req.Place, req.Name, req.Incarnation, req.InsertNumber)
 	for {
 		id = uuid.NewSHA1(uuid.NameSpaceURL, []byte(id)).String()
@@ -90,8 +93,8 @@ func (history inserts) next(kind string, req provider.Request) (string, *compute
 
 // awaitInsert waits for an insert. A name conflict is a success; the caller then
 // checks who owns the resource.
-func (b *backend) awaitInsert(ctx context.Context, t target, op *computepb.Operation) error {
-	err := b.await(ctx, t, op)
+func (b *backend) awaitInsert(ctx context.Context, ref instanceRef, op *computepb.Operation) error {
+	err := b.await(ctx, ref, op)
 	if hasCode(err, existsCodes) {
 		return nil
 	}
@@ -103,13 +106,13 @@ func (b *backend) awaitInsert(ctx context.Context, t target, op *computepb.Opera
 
 // await polls an operation and returns its error as an apiError. It retries polls
 // that fail transiently, and returns ErrBusy if ctx is done first.
-func (b *backend) await(ctx context.Context, t target, op *computepb.Operation) error {
+func (b *backend) await(ctx context.Context, ref instanceRef, op *computepb.Operation) error {
 	if done(op) {
 		return operationError(op)
 	}
 	return poll(ctx, "operation "+op.GetName(), func() (bool, error) {
-		latest, err := b.getOperation(ctx, t, op)
-		if errors.Is(classify(t.zone, err), provider.ErrPermanent) {
+		latest, err := b.getOperation(ctx, ref, op)
+		if errors.Is(classify(ref.zone, err), provider.ErrPermanent) {
 			// The outcome is unknown, so this must not look like the operation's own error.
 			return false, fmt.Errorf("read operation %s: %s", op.GetName(), asAPIError(err).Error())
 		}
@@ -120,16 +123,17 @@ func (b *backend) await(ctx context.Context, t target, op *computepb.Operation) 
 	})
 }
 
-func (b *backend) getOperation(ctx context.Context, t target, op *computepb.Operation) (*computepb.Operation, error) {
+func (b *backend) getOperation(ctx context.Context, ref instanceRef, op *computepb.Operation) (*computepb.Operation, error) {
 	if op.GetZone() == "" {
-		return b.regionOperations.Get(ctx, &computepb.GetRegionOperationRequest{Project: t.project, Region: path.Base(op.GetRegion()), Operation: op.GetName()})
+		return b.regionOperations.Get(ctx, &computepb.GetRegionOperationRequest{Project: ref.project, Region: path.Base(op.GetRegion()), Operation: op.GetName()})
 	}
-	return b.zoneOperations.Get(ctx, &computepb.GetZoneOperationRequest{Project: t.project, Zone: t.zone, Operation: op.GetName()})
+	return b.zoneOperations.Get(ctx, &computepb.GetZoneOperationRequest{Project: ref.project, Zone: ref.zone, Operation: op.GetName()})
 }
 
 func done(op *computepb.Operation) bool { return op.GetStatus() == computepb.Operation_DONE }
 
-// poll calls f with back-off until it is finished or fails.
+// poll calls f with backoff until f reports that it has finished, or fails. It returns ErrBusy if ctx is done
+// first.
 func poll(ctx context.Context, subject string, f func() (finished bool, err error)) error {
 	for pause := firstPoll; ; pause = min(2*pause, longestPoll) {
 		if finished, err := f(); finished || err != nil {

@@ -24,34 +24,34 @@ const (
 	labelPort        = labelPrefix + "port"
 	// metadataName holds the Proxy's name, which need not be a valid label value.
 	metadataName = "fairlead-proxy"
-	// legacyUID marks the instances of the proxy operator that Fairlead replaces.
-	legacyUID = "proxy-operator-uid"
+	// labelLegacyUID marks the instances of the legacy operator, which Fairlead replaces.
+	labelLegacyUID = "proxy-operator-uid"
 )
 
 var labelValue = regexp.MustCompile(`^[-_a-z0-9]{1,63}$`)
 
 // Disown removes the ownership labels. A static address stays with the instance.
 func (b *backend) Disown(ctx context.Context, id provider.ID) error {
-	t, err := locate(id)
+	ref, err := locate(id)
 	if err != nil {
 		return err
 	}
-	vm, err := b.getInstance(ctx, t)
+	vm, err := b.getInstance(ctx, ref)
 	if err == nil && (b.owns(vm) || adoptable(vm)) {
-		maps.DeleteFunc(vm.Labels, func(key, _ string) bool { return strings.HasPrefix(key, labelPrefix) || key == legacyUID })
-		err = b.saveLabels(ctx, t, vm)
+		maps.DeleteFunc(vm.Labels, func(key, _ string) bool { return strings.HasPrefix(key, labelPrefix) || key == labelLegacyUID })
+		err = b.saveLabels(ctx, ref, vm)
 	}
-	return classify(t.zone, ignoreAbsent(err))
+	return classify(ref.zone, ignoreAbsent(err))
 }
 
 // claim verifies that vm belongs to the request's Proxy, adopting it if necessary.
-func (b *backend) claim(ctx context.Context, t target, req provider.Request, vm *computepb.Instance) error {
+func (b *backend) claim(ctx context.Context, ref instanceRef, req provider.Request, vm *computepb.Instance) error {
 	if adoptable(vm) {
 		maps.Copy(vm.Labels, b.labels(req))
-		return b.saveLabels(ctx, t, vm)
+		return b.saveLabels(ctx, ref, vm)
 	}
 	if !b.owns(vm) || vm.Labels[labelUID] != req.Owner.UID {
-		return fmt.Errorf("instance %s exists and does not belong to this Proxy; rename or remove it: %w", t.name, provider.ErrPermanent)
+		return fmt.Errorf("instance %s exists and does not belong to this Proxy; rename or remove it: %w", ref.name, provider.ErrPermanent)
 	}
 	return nil
 }
@@ -83,12 +83,12 @@ func (b *backend) owns(vm *computepb.Instance) bool {
 }
 
 func adoptable(vm *computepb.Instance) bool {
-	return vm.Labels[labelUID] == "" && vm.GetName() == provider.InstanceName(vm.Labels[legacyUID])
+	return vm.Labels[labelUID] == "" && vm.GetName() == provider.InstanceName(vm.Labels[labelLegacyUID])
 }
 
-func (b *backend) saveLabels(ctx context.Context, t target, vm *computepb.Instance) error {
+func (b *backend) saveLabels(ctx context.Context, ref instanceRef, vm *computepb.Instance) error {
 	op, err := b.instances.SetLabels(ctx, &computepb.SetLabelsInstanceRequest{
-		Project: t.project, Zone: t.zone, Instance: t.name,
+		Project: ref.project, Zone: ref.zone, Instance: ref.name,
 		InstancesSetLabelsRequestResource: &computepb.InstancesSetLabelsRequest{Labels: vm.Labels, LabelFingerprint: vm.LabelFingerprint},
 	})
 	if asAPIError(err).code == "conditionNotMet" {
@@ -97,5 +97,5 @@ func (b *backend) saveLabels(ctx context.Context, t target, vm *computepb.Instan
 	if err != nil {
 		return err
 	}
-	return b.await(ctx, t, op.Proto())
+	return b.await(ctx, ref, op.Proto())
 }
