@@ -59,9 +59,9 @@ func findExit(ctx context.Context, t Target, attempts []attempt) (seen echoed, w
 		}
 		return resp.echoed(), fmt.Sprintf("exit address unknown: %s %s; %s", origin(u), got, remedy)
 	}
-	for _, resp := range attempts {
-		if resp.Verdict.OK() {
-			e := resp.response.echoed()
+	for _, a := range attempts {
+		if a.Verdict.OK() {
+			e := a.response.echoed()
 			seen = echoed{cmp.Or(seen.exit, e.exit), cmp.Or(seen.leak, e.leak)}
 		}
 	}
