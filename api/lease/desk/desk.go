@@ -70,8 +70,8 @@ type state struct {
 	engine *lease.Engine
 	// why is the reason that there is no engine.
 	why error
-	// leads is true if there is no engine because this process is loading it or has shut down. Requests are
-	// then not directed to another leader.
+	// leads is true while this process loads its engine, and after it has shut down. In both cases Desk.Engine
+	// does not direct requests to another leader.
 	leads bool
 }
 
@@ -124,7 +124,7 @@ func (d *Desk) Remove(uid string) {
 }
 
 // Synced declares that Put has been called for every existing proxy. The engine grants nothing before this
-// call. After it, the engine drops the state of any other proxy.
+// call. Afterwards it drops the journaled state of all other proxies, once a grace period has passed.
 func (d *Desk) Synced() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -26,7 +26,7 @@ type noticeKey struct {
 }
 
 // deliverNotices delivers the notices of e until ctx is done or e stops. Failed deliveries are retried, because
-// only the engine knows about a ban. Lease requests never wait for a delivery.
+// only the engine knows that a proxy has reached its ban limit. Lease requests never wait for a delivery.
 func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
 	if d.Notify == nil {
 		return

@@ -71,8 +71,8 @@ func sessionSettings(o Options) map[string]string {
 		"tcp_keepalives_interval":             milliseconds(o.keepAlive()),
 		"tcp_keepalives_count":                strconv.Itoa(keepAliveCount),
 		"tcp_user_timeout":                    milliseconds(o.keepAlive() * (keepAliveCount + 1)),
-		// Query plans are cached, so a plan chosen while the tables are small must still use the index after
-		// they grow.
+		// Query plans are cached. A table scan that was planned while the tables were small would still be used
+		// after they have grown, so force index scans.
 		"enable_seqscan":    "off",
 		"enable_bitmapscan": "off",
 		"jit":               "off",
@@ -115,8 +115,8 @@ func connectCause(err error) error {
 	return errors.Join(different...)
 }
 
-// disconnect closes a session. If the server is unreachable, it closes the session itself once its TCP
-// keepalives fail.
+// disconnect closes a session. The error is ignored: if the server is unreachable, the server ends the session
+// when its TCP keepalives fail.
 func disconnect(conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -48,7 +48,7 @@ func newJournal(p *Place, conn *pgx.Conn, epoch int64, sent time.Time) *Journal 
 	return j
 }
 
-// Held returns an error once the leader lease may have expired.
+// Held returns an error if the leader lease may have expired, or if the journal has failed or is closed.
 func (j *Journal) Held() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -118,9 +118,9 @@ func (j *Journal) keepRenewing(ctx context.Context) {
 	}
 }
 
-// execFenced runs a statement that includes renewRow. It supplies $1 to $3 for renewRow, followed by more. If
-// this replica has lost the leader row, the statement returns no row and execFenced returns ErrDeposed. Any
-// error fails the journal permanently.
+// execFenced runs a statement that includes renewRow. It supplies the parameters $1 to $3, and the arguments in
+// more become $4 onwards. If this replica has lost the leader row, the statement returns no row and execFenced
+// returns ErrDeposed. Any error fails the journal permanently.
 func (j *Journal) execFenced(ctx context.Context, statement string, more ...any) error {
 	var sent time.Time
 	err := j.call(ctx, func(ctx context.Context) error {
@@ -138,7 +138,8 @@ func (j *Journal) execFenced(ctx context.Context, statement string, more ...any)
 	case err == nil:
 		j.sent = sent
 	case j.failure == nil:
-		// The outcome is unknown; the next leader reads it from the database.
+		// The statement may have been committed despite the error, so stop writing. The next leader loads the
+		// actual state from the database.
 		j.failure = err
 	}
 	return err

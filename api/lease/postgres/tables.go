@@ -37,7 +37,7 @@ const checkTablesSQL = `SELECT to_regnamespace($1) IS NOT NULL, to_regclass($1 |
 // lock_not_available if that session is slow.
 var createRaceCodes = []string{"23505", "42P06", "42P07", "42710", lockNotAvailable}
 
-// createTries limits retries after losing a race to create the tables.
+// createTries is the maximum number of attempts to create the tables. Only a lost race is retried.
 const createTries = 5
 
 // ensureTables creates missing tables. It is safe to run in several replicas at once.
