@@ -13,7 +13,8 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// environment adds the proxy variables, including credentials, to base.
+// environment returns base plus the variables for the command of `lease exec`: the proxy URL with its
+// credentials, the lease ID, and the API's URL and token file.
 func (c *connection) environment(base []string, l *client.Lease) []string {
 	proxy := proxyURL(l.Proxy())
 	set := map[string]string{

@@ -74,7 +74,7 @@ func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if err != nil {
 		return err
 	}
-	e.progress.moved(lease)
+	e.progress.printMovedSessions(lease)
 	child := exec.Command(program, args[1:]...) // #nosec G204 -- the user's own command
 	child.Args[0] = args[0]
 	child.Env = e.environment(os.Environ(), lease)

@@ -26,7 +26,8 @@ func (p *progress) retrying(pause time.Duration) {
 	}
 }
 
-// wait prints the waiting message after cli.Quiet, unless stop is called first.
+// wait prints the waiting message after cli.Quiet, unless stop is called first. d is the value of --wait.
+// Nothing is printed if d is shorter than cli.Quiet.
 func (p *progress) wait(d time.Duration) (stop func()) {
 	if d < cli.Quiet {
 		return func() {}
@@ -41,8 +42,8 @@ func (p *progress) wait(d time.Duration) (stop func()) {
 	}
 }
 
-// moved prints each session that changed proxy, and the reason.
-func (p *progress) moved(leases ...*client.Lease) {
+// printMovedSessions prints each session that was moved to another proxy, and the reason.
+func (p *progress) printMovedSessions(leases ...*client.Lease) {
 	for _, l := range leases {
 		if g := l.Grant(); g.SessionMoved != "" {
 			p.print("fairlead: session", g.Session, "moved to", g.Proxy.Namespace+"/"+g.Proxy.Name+":", g.SessionMoved)

@@ -75,7 +75,7 @@ func showFleet(ctx context.Context, list func(context.Context) ([]client.ProxySt
 	t := cli.NewTable(w, "PROXY", "PHASE", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "MESSAGE")
 	ready, leases := 0, 0
 	for _, p := range proxies {
-		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), load(p), cooldowns(p), printable(p.Message))
+		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), leaseUsage(p), cooldowns(p), printable(p.Message))
 		leases += p.ActiveLeases
 		if p.Lendable {
 			ready++
@@ -150,7 +150,7 @@ func (r proxyReport) print(w io.Writer) error {
 	t.Row("Exit IP:", r.ExitIP)
 	t.Row("Latency:", latency(r.ProxyStatus))
 	t.Row("Attributes:", printable(strings.Join(attributes, ",")))
-	t.Row("Leases:", load(r.ProxyStatus))
+	t.Row("Leases:", leaseUsage(r.ProxyStatus))
 	t.Row("Cooldowns:", strconv.Itoa(len(r.Cooldowns)))
 	if len(r.Leases) > 0 {
 		t.Row()
@@ -200,7 +200,9 @@ func latency(p client.ProxyStatus) string {
 	return fmt.Sprintf("%dms", p.LatencyMillis)
 }
 
-func load(p client.ProxyStatus) string { return fmt.Sprintf("%d/%d", p.ActiveLeases, p.MaxLeases) }
+func leaseUsage(p client.ProxyStatus) string {
+	return fmt.Sprintf("%d/%d", p.ActiveLeases, p.MaxLeases)
+}
 
 // printable replaces control characters with spaces, because text from proxies and vendor lists is untrusted
 // and could manipulate the terminal.
