@@ -152,7 +152,7 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 }
 
 // acquireWithCredentials acquires leases and reads their credentials. It skips proxies whose credentials are
-// unusable, so that one broken Secret does not fail requests for a whole pool.
+// unusable, so that one broken Secret does not fail requests that other proxies can serve.
 func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
 	s.fleet.noteRequest(req.Selector)
 	deadline := s.Clock.Now().Add(req.Wait)
@@ -200,4 +200,4 @@ type unusableError struct {
 }
 
 // Unwrap returns the NoMatchError.
-func (r *unusableError) Unwrap() error { return r.NoMatchError }
+func (e *unusableError) Unwrap() error { return e.NoMatchError }

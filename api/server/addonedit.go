@@ -18,7 +18,8 @@ import (
 const (
 	// gitTimeout bounds the fetch and push of one request.
 	gitTimeout = time.Minute
-	// maxDefinitionBody fits a definition of 1 MiB after JSON escaping.
+	// maxDefinitionBody limits the body of every PUT request. It fits a definition of 1 MiB after JSON
+	// escaping.
 	maxDefinitionBody = 2 << 20
 )
 
@@ -45,11 +46,11 @@ func (s *server) gitRoutes(r chi.Router) {
 	r.Get("/v1/catalog", s.withAddons(getCatalog))
 	r.Get("/v1/gitsyncs", s.withAddons(listGitSyncs))
 	r.Post("/v1/gitsyncs/{name}/sync", s.withAddons(s.syncGit))
-	r.Put("/v1/addons/{name}", s.withAddons(inGit(putAddon)))
-	r.Patch("/v1/addons/{name}", s.withAddons(inGit(patchAddon)))
-	r.Post("/v1/addons/{name}/rollback", s.withAddons(inGit(rollbackAddon)))
-	r.Get("/v1/addons/{name}/definition", s.withAddons(inGit(getDefinition)))
-	r.Get("/v1/addons/{name}/revisions", s.withAddons(inGit(getRevisions)))
+	r.Put("/v1/addons/{name}", s.withAddons(withGitRequest(putAddon)))
+	r.Patch("/v1/addons/{name}", s.withAddons(withGitRequest(patchAddon)))
+	r.Post("/v1/addons/{name}/rollback", s.withAddons(withGitRequest(rollbackAddon)))
+	r.Get("/v1/addons/{name}/definition", s.withAddons(withGitRequest(getDefinition)))
+	r.Get("/v1/addons/{name}/revisions", s.withAddons(withGitRequest(getRevisions)))
 }
 
 // bodyLimit returns the largest request body that a route accepts, in bytes.
@@ -63,8 +64,8 @@ func bodyLimit(r *http.Request) int64 {
 	return maxBody
 }
 
-// inGit adapts a handler that reads or commits the definition named in the path.
-func inGit[T any](h func(*http.Request, *Addons, gitops.Request) (T, error)) addonHandler {
+// withGitRequest adapts a handler that reads or commits the definition named in the path.
+func withGitRequest[T any](h func(*http.Request, *Addons, gitops.Request) (T, error)) addonHandler {
 	return func(w http.ResponseWriter, r *http.Request, a *Addons) error {
 		err := noParameters(r.URL.Query(), "this route")
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {

@@ -63,7 +63,7 @@ func getObject(w http.ResponseWriter, r *http.Request, a *Addons) error {
 
 // inspect calls read if the add-on in the path exists.
 func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx context.Context, addon string) error) error {
-	addon, err := a.named(r)
+	addon, err := a.cachedAddon(r)
 	if err != nil {
 		return err
 	}

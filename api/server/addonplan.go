@@ -79,7 +79,7 @@ func (s *server) getPlan(w http.ResponseWriter, r *http.Request, a *Addons) erro
 	if err != nil {
 		return err
 	}
-	addon, err := a.named(r)
+	addon, err := a.cachedAddon(r)
 	if err != nil {
 		return err
 	}

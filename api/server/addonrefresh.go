@@ -20,14 +20,14 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	if err := operatorOnly(r, "refresh add-ons"); err != nil {
 		return err
 	}
-	before, err := a.named(r)
+	before, err := a.cachedAddon(r)
 	if err != nil {
 		return err
 	}
 	// If a requested reconcile is still pending, only wait for it. Requesting another on every attempt would
 	// keep the status of a slow add-on from ever becoming current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
-	pending := refreshed && !a.observed(r.Context(), before)
+	pending := refreshed && !a.statusIsCurrent(r.Context(), before)
 	if !pending {
 		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 		defer cancel()
@@ -42,19 +42,19 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	return nil
 }
 
-// awaitReconcile polls the cache for up to refreshTimeout. It returns true once the cached Addon satisfies
-// changed, which detects the caller's write, and its status is up to date.
-func (a *Addons) awaitReconcile(ctx context.Context, addon *addons.Addon, changed func(*addons.Addon) bool) bool {
+// awaitReconcile polls the cache for up to refreshTimeout. It returns true once the cached Addon contains the
+// caller's write and its status is up to date. hasWrite reports whether an Addon contains that write.
+func (a *Addons) awaitReconcile(ctx context.Context, addon *addons.Addon, hasWrite func(*addons.Addon) bool) bool {
 	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, refreshTimeout, false, func(ctx context.Context) (bool, error) {
 		var latest addons.Addon
 		err := a.Cache.Get(ctx, client.ObjectKeyFromObject(addon), &latest)
-		return err == nil && changed(&latest) && a.observed(ctx, &latest), err
+		return err == nil && hasWrite(&latest) && a.statusIsCurrent(ctx, &latest), err
 	})
 	return err == nil
 }
 
-// observed reports whether the status reflects the Addon's current inputs.
-func (a *Addons) observed(ctx context.Context, addon *addons.Addon) bool {
+// statusIsCurrent reports whether the status reflects the Addon's current inputs.
+func (a *Addons) statusIsCurrent(ctx context.Context, addon *addons.Addon) bool {
 	ready := map[string]bool{}
 	for _, d := range addon.Spec.DependsOn {
 		var dependency addons.Addon

@@ -22,9 +22,9 @@ import (
 type Addons struct {
 	// Cache reads Addon objects.
 	Cache client.Reader
-	// Objects reads and writes Addon objects without a cache.
+	// Objects reads and writes Addons, and patches GitSyncs, without a cache.
 	Objects remove.Client
-	// Sets reads stored plans.
+	// Sets reads stored plans and signs approvals.
 	Sets Sets
 	// Inspector reads the live objects of add-ons. Without it, their routes answer 503.
 	Inspector Inspector
@@ -53,7 +53,7 @@ var ErrNoPlan = errors.New("the plan is no longer stored")
 // errUnknownAddon means that the Addon in the path does not exist.
 var errUnknownAddon = errors.New("there is no such add-on")
 
-// addonReadTimeout bounds a read from a cache that may not have synced yet.
+// addonReadTimeout bounds a read from the Kubernetes API, or from a cache that may not have synced yet.
 const addonReadTimeout = 5 * time.Second
 
 // addonHandler serves a caller that may view add-ons. It writes a response or returns an error.
@@ -106,8 +106,8 @@ func (a *Addons) list(ctx context.Context) ([]addons.Addon, error) {
 	return l.Items, nil
 }
 
-// named returns the Addon in the path from the cache.
-func (a *Addons) named(r *http.Request) (*addons.Addon, error) {
+// cachedAddon returns the Addon in the path from the cache.
+func (a *Addons) cachedAddon(r *http.Request) (*addons.Addon, error) {
 	return readAddon(r, a.Cache)
 }
 
@@ -161,7 +161,7 @@ func (s *server) getAddon(w http.ResponseWriter, r *http.Request, a *Addons) err
 	if err := noParameters(r.URL.Query(), "GET /v1/addons/{name}"); err != nil {
 		return err
 	}
-	addon, err := a.named(r)
+	addon, err := a.cachedAddon(r)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,8 @@ type Scope string
 
 // The scopes that a token can have.
 const (
-	// ScopeCrawler allows viewing proxies, and viewing and changing the token's own leases.
+	// ScopeCrawler allows viewing proxies and metrics, viewing and changing the token's own leases, and calling
+	// the gateway routes.
 	ScopeCrawler Scope = "crawler"
 	// ScopeOperator allows every request.
 	ScopeOperator Scope = "operator"
@@ -62,8 +63,8 @@ func operatorOnly(r *http.Request, what string) error {
 	return nil
 }
 
-// authenticate admits requests whose token is valid for their method. If authentication is
-// disabled, every caller is an operator.
+// authenticate requires a valid token. Methods other than GET and HEAD also require the crawler or operator
+// scope. Handlers make any further checks. If authentication is disabled, every caller is an operator.
 func (s *server) authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who := callerOf(r)

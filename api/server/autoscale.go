@@ -56,7 +56,8 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 	}, autoscaleInterval)
 }
 
-// desiredSize returns the number of members that the current demand requires.
+// desiredSize returns the number of members that the current demand requires, up to spec.autoscale.max. If
+// requested is true (see knownPool), the demand is at least one lease.
 func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
 	leases, perMember := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {
@@ -71,20 +72,20 @@ type sizeHistory map[int32]time.Time
 // observe records that size is needed now. It returns the updated history and the size to scale to: the largest
 // size needed within idleAfter, clamped to the pool's min and max. On the first observation the pool's current
 // size also counts as needed, so that an API restart does not cause an early scale-down.
-func (n sizeHistory) observe(pool *crawl.ProxyPool, size int32, now time.Time) (sizeHistory, int32) {
-	if n == nil {
-		n = sizeHistory{pool.Size(): now}
+func (h sizeHistory) observe(pool *crawl.ProxyPool, size int32, now time.Time) (sizeHistory, int32) {
+	if h == nil {
+		h = sizeHistory{pool.Size(): now}
 	}
-	n[size] = now
+	h[size] = now
 	limits := pool.Spec.Autoscale
-	for earlier, at := range n {
+	for earlier, at := range h {
 		if now.Sub(at) >= crawl.DurationOr(limits.IdleAfter, defaultIdleAfter) {
-			delete(n, earlier)
+			delete(h, earlier)
 		} else {
 			size = max(size, earlier)
 		}
 	}
-	return n, min(max(size, limits.Min), limits.Max)
+	return h, min(max(size, limits.Min), limits.Max)
 }
 
 // scale sets the pool's replicas. It fails with a conflict if the cached pool is stale.

@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// cooldownView is a cooldown in a response. It excludes a proxy from leases for one target.
+// cooldownView is a cooldown in a response. A cooldown excludes a proxy from leases for one target, or for
+// lease.AllTargets.
 type cooldownView struct {
 	// Target is empty if the cooldown applies to leases that name no target.
 	Target  string       `json:"target"`
@@ -24,8 +25,8 @@ type cooldownView struct {
 type cooldownRequest struct {
 	Target  string `json:"target"`
 	Seconds int64  `json:"seconds"`
-	// Strikes, if positive, records the cooldown as a ban, and sets the count of consecutive bans to this
-	// value.
+	// Strikes, if positive, records the cooldown as a ban, and raises the count of consecutive bans to at
+	// least this value.
 	Strikes int `json:"strikes"`
 }
 
@@ -75,7 +76,8 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 	respond(w, r, http.StatusCreated, cooldownOf(c))
 }
 
-// clearCooldowns clears the cooldowns of one proxy, for one target or for all.
+// clearCooldowns clears one proxy's cooldown for the target in the query. Without a target, it clears all of
+// the proxy's cooldowns.
 func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var target *string
 	err := operatorOnly(r, "clear cooldowns")

@@ -86,9 +86,9 @@ func bodyTooLarge(err *http.MaxBytesError) *httpError {
 
 const mediaType = "application/json"
 
-// contentTypeOf treats the default content types of curl, fetch and similar clients as JSON if
-// the request has a bearer token. Without one it does not: a web page can make a browser send
-// those types to another origin, but cannot add an Authorization header.
+// contentTypeOf returns the content type of r. If r has a bearer token, the default types of curl, fetch and
+// similar clients count as JSON. Requiring the token prevents cross-site request forgery: a web page can make a
+// browser send those types to another origin, but cannot add an Authorization header.
 func contentTypeOf(r *http.Request) string {
 	contentType := r.Header.Get("Content-Type")
 	switch kind, _, _ := strings.Cut(contentType, ";"); kind {
@@ -189,7 +189,7 @@ func pathParam(r *http.Request, name string) string {
 
 const maxName = 253
 
-// checkName validates an attribute or session name.
+// checkName validates a name or ID that a client chooses, such as an attribute or session name. It accepts "".
 func checkName(field, value string) error {
 	switch {
 	case len(value) > maxName:

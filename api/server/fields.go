@@ -24,7 +24,8 @@ func explainUnknownFields(found []error, v any) error {
 	return errors.Join(explained...)
 }
 
-// siblingFields returns the sorted field names of the object in t that contains path, such as tokens[0].scope.
+// siblingFields returns the sorted JSON names of the fields that are valid at the last element of path,
+// starting from type t. For example, for tokens[0].scope it returns the fields of an entry of tokens.
 func siblingFields(t reflect.Type, path string) []string {
 	names := strings.Split(path, ".")
 	for _, name := range names[:len(names)-1] {

@@ -23,8 +23,8 @@ type Informers interface {
 	GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (cache.Informer, error)
 }
 
-// candidateSink receives changes to the set of leasable proxies. Its methods must not call back into the fleet,
-// which holds its lock during Put and Remove.
+// candidateSink receives every change to a proxy, whether or not the proxy is leasable. Its methods must not
+// call back into the fleet, which holds its lock during Put and Remove.
 type candidateSink interface {
 	Put(lease.Candidate)
 	Remove(uid string)
@@ -38,14 +38,14 @@ type fleet struct {
 	// describe converts a Proxy for the desk.
 	describe func(*crawl.Proxy) lease.Candidate
 
-	// mu is held while the desk is updated, so that readers never see an object, such as a Draining one, that
-	// is newer than the engine's view.
+	// mu is held while the desk is updated, so that readers never see a Proxy that is newer than the engine's
+	// view. For example, a Proxy is not shown as Draining while the engine still grants leases on it.
 	mu     sync.RWMutex
 	byUID  map[string]*crawl.Proxy
 	byName map[client.ObjectKey]*crawl.Proxy
 	synced bool
-	// verdicts holds each pool's probe verdicts, keyed by their Secret. awaiting holds the unmodified cache
-	// objects of the members that the verdicts apply to.
+	// verdicts holds each pool's probe results, keyed by the Secret that stores them. awaiting holds the pool
+	// members whose status has no probe result yet, as they are in the cache, without a verdict applied.
 	verdicts map[client.ObjectKey]probestate.Verdicts
 	awaiting map[types.UID]*crawl.Proxy
 

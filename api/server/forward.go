@@ -102,8 +102,8 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 	f.proxy.ServeHTTP(w, withValue(r.WithContext(ctx), forwardingKey{}, forwarding{target, stopWatch}))
 }
 
-// responseTimeout returns how long to wait for the leader's response to r. Every lease request is allowed an
-// extra maxWait, because this replica does not parse the body and so does not know its waitSeconds.
+// responseTimeout returns how long to wait for the leader's response to r. Every request to acquire leases gets
+// an extra maxWait, because this replica does not parse the body and so does not know its waitSeconds.
 func responseTimeout(r *http.Request) time.Duration {
 	if r.Method == http.MethodPost && r.URL.Path == leasesPath {
 		return forwardTimeout + maxWait
@@ -115,16 +115,16 @@ func rewrite(p *httputil.ProxyRequest) {
 	if e, ok := p.In.Context().Value(forwardingKey{}).(forwarding); ok {
 		p.SetURL(e.leader)
 	}
-	// Restore the key if the client listed it in its Connection header, which strips it as hop-by-hop. The
-	// request must not lose its idempotency.
+	// ReverseProxy strips the headers that the client lists in its Connection header. Restore the
+	// Idempotency-Key in case it was listed, so that the request stays idempotent.
 	if key, ok := p.In.Header[keyHeader]; ok {
 		p.Out.Header[keyHeader] = key
 	}
 	propagation.TraceContext{}.Inject(p.In.Context(), propagation.HeaderCarrier(p.Out.Header))
 	p.Out.Header.Set(forwardedHeader, "1")
 	p.Out.Header.Set(requestIDHeader, requestID(p.In.Context()))
-	// net/http retries requests that it considers idempotent on a new connection: those without a body and
-	// those with an Idempotency-Key. A body that cannot be rewound prevents the retry.
+	// If a reused connection fails, net/http may resend a request, such as a GET or one with an
+	// Idempotency-Key. Prevent that by giving every request a body that cannot be rewound.
 	p.Out.GetBody = nil
 	if p.Out.Body == nil || p.Out.Body == http.NoBody {
 		p.Out.Body = io.NopCloser(strings.NewReader(""))

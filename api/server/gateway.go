@@ -86,7 +86,9 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 }
 
 // refuseOrder writes the error response for a reservation request. It marks the error as final, which tells the
-// gateway not to retry, if no proxy matches and no pool could scale up to match.
+// gateway not to retry, in two cases:
+//   - The session is bound to a proxy that does not match the request.
+//   - No proxy matches, and no matching pool is waiting for its first member.
 func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
 	none, ok := errors.AsType[*lease.NoMatchError](err)
 	if !ok || none.Considered > 0 {
@@ -157,7 +159,9 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		return
 	}
 	if update.Snapshot {
-		update.Bans = s.Targets.banRules() // each reload of the targets file sets the engine's budgets, which triggers a snapshot
+		// Sending the ban rules only with snapshots is enough. Each reload of the targets file calls
+		// Engine.SetBudgets, which triggers a snapshot.
+		update.Bans = s.Targets.banRules()
 	}
 	respond(w, r, http.StatusOK, update)
 }

@@ -29,8 +29,9 @@ func hashToken(plain string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// EnsureOperatorToken ensures that plainPath holds a token that the file at tokensPath lists with
-// the operator scope. It preserves existing tokens and is safe to repeat after a crash.
+// EnsureOperatorToken ensures that plainPath holds a token, and that the tokens file at tokensPath lists it. An
+// unlisted token is added with the name "operator" and the operator scope, and replaces any entry of that name.
+// Other entries are preserved. The call is safe to repeat after a crash.
 func EnsureOperatorToken(tokensPath, plainPath string) error {
 	plain, err := os.ReadFile(filepath.Clean(plainPath))
 	token := trimToken(string(plain))

@@ -13,8 +13,8 @@ type Teller interface {
 	Lease(ctx context.Context, ref wire.ProxyRef) error
 }
 
-// Notify forwards an event from the lease engine to the proxy's workflow. Bans are always forwarded; the end of
-// the last lease is forwarded only while the proxy is draining.
+// Notify forwards a notice from the lease engine to the proxy's workflow. It drops the notice if the Proxy no
+// longer exists. A notice that the last lease has ended is also dropped unless the proxy is draining.
 func (a *API) Notify(ctx context.Context, n lease.Notice) error {
 	if p := a.server.fleet.get(n.Proxy.UID); p == nil || !n.Banned && !draining(p) {
 		return nil

@@ -10,8 +10,8 @@ import (
 const messageNoFleet = "the API has not been able to read the Kubernetes API since it started, so it only renews and releases leases; retry later"
 
 // WithoutKubernetes returns the handler to serve when the Kubernetes API is unavailable and Watch has not been
-// called. It serves /healthz and the leases in the journal. Routes that need cluster state respond with 503,
-// because they would otherwise describe an empty cluster.
+// called. Clients can still renew and release the leases in the journal, and /healthz succeeds. Routes that
+// need cluster state respond with 503, because they would otherwise describe an empty cluster.
 func (a *API) WithoutKubernetes() http.Handler {
 	refusal := identify(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		code := "unavailable"

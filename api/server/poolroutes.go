@@ -186,9 +186,9 @@ func (s *server) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	return poolViewOf(pool), nil
 }
 
-// scaleAs sets the pool's replicas, and records who in an annotation for the activity timeline. The chart's
-// RBAC rules allow that patch only in the namespaces that the API imports lists into. In other namespaces,
-// scaleAs uses the scale subresource and does not record the caller.
+// scaleAs patches the pool's replicas, and records the caller's name in an annotation for the activity
+// timeline. The chart's RBAC rules allow that patch only in the namespaces that the API imports lists into. In
+// other namespaces, scaleAs uses the scale subresource and does not record the caller.
 func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size int32, who string) error {
 	by, _ := json.Marshal(timeline.ScaledBy(pool, size, who)) // cannot fail for a string
 	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":{%q:%s}},"spec":{"replicas":%d}}`, pool.UID, timeline.AnnotationScaledBy, by, size)
@@ -213,7 +213,8 @@ func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult,
 		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
 		RotatingRemedy: "import it as a rotating pool", Who: callerOf(r).name,
 	}
-	// If the request names no scheme, an existing pool keeps its own, so the preview must use it too.
+	// An existing pool keeps its scheme if the request names none. Parse the list with that scheme, so that the
+	// preview matches the result.
 	var pool crawl.ProxyPool
 	if s.Pools.Client.Get(r.Context(), client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, &pool) == nil && pool.Spec.List != nil {
 		i.Scheme = cmp.Or(i.Scheme, string(pool.Spec.List.Scheme))

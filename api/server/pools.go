@@ -44,9 +44,9 @@ func (a *API) WatchPools(ctx context.Context, informers Informers) error {
 	return nil
 }
 
-// watchObjects calls set for each change to an object of the same kind as blank.
-func watchObjects[O client.Object](ctx context.Context, informers Informers, blank O, set func(o O, exists bool)) error {
-	informer, err := informers.GetInformer(ctx, blank)
+// watchObjects calls set for each change to an object of the same kind as prototype.
+func watchObjects[O client.Object](ctx context.Context, informers Informers, prototype O, set func(o O, exists bool)) error {
+	informer, err := informers.GetInformer(ctx, prototype)
 	if err != nil {
 		return err
 	}

@@ -33,8 +33,8 @@ type proxyView struct {
 	ExitIP        string            `json:"exitIP,omitempty"`
 	ActiveLeases  int               `json:"activeLeases"`
 	MaxLeases     int               `json:"maxLeases"`
-	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists the ones that end
-	// last.
+	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists up to
+	// maxListedCooldowns of them, starting with the one that ends last.
 	CoolingDown     int            `json:"coolingDown,omitempty"`
 	ActiveCooldowns []cooldownView `json:"activeCooldowns,omitempty"`
 }
@@ -44,7 +44,8 @@ type proxyDetails struct {
 	proxyView
 
 	Cooldowns []cooldownView `json:"cooldowns"`
-	// Bans counts the recent bans reported for the proxy's address.
+	// Bans counts the bans reported for the proxy's address within spec.replacement.bans.window. It stops at
+	// the ban limit, and is 0 if no limit is set.
 	Bans int `json:"bans"`
 }
 

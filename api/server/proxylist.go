@@ -20,9 +20,9 @@ type proxyList struct {
 	Summary *proxySummary `json:"summary,omitempty"`
 }
 
-// proxySummary describes the proxies in a filter's scope.
+// proxySummary describes the proxies in a filter's scope (see proxyFilter).
 type proxySummary struct {
-	// Matches counts the proxies on all pages.
+	// Matches counts the proxies that pass the whole filter, on all pages.
 	Matches      int                 `json:"matches"`
 	Phases       map[crawl.Phase]int `json:"phases"`
 	CoolingDown  int                 `json:"coolingDown"`
@@ -95,7 +95,7 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 			continue
 		}
 		v, active := viewOf(p, counts[string(p.UID)]), cooldowns[string(p.UID)]
-		summary.Phases[v.state()]++
+		summary.Phases[v.effectivePhase()]++
 		summary.CoolingDown += min(len(active), 1)
 		if summary.ActiveLeases += v.ActiveLeases; v.Lendable {
 			summary.Capacity += v.MaxLeases
@@ -122,7 +122,7 @@ func (f proxyFilter) inScope(p *crawl.Proxy) bool {
 }
 
 func (f proxyFilter) matches(v *proxyView, active []lease.Cooldown) bool {
-	state := v.state()
+	state := v.effectivePhase()
 	attention := len(active) > 0 || slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseDraining, crawl.PhaseWaiting}, state)
 	return (f.phase == "" || f.phase == state) && (f.attention == nil || *f.attention == attention) &&
 		f.matchesCooldowns(active) && (len(f.search) == 0 || f.search.matches(v.searchText(active)))
@@ -138,8 +138,9 @@ func (f proxyFilter) matchesCooldowns(active []lease.Cooldown) bool {
 	return slices.ContainsFunc(active, func(c lease.Cooldown) bool { return c.Target == f.cooldown || c.Target == lease.AllTargets })
 }
 
-// state is the phase, corrected by probe results that the status does not reflect yet.
-func (v *proxyView) state() crawl.Phase {
+// effectivePhase returns the phase that filters and summaries use. A Ready proxy that fails its probes counts
+// as Unhealthy, and a proxy without a phase as Pending.
+func (v *proxyView) effectivePhase() crawl.Phase {
 	if v.Phase == crawl.PhaseReady && !v.Healthy {
 		return crawl.PhaseUnhealthy
 	}

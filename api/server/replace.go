@@ -25,12 +25,12 @@ type Objects interface {
 }
 
 const (
-	// valueTime and valueChars define the unique prefix of a replace annotation value: a timestamp and random
-	// characters.
-	valueTime  = "20060102T150405Z-"
-	valueChars = 8 // 5 random bits each
+	// replaceTimeLayout and replaceRandomChars define the unique prefix of a replace annotation value: a
+	// timestamp and random characters.
+	replaceTimeLayout  = "20060102T150405Z-"
+	replaceRandomChars = 8 // 5 random bits each
 	// maxReason is the number of bytes left for the reason after the prefix and a space.
-	maxReason = crawl.MaxReplaceValue - len(valueTime) - valueChars - len(" ")
+	maxReason = crawl.MaxReplaceValue - len(replaceTimeLayout) - replaceRandomChars - len(" ")
 	// kubeWriteTimeout bounds a write to the Kubernetes API.
 	kubeWriteTimeout = 10 * time.Second
 )
@@ -97,5 +97,5 @@ func (s *server) requestReplacement(r *http.Request, namespace, name string) (*c
 // newReplaceValue returns a unique annotation value. The random suffix keeps two requests in the same second
 // distinct.
 func newReplaceValue(now time.Time) string {
-	return now.UTC().Format(valueTime) + strings.ToLower(rand.Text()[:valueChars])
+	return now.UTC().Format(replaceTimeLayout) + strings.ToLower(rand.Text()[:replaceRandomChars])
 }

@@ -56,8 +56,8 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// recordReport counts and logs an accepted report on l.Target, and requests a probe if the proxy was
-// unreachable.
+// recordReport adds an accepted report on l.Target to the access log and the traffic statistics. It does not
+// count a report that a gateway has already counted. It also requests a probe if the proxy was unreachable.
 func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
 	now, counted := s.Clock.Now(), traffic.Result(result)
 	if result == lease.ResultUnreachable {

@@ -16,7 +16,7 @@ type problem struct {
 	Error     string `json:"error"`
 	Message   string `json:"message"`
 	RequestID string `json:"requestID,omitempty"`
-	// RetryAfterSeconds repeats the Retry-After header. It is set if a later retry may succeed.
+	// RetryAfterSeconds, if set, repeats the Retry-After header. Some responses have only the header.
 	RetryAfterSeconds int64 `json:"retryAfterSeconds,omitempty"`
 }
 
@@ -68,8 +68,8 @@ func notFound(w http.ResponseWriter, r *http.Request) {
 	respondError(w, r, http.StatusNotFound, "not_found", "no route for "+r.URL.Path+"; see GET /openapi.yaml")
 }
 
-// methodNotAllowed replaces chi's 405 handler with one that lists the allowed methods in JSON. chi also calls
-// it for an unknown method on any path, so it may respond with 404.
+// methodNotAllowed returns a 405 handler that lists the allowed methods in JSON. The handler responds with 404
+// if the path has no route, because chi calls it for an unknown method on any path.
 func methodNotAllowed(routes chi.Routes) http.HandlerFunc {
 	methods := []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 	return func(w http.ResponseWriter, r *http.Request) {

@@ -16,7 +16,8 @@ import (
 // loginTimeout bounds a read from the Secret cache, which blocks until it has synced.
 const loginTimeout = 30 * time.Second
 
-// candidate describes p to the engine. For a rotating proxy it reads the placeholders of its login.
+// candidate is like candidateOf, but also sets Managed, Rotating and Placeholders. It reads the placeholders
+// from the Secret that holds a rotating proxy's credentials.
 func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	c := candidateOf(p)
 	c.Managed = p.Spec.Mode != crawl.ModeExternal
@@ -25,7 +26,8 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
 	defer cancel()
-	// A proxy whose login is unreadable is not leased, and its status changes once that is fixed.
+	// The error is ignored, because a proxy with unreadable credentials cannot be leased anyway. Fixing the
+	// Secret changes the Proxy's status, which causes another call to this function.
 	if login, err := secrets.ForProxy(ctx, s.Secrets, p); err == nil && login != nil {
 		c.Placeholders = slices.DeleteFunc(placeholder.Names(login.Username, login.Password), func(name string) bool { return name == placeholder.Session })
 	}
@@ -35,7 +37,7 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 // fillLogins replaces the placeholders in the logins of rotating proxies.
 func (s *server) fillLogins(g granted, terms selector.Terms) {
 	for i, l := range g.Leases {
-		// A lease that was loaded from the journal does not know whether its proxy rotates.
+		// Check the Proxy instead of l.Proxy.Rotating, which the journal does not store.
 		if p, c := s.fleet.get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
 			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit))
 			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}

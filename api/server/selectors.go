@@ -71,23 +71,23 @@ func (s *server) explainSelector(terms selector.Terms) string {
 // attributeValues maps each attribute name to the set of its values.
 type attributeValues map[string]map[string]bool
 
-func (i *attributeValues) add(attributes map[string]string, placeholders []string) {
+func (v *attributeValues) add(attributes map[string]string, placeholders []string) {
 	for name, value := range attributes {
-		i.addValue(name, value)
+		v.addValue(name, value)
 	}
 	for _, name := range placeholders {
-		i.addValue(name, "(any alphanumeric value; cannot be excluded)")
+		v.addValue(name, "(any alphanumeric value; cannot be excluded)")
 	}
 }
 
-func (i *attributeValues) addValue(name, value string) {
-	if *i == nil {
-		*i = attributeValues{}
+func (v *attributeValues) addValue(name, value string) {
+	if *v == nil {
+		*v = attributeValues{}
 	}
-	if (*i)[name] == nil {
-		(*i)[name] = map[string]bool{}
+	if (*v)[name] == nil {
+		(*v)[name] = map[string]bool{}
 	}
-	(*i)[name][value] = true
+	(*v)[name][value] = true
 }
 
 func listOf[V any](set map[string]V) string {

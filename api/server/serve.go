@@ -19,7 +19,8 @@ const (
 	maxHeader     = 32 << 10
 )
 
-// extendDeadline adds wait to the write timeout of a long-polling request.
+// extendDeadline sets the write deadline to wait plus writeTimeout from now. Call it before a long poll or
+// another slow operation.
 func extendDeadline(w http.ResponseWriter, wait time.Duration) {
 	// The error is ignored: a writer that does not support deadlines cannot time out.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(wait + writeTimeout))

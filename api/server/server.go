@@ -1,5 +1,5 @@
-// Package server implements the HTTP API for proxies, leases and add-ons. It reads from the
-// Kubernetes object cache and never queries a workflow, so it keeps serving while Temporal is
+// Package server implements the HTTP API for proxies, pools, leases and add-ons. It reads their state from
+// Kubernetes and the lease engine and never queries a workflow, so it keeps serving while Temporal is
 // unavailable.
 package server
 

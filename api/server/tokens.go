@@ -71,8 +71,8 @@ func OpenTokens(path string, log *slog.Logger, c clock.PassiveClock) (*Tokens, e
 	return OpenTokensWithDiscovery(path, "", log, c)
 }
 
-// OpenTokensWithDiscovery is like OpenTokens, but also accepts discoveryToken, with the
-// crawler scope, unless it is empty.
+// OpenTokensWithDiscovery is like OpenTokens, but also accepts a non-empty discoveryToken, with the crawler
+// scope. Such a token enables authentication even without a tokens file.
 func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
 	t := &Tokens{file: watched[[]entry]{kind: "tokens file", path: path, parse: readTokens, log: log, clock: c}}
 	if discoveryToken != "" {
@@ -90,7 +90,8 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 	if len(t.file.value) == 0 && t.discovery == nil {
 		return nil, nil
 	}
-	// A file that is truncated later must not disable authentication.
+	// From now on, treat a file without tokens as invalid. If the file is truncated, the previous tokens then
+	// stay in effect, and clients are not locked out.
 	t.file.parse = func(data []byte) ([]entry, error) {
 		entries, err := readTokens(data)
 		if err == nil && len(entries) == 0 {
@@ -111,7 +112,8 @@ func WithSessions(t *Tokens, sessions Sessions) *Tokens {
 	return t
 }
 
-// find looks up a token in constant time. An entry in the file overrides the discovery token.
+// find returns the caller that token identifies. It compares the hashes of API tokens in constant time, and
+// tries console sessions if none matches. An entry in the file overrides the discovery token.
 func (t *Tokens) find(token string) (caller, bool) {
 	hash := sha256.Sum256([]byte(token))
 	var found *entry

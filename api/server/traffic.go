@@ -38,8 +38,8 @@ func (s *server) trafficRoutes(r chi.Router) {
 	r.Get("/v1/sites/{host}", s.onLeader(serveTraffic(s, s.getSite)))
 }
 
-// trafficOf returns the traffic store for e. A new engine means that this replica has become the leader again,
-// and it gets an empty store because the old one misses the traffic that another leader counted in between.
+// trafficOf returns the traffic store for e. Each leadership term has a new engine and starts with an empty
+// store. The previous store would lack the traffic that other leaders counted in between.
 func (s *server) trafficOf(e *lease.Engine) *traffic.Store {
 	s.statistics.mu.Lock()
 	defer s.statistics.mu.Unlock()

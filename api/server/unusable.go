@@ -71,20 +71,21 @@ type skippedProxy struct {
 	until time.Time
 }
 
-// add records err for skipDuration. Proxies that share a Secret get a single entry, so the list stays short.
-func (l *skippedProxies) add(p *crawl.Proxy, err *credentialsError) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.prune()
-	l.entries = append(l.entries, skippedProxy{p, err, l.clock.Now().Add(skipDuration)})
+// add records err for skipDuration. The list stays short, because readCredentials skips all proxies that share
+// a Secret at once and adds only one of them.
+func (s *skippedProxies) add(p *crawl.Proxy, err *credentialsError) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.prune()
+	s.entries = append(s.entries, skippedProxy{p, err, s.clock.Now().Add(skipDuration)})
 }
 
 // find returns the error of one skipped proxy that matches selected, or nil.
-func (l *skippedProxies) find(selected selector.Selector) *credentialsError {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.prune()
-	for _, n := range l.entries {
+func (s *skippedProxies) find(selected selector.Selector) *credentialsError {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.prune()
+	for _, n := range s.entries {
 		if selector.Matches(selected, n.proxy.Spec.Attributes, nil) {
 			return n.err
 		}
@@ -92,9 +93,9 @@ func (l *skippedProxies) find(selected selector.Selector) *credentialsError {
 	return nil
 }
 
-func (l *skippedProxies) prune() {
-	now := l.clock.Now()
-	for len(l.entries) > 0 && !now.Before(l.entries[0].until) {
-		l.entries = l.entries[1:]
+func (s *skippedProxies) prune() {
+	now := s.clock.Now()
+	for len(s.entries) > 0 && !now.Before(s.entries[0].until) {
+		s.entries = s.entries[1:]
 	}
 }
