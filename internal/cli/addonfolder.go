@@ -12,8 +12,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// repository returns the files of the repository that holds the add-on's folder: a working copy with its
-// uncommitted changes, or else a commit.
+// repository returns the files of the repository that holds the add-on's folder. A working copy is read with
+// its uncommitted changes. A bare --repo, or git.repo, is read at git.revision.
 func (r *renderOptions) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	dir := r.repo
 	switch {

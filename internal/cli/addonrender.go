@@ -75,7 +75,7 @@ func (r *renderOptions) runDefinition(ctx context.Context, out, errs io.Writer) 
 	return err
 }
 
-// warner prints a warning about something that the rendered output omits.
+// warner prints a warning that does not stop the render.
 type warner func(format string, args ...any)
 
 func (r *renderOptions) renderAddon(ctx context.Context, a *addons.Addon, warn warner) (string, error) {

@@ -26,7 +26,8 @@ import (
 // annotationUnfinished marks an Addon that is paused until all statuses are restored.
 const annotationUnfinished = "fairlead.example.com/restore-unfinished"
 
-// conflictBackoff retries for longer than the burst of writes that a worker makes to a new object.
+// conflictBackoff retries writes that conflict with a worker's. A worker updates a new object several times in
+// quick succession, and the retries must outlast that.
 var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.7, Jitter: 0.2}
 
 // apply executes the plan. Workers may be running and the restore may be interrupted, so every write leaves the
@@ -126,7 +127,7 @@ func (p *plan) prepare(o *object) *object {
 	annotations := map[string]string{}
 	maps.Copy(annotations, o.GetAnnotations())
 	annotations[annotationRestored] = p.id
-	delete(annotations, origin.Annotation) // this annotation makes workers wait for related objects, which restoreOrder creates first
+	delete(annotations, origin.Annotation) // a stale origin would make workers wait for related objects, but restoreOrder has already created those
 	if o.GroupVersionKind() == kindAddon && annotations[addons.AnnotationPaused] != "true" {
 		annotations[addons.AnnotationPaused], annotations[annotationUnfinished] = "true", "true"
 	}
@@ -140,8 +141,8 @@ func (p *plan) prepare(o *object) *object {
 	return out
 }
 
-// restoreStatus copies the status of the saved object o to live, unless lacksStatus reports that live already
-// has a usable status.
+// restoreStatus copies the status of the saved object o to live. It does nothing if live already has a usable
+// status; see lacksStatus.
 func restoreStatus(ctx context.Context, c client.Client, o, live *object) error {
 	status, ok := o.DeepCopy().Object["status"].(map[string]any)
 	if !ok {
@@ -170,9 +171,9 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
-	// If the saved Proxy has instances and the live one has none, restore the status only while the live Proxy
-	// is still marked as a copy (origin.IsCopy). Otherwise a worker has found that the instance no longer
-	// exists, removed it from the status and reset the origin.
+	// A live Proxy without the saved instances needs the status only until a worker has looked them up. If the
+	// worker finds an instance, it sets status.instanceUID. If the instance no longer exists, it resets the
+	// origin, so that origin.IsCopy is false.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 

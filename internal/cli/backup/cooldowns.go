@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// addressWait is how long a restore waits without progress for the API to report the addresses of restored
-	// proxies.
+	// addressWait is how long a restore waits for the API to report the addresses of restored proxies. The wait
+	// restarts whenever another address appears.
 	addressWait = time.Minute
 	addressPoll = 250 * time.Millisecond
 )

@@ -39,7 +39,7 @@ type file struct {
 	// SystemNamespace holds the release histories.
 	SystemNamespace string    `json:"systemNamespace"`
 	Objects         []*object `json:"objects"`
-	// Cooldowns is nil if the API was unavailable.
+	// Cooldowns is nil if they could not be read from the API, and empty if there were none.
 	Cooldowns []proxyCooldowns `json:"cooldowns"`
 
 	// id is a digest of the content. It is set when the file is read.

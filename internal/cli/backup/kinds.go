@@ -88,8 +88,9 @@ func listOwn(ctx context.Context, c client.Reader) (all []*object, missing []sch
 	return all, missing, nil
 }
 
-// listData returns the Secrets and ConfigMaps in the namespaces of ids. Listing is faster than getting each
-// object, because a long proxy list may have one credentials Secret per proxy.
+// listData lists Secrets and ConfigMaps, once for each combination of kind and namespace in ids. It ignores the
+// names in ids. Listing is faster than getting each object, because a long proxy list may have one credentials
+// Secret per proxy.
 func listData(ctx context.Context, c client.Reader, ids []id) (map[id]*object, error) {
 	found, listed := map[id]*object{}, map[id]bool{}
 	for _, scope := range ids {
@@ -174,7 +175,8 @@ func ofKind(objects []*object, kind schema.GroupVersionKind) []*object {
 	return slices.DeleteFunc(slices.Clone(objects), func(o *object) bool { return o.GroupVersionKind() != kind })
 }
 
-// each calls do for all items in parallel, and stops at the first error.
+// each calls do for all items, several at a time, and returns the first error. That error also cancels the
+// context of the other calls.
 func each[T any](ctx context.Context, items []T, do func(context.Context, T) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)

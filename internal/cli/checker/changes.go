@@ -28,7 +28,8 @@ func objectsOf(a *addon, output source.Output) objects {
 		rendered = append(rendered, hook.Object)
 	}
 	for _, o := range rendered {
-		// Without a cluster, the scope of a kind is unknown, so the default namespace is shown for all.
+		// Without a cluster, the scope of a kind is unknown. Any object without a namespace is therefore shown
+		// in the add-on's namespace, even if it is cluster-scoped.
 		id := o.ID()
 		name := cmp.Or(id.Namespace, a.Definition.Spec.Namespace) + "/" + cmp.Or(id.Name, o.GetGenerateName())
 		all[id.GroupKind.String()+" "+name] = o.DeepCopy().Object
@@ -52,7 +53,8 @@ func printChanges(ctx context.Context, b *strings.Builder, previous, current *tr
 	_, _ = fmt.Fprintf(b, "\nadd-ons that differ from %s: %d\n", current.Against, changed)
 }
 
-// change describes how an add-on changed. Either version may be nil.
+// change describes how an add-on changed, or returns "" if it did not. old is nil for an added add-on, and a is
+// nil for a removed one.
 func (t *tree) change(ctx context.Context, old, a *addon) string {
 	switch {
 	case a == nil:

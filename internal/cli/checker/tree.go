@@ -28,7 +28,8 @@ type tree struct {
 	configMaps []manifest.Object
 }
 
-// addon is a definition and its render. Err also reports a failed render.
+// addon is a definition and its render. Besides an invalid definition, the embedded Err records a failed render
+// or a dependency cycle.
 type addon struct {
 	checkout.File
 	output source.Output
@@ -93,8 +94,8 @@ func (t *tree) renderOne(ctx context.Context, a *addon) (source.Output, error) {
 	if err != nil {
 		return output, err
 	}
-	// Exclude hooks from the check: Argo CD's hooks are still among the objects, and may be duplicated or
-	// unnamed.
+	// Hooks may be duplicated or unnamed, so exclude them from the check. An offline render leaves a folder's
+	// hooks in Set.Objects.
 	return output, manifest.Check(manifest.Set{Objects: slices.DeleteFunc(slices.Clone(output.Set.Objects), func(o manifest.Object) bool {
 		return o.GetAnnotations()["argocd.argoproj.io/hook"]+o.GetAnnotations()["helm.sh/hook"] != ""
 	})})

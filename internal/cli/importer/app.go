@@ -49,7 +49,8 @@ func (r ref) String() string { return r.kind + " " + strings.TrimPrefix(r.namesp
 // object is a Kubernetes object from a file, a render or the cluster.
 type object struct {
 	*unstructured.Unstructured
-	// file is set for an object that was read directly from a file.
+	// file is the file that the object was read from. For a rendered object it is zero, except that a root app
+	// has the file of its entry.
 	file location
 	// owner is the app that deploys the object, if that is known.
 	owner *app
@@ -85,24 +86,27 @@ func (o object) text(fields ...string) string {
 type app struct {
 	ref
 	// object is the app's manifest with its parent's variables substituted. raw is the manifest before
-	// substitution.
+	// substitution. For an app from the cluster, both are the substituted manifest.
 	object, raw object
 	parent      *app
 	children    []*app
 	// deploys lists the apps that this app deploys directly, and deployers the apps that deploy it. Unlike
 	// parent and children, they can represent cycles and multiple parents.
 	deploys, deployers []*app
-	// cluster names the destination cluster, if the input covers several clusters.
+	// cluster names the destination cluster. The name comes from an Application's remote destination or from a
+	// folder, such as clusters/NAME. It is empty if neither gives one.
 	cluster string
-	// contents are the objects that the app is known to deploy, before substitution.
+	// contents are the objects that the app is known to deploy, before substitution. For an app from the
+	// cluster, they have only a kind, a namespace and a name.
 	contents []object
 	// variables are those that a Kustomization substitutes; nil if it substitutes nothing.
 	variables *variables
-	// read holds the files that rendering the app opened.
+	// filesRead holds the files that were opened to render the app.
 	read map[location]bool
 
 	addons []*addon
-	// folder is a Kustomization's add-on, even if it was merged or has no objects of its own.
+	// folderAddon is the add-on for a Kustomization's folder. It stays set when that add-on is removed from
+	// addons, because the HelmReleases in the folder may still need its source and settings.
 	folder *addon
 	// mergedInto is the HelmRelease whose add-on includes this Kustomization's folder.
 	mergedInto *app
@@ -112,7 +116,8 @@ type app struct {
 	// credentials are the Secrets to copy into Fairlead's namespace.
 	credentials []ref
 
-	// selected marks an app to import. abandoned marks one that is in the files but is not deployed.
+	// selected marks an app that the report lists, and that is imported if possible. undeployed marks an app
+	// that is in the files but that nothing deploys; it is never imported.
 	selected, abandoned bool
 	// skipped explains why the app needs no add-on. problems explain why it cannot be imported. notes are
 	// warnings for the report.

@@ -78,7 +78,8 @@ func (im *importer) convertApplication(a *app) {
 	}
 }
 
-// combineSources merges the chart and the folder of an Application that has just these two.
+// combineSources merges the two add-ons of an Application if one is a chart and the other a folder. An add-on
+// has one git source, so if both use git, they must use the same repository and revision.
 func (a *app) combineSources() {
 	if a.kind != kindApplication || len(a.addons) != 2 || a.addons[0].chart == a.addons[1].chart {
 		return
@@ -98,7 +99,7 @@ func (a *app) combineSources() {
 	a.addons = []*addon{chart}
 }
 
-// remoteCluster names the destination, unless it is the cluster that Argo CD runs in.
+// remoteCluster returns the name of the destination cluster, or "" for the cluster that Argo CD runs in.
 func (spec *argoSpec) remoteCluster() string {
 	to := spec.Destination
 	if server, err := url.Parse(to.Server); err == nil && !strings.HasPrefix(server.Hostname(), "kubernetes.default") {

@@ -74,8 +74,9 @@ func (c *sourceConverter) helm(r repository) {
 	c.valueFiles(r)
 }
 
-// valueFiles converts the source's values files to spec.valuesFiles. An add-on has only one repository, so
-// values from any other are copied into the definition.
+// valueFiles converts the source's values files to spec.valuesFiles. An add-on has only one repository and
+// revision, so the values of a file from any other are copied into the definition. The files after it are
+// copied too, to preserve their precedence.
 func (c *sourceConverter) valueFiles(chart repository) {
 	d := c.addon
 	var copied map[string]any

@@ -150,7 +150,8 @@ func (c *sourceConverter) argoRepository(s argoSource) repository {
 }
 
 // argoCredentials returns the Secret that Argo CD uses for a repository: the repository's own Secret, or else
-// the credential template with the longest matching URL prefix.
+// the credential template with the longest matching URL prefix. The ref is zero if there is none, and always
+// with -f.
 func (c *sourceConverter) argoCredentials(url string) (best ref) {
 	if c.live == nil {
 		return ref{}
@@ -235,7 +236,7 @@ func parseImage(text string) (image addons.Image) {
 }
 
 // expandEnv replaces the variables of Argo CD's build environment. Unknown variables become empty, as they do
-// in Argo CD.
+// in Argo CD. It refuses the app if text uses ARGOCD_APP_REVISION* or KUBE_*.
 func (c *sourceConverter) expandEnv(text string) string {
 	known := map[string]string{
 		"$": "$", "ARGOCD_APP_NAME": c.app.name, "ARGOCD_APP_NAMESPACE": c.spec.Destination.Namespace, "ARGOCD_APP_PROJECT_NAME": c.spec.Project,

@@ -50,8 +50,8 @@ func (im *importer) artifact(a *app, artifact ref, folder string) (repository, b
 	return repository{}, false
 }
 
-// generators returns the ArtifactGenerators of a namespace. Those whose files are nearest to the app's file
-// come first.
+// generators returns the ArtifactGenerators of a namespace, in order of preference: those in the cluster, those
+// that a's tree deploys, and then those in the scanned files, nearest to the root app's file first.
 func (im *importer) generators(a *app, namespace string) []object {
 	var all []object
 	if im.live != nil {

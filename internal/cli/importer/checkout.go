@@ -25,7 +25,8 @@ var (
 type checkout struct {
 	dir   string
 	files fs.FS
-	// urls name the repository: its remotes, or else the URL that its apps use for it.
+	// urls are the URLs of the repository's remotes. If the apps use none of them, guessURL may prepend
+	// another.
 	urls []string
 	// head holds the checked-out branch and commit.
 	head []string

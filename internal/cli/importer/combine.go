@@ -49,8 +49,9 @@ func sameRepository(chart, folder *addons.GitSource) bool {
 	return chart == nil || chart.Repo == folder.Repo && chart.Revision == folder.Revision
 }
 
-// canMerge reports whether one add-on can hold both the chart and the folder. Patches, pruning and
-// substitution would apply to both.
+// canMerge reports whether one add-on can hold both the chart of HelmRelease a and its parent's folder. An
+// add-on's patches, pruning, suspension and substitution apply to all of its objects, so the chart and the
+// folder must agree on them.
 func canMerge(a *app, d, folder *addon) bool {
 	parent := a.parent
 	return len(parent.children) == 1 && len(parent.addons) == 1 && parent.selected == a.selected &&
@@ -58,7 +59,8 @@ func canMerge(a *app, d, folder *addon) bool {
 		(parent.variables == nil || parent.variables.appliesTo(a.raw))
 }
 
-// include adds the git folder of the add-on folder to d, which is a chart's add-on.
+// include adds another add-on's git folder, with its kustomize, substitution and decryption settings, to the
+// chart add-on d.
 func (d *addon) include(folder *addon) {
 	if git := *folder.Spec.Source.Git; d.Spec.Source.Git == nil {
 		d.Spec.Source.Git = &git
@@ -82,7 +84,8 @@ func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 }
 
 // restoreVariables undoes Flux's substitution: it puts the ${VARIABLE} references back into the values and
-// patches.
+// patches. The cluster has only the substituted manifest, so there it restores only the variables from Secrets,
+// which it finds by their values.
 func (im *importer) restoreVariables(a *app, d *addon) {
 	v, raw := a.parent.variables, a.raw
 	if v == nil || !v.appliesTo(raw) && d.Spec.Substitute == nil {
@@ -100,7 +103,7 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 		}
 	}
 	var spec helmReleaseSpec
-	(&app{}).decode(raw, &spec) // other fields may have the wrong type before substitution
+	(&app{}).decode(raw, &spec) // discard any problems: before substitution, a field such as a boolean may hold "${NAME}"
 	images := d.Spec.Images
 	d.setValues(spec)
 	if text, _ := json.Marshal([]any{d.values, d.Spec.Patches}); bytes.ContainsRune(text, '$') {
@@ -113,7 +116,8 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 	}
 }
 
-// protectDecrypted keeps values that SOPS may have encrypted out of the definition.
+// protectDecrypted keeps values that SOPS may have encrypted out of the definition. With -f, it refuses an app
+// that has encrypted values. From the cluster, it moves the values that look secret to d.private.
 func (im *importer) protectDecrypted(a *app, d *addon) {
 	if im.live == nil {
 		a.refuseCiphertext()
@@ -171,8 +175,8 @@ func (d *addon) hasFolder() bool {
 	return git != nil && (git.Manifests != "" || d.Spec.Source.Helm != nil && git.Path != "")
 }
 
-// gitOpsTargets returns selectors for the Argo CD and Flux apps and sources among an add-on's objects. If the
-// objects could not be inspected, it selects those that this kind of app usually deploys.
+// gitOpsTargets returns selectors for the Argo CD and Flux apps and sources among an add-on's objects. For a
+// folder with neither a checkout nor an inventory, it selects those that this kind of app usually deploys.
 func gitOpsTargets(d *addon, kind string) (targets []addons.PatchTarget) {
 	argo := addons.PatchTarget{Group: groupArgo, Kind: "Application|ApplicationSet"}
 	for _, o := range d.contents {

@@ -14,8 +14,8 @@ func (im *importer) linkDeployers() {
 			}
 		}
 	}
-	// A root Application that another Application deploys becomes that Application's child, so that sync waves
-	// and selection by name apply to it.
+	// If an Application deploys a root Application or ApplicationSet, that root becomes its child. Sync waves
+	// and selection by name then apply to the child.
 	im.roots = slices.DeleteFunc(im.roots, func(a *app) bool {
 		i := slices.IndexFunc(a.deployers, func(d *app) bool { return d.kind == kindApplication && !slices.Contains(a.tree(), d) })
 		if i < 0 || appGroups[a.kind] != groupArgo {

@@ -89,8 +89,8 @@ func (im *importer) expand(ctx context.Context, roots []*app) {
 	}
 }
 
-// convert creates the add-ons of an app that can deploy others, and inspects them. HelmReleases
-// are converted later, when all sources are known.
+// convert creates the add-ons of an app that can deploy others. With -f, it also renders them to find their
+// objects. HelmReleases are converted later, when all sources are known.
 func (im *importer) convert(ctx context.Context, a *app) {
 	switch a.kind {
 	case kindApplication:

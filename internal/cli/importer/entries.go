@@ -55,7 +55,8 @@ func (im *importer) discoverFiles(ctx context.Context) []*app {
 	return roots
 }
 
-// entryFiles returns the possible entries, with the likely ones first to save rendering.
+// entryFiles returns the possible entries, shallowest first. Those are the most likely to deploy the rest,
+// which then need not be rendered as entries.
 func (im *importer) entryFiles() []location {
 	files := slices.Concat(im.scan.charts, slices.Collect(maps.Keys(im.scan.unreadable)))
 	seen := map[location]bool{}
@@ -136,8 +137,9 @@ func (im *importer) includeUnbuilt(holder *app) {
 	}
 }
 
-// isAbandoned reports whether e is an app that was commented out or never enabled. The sign of that is that its
-// file is next to the files of apps that another entry deploys. Importing it would install new software.
+// isUndeployed reports whether e appears to be commented out or never enabled. It assumes so if another entry
+// deploys the app files around e's file, but not that file. Importing e would then install new software. An
+// entry that -f names, by its file or its subfolder, counts as deployed.
 func (im *importer) isAbandoned(e *entry, entries []*entry) bool {
 	if slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
 		return false

@@ -121,8 +121,8 @@ func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSou
 }
 
 // keepVersionMetadata preserves the build metadata ("+...") that Flux appends to a chart's version, because
-// charts put the version in labels. what describes that metadata in the note that is added if the deployed
-// version is unknown.
+// charts put the version in labels. If the deployed version is unknown, it adds a note instead. The argument
+// what names the metadata in that note, as in "a digest".
 func (a *app) keepVersionMetadata(helm *addons.HelmSource, what string) {
 	deployed := a.deployedVersion()
 	if deployed == "" {

@@ -188,8 +188,8 @@ func (h *handover) removal(a *app) string {
 	return records
 }
 
-// suspend returns the command that suspends a Flux object. It uses the only field manager whose changes Flux
-// does not revert.
+// suspend returns the command that suspends a Flux object. It sets the field manager, because Flux reverts
+// changes that are made under kubectl's default one.
 func (h *handover) suspend(r ref) string {
 	return h.patch(r, `{"spec":{"suspend":true}}`) + " --field-manager=flux-client-side-apply"
 }
@@ -209,7 +209,7 @@ func (h *handover) kubectl(namespace string, args ...string) string {
 	return shell(append(words, args...))
 }
 
-// rerun returns the command line of this import, with one more flag.
+// rerun returns the command line that repeats this import against the cluster, with one more flag.
 func (h *handover) rerun(flag string) string {
 	return shell(append([]string{"fairlead", "addon", "import", flag}, h.arguments...))
 }

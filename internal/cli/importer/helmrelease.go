@@ -112,7 +112,8 @@ func (im *importer) convertHelmRelease(a *app) {
 	im.attachToParent(a, d, spec)
 }
 
-// setValues copies the fields in which the add-on can substitute variables.
+// setValues replaces d's values, patches and images with those of the HelmRelease. commonMetadata becomes a
+// patch.
 func (d *addon) setValues(spec helmReleaseSpec) {
 	d.values, d.Spec.Patches, d.Spec.Images = spec.Values, nil, nil
 	add := func(patch any, target *addons.PatchTarget) {

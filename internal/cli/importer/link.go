@@ -124,7 +124,8 @@ func (a *app) wave() int {
 	return wave
 }
 
-// addonsOf returns the names of the add-ons that replace needed, a dependency of app a, and its descendants.
+// addonsOf returns the names of the add-ons that replace the app needed and the apps below it. If one of those
+// apps is not imported, it adds a note to a, the dependent app.
 func (a *app) addonsOf(needed *app) (names []string) {
 	for _, part := range needed.tree() {
 		if part.cluster != a.cluster {

@@ -179,9 +179,9 @@ func deploys(parent, child *app) bool {
 	return slices.ContainsFunc(parent.contents, func(o object) bool { return o.ref() == child.ref })
 }
 
-// hideSecretVariables replaces the secret values that the parent substituted into app a with the unresolved
-// marker, in the fields where an add-on cannot substitute them again. format later refuses the app if its
-// definition contains the marker.
+// hideSecretVariables finds the secret values that the parent substituted into app a, and replaces them with
+// the unresolved marker. It covers only the fields in which an add-on cannot substitute them again. If the
+// marker reaches a definition, app.format refuses the app.
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return

@@ -178,7 +178,7 @@ func (s *scan) addIncludes(file location, text []byte) {
 }
 
 // outermost returns the top-level kustomizations that include file, directly or indirectly. If no kustomization
-// includes file, it returns file itself.
+// includes file, it returns file itself. It skips the files in seen, and adds those that it visits.
 func (s *scan) outermost(file location, seen map[location]bool) (all []location) {
 	if seen[file] {
 		return nil

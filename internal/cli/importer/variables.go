@@ -16,8 +16,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// unresolved is the marker that is substituted, followed by the variable's name, for a variable whose value is
-// secret or unknown. A definition that contains the marker is refused.
+// unresolved marks a variable whose value is secret or unknown: ${NAME} becomes this marker followed by NAME. A
+// definition that contains the marker is refused.
 const unresolved = "fairlead0unresolved0"
 
 var (
@@ -77,7 +77,8 @@ func (v *variables) apply(o object) object {
 	return o
 }
 
-// resolve returns the variables, and whether all their sources were found.
+// resolve returns the variables, and whether all their sources were found. A variable from a Secret has the
+// unresolved marker instead of its value.
 func (v *variables) resolve() (known map[string]string, complete bool) {
 	v.resolving = true
 	defer func() { v.resolving = false }()
@@ -106,7 +107,8 @@ func refOfVariables(from addons.VariablesSource) ref {
 	return ref{kindConfigMap, from.ConfigMapRef.Namespace, from.ConfigMapRef.Name}
 }
 
-// secrets returns the variables whose effective value is from one of the cluster's Secrets.
+// secrets returns the variables whose effective value is from one of the cluster's Secrets. It omits the values
+// "", "true" and "false", which would match unrelated fields. It refuses app a if a required Secret is missing.
 func (v *variables) secrets(a *app) map[string]string {
 	secret := map[string]string{}
 	for _, from := range v.spec.From {
