@@ -77,7 +77,7 @@ func (o object) isGitOpsObject() bool {
 	return o.isApp() || o.group() == groupSource || o.group() == groupArtifacts
 }
 
-func (o object) text(fields ...string) string {
+func (o object) stringAt(fields ...string) string {
 	s, _, _ := unstructured.NestedString(o.Object, fields...)
 	return s
 }
@@ -102,15 +102,15 @@ type app struct {
 	// variables are those that a Kustomization substitutes; nil if it substitutes nothing.
 	variables *variables
 	// filesRead holds the files that were opened to render the app.
-	read map[location]bool
+	filesRead map[location]bool
 
 	addons []*addon
 	// folderAddon is the add-on for a Kustomization's folder. It stays set when that add-on is removed from
 	// addons, because the HelmReleases in the folder may still need its source and settings.
-	folder *addon
+	folderAddon *addon
 	// mergedInto is the HelmRelease whose add-on includes this Kustomization's folder.
 	mergedInto *app
-	needs      []ref
+	dependsOn  []ref
 	// release is the Helm release whose records the hand-over script deletes.
 	release ref
 	// credentials are the Secrets to copy into Fairlead's namespace.
@@ -118,7 +118,7 @@ type app struct {
 
 	// selected marks an app that the report lists, and that is imported if possible. undeployed marks an app
 	// that is in the files but that nothing deploys; it is never imported.
-	selected, abandoned bool
+	selected, undeployed bool
 	// skipped explains why the app needs no add-on. problems explain why it cannot be imported. notes are
 	// warnings for the report.
 	skipped         string

@@ -117,7 +117,7 @@ func (c *sourceConverter) sourceType(dir location) string {
 	if i := slices.IndexFunc(c.spec.Sources, func(other argoSource) bool { return reflect.DeepEqual(other, c.source) }); i >= 0 && i < len(types) {
 		return types[i]
 	}
-	return c.app.object.text("status", "sourceType")
+	return c.app.object.stringAt("status", "sourceType")
 }
 
 // readOverrides applies the .argocd-source*.yaml files in dir, which override the settings of the Application.

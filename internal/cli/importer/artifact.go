@@ -37,7 +37,7 @@ func (im *importer) artifact(a *app, artifact ref, folder string) (repository, b
 			alias, top, _ := strings.Cut(commonOrigin(candidate.Copy), "/")
 			for _, source := range spec.Sources {
 				if "@"+source.Alias == alias {
-					r, ok := im.fluxRepository(a, source.from(artifact.namespace), path.Join(top, folder))
+					r, ok := im.fluxRepository(a, source.resolve(artifact.namespace), path.Join(top, folder))
 					r.top = r.top.join(top)
 					return r, ok
 				}

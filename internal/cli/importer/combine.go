@@ -24,7 +24,7 @@ func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 		a.refuseCiphertext()
 		return
 	}
-	folder := parent.folder
+	folder := parent.folderAddon
 	compatible := folder != nil && len(parent.problems) == 0 && sameRepository(d.Spec.Source.Git, folder.Spec.Source.Git)
 	merges := compatible && canMerge(a, d, folder)
 	generated := d.unhashValuesFrom(a)
@@ -121,7 +121,7 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 func (im *importer) protectDecrypted(a *app, d *addon) {
 	if im.live == nil {
 		a.refuseCiphertext()
-	} else if a.parent.object.text("spec", "decryption", "provider") != "" {
+	} else if a.parent.object.stringAt("spec", "decryption", "provider") != "" {
 		d.values, d.private = classifier{substitutes: d.Spec.Substitute != nil}.split(d.values)
 	}
 }
@@ -132,14 +132,14 @@ func (a *app) refuseCiphertext() {
 	}
 }
 
-// trim removes the Argo CD and Flux objects (see isGitOpsObject) from an app's add-ons, and drops any add-on
-// that has no other objects.
-func (a *app) trim() {
+// omitGitOpsObjects removes the Argo CD and Flux objects (see isGitOpsObject) from an app's add-ons, and drops
+// any add-on that has no other objects.
+func (a *app) omitGitOpsObjects() {
 	if len(a.addons) == 0 {
 		return
 	}
 	if a.kind == kindKustomization {
-		a.folder = a.addons[0]
+		a.folderAddon = a.addons[0]
 	}
 	a.addons = slices.DeleteFunc(a.addons, func(d *addon) bool {
 		for _, target := range gitOpsTargets(d, a.kind) {

@@ -5,7 +5,7 @@ import "slices"
 // linkDeployers records every app that deploys another. The tree of parents is not enough: a root
 // may list itself beside its children, two apps may list the same one, and apps may list each other.
 func (im *importer) linkDeployers() {
-	apps := slices.DeleteFunc(flatten(im.roots), func(a *app) bool { return a.abandoned || a.kind == kindFile })
+	apps := slices.DeleteFunc(flatten(im.roots), func(a *app) bool { return a.undeployed || a.kind == kindFile })
 	for _, a := range apps {
 		deploys := im.deployedBy(a)
 		for _, b := range apps {

@@ -37,7 +37,7 @@ type importer struct {
 }
 
 func newApp(o, raw object, parent *app) *app {
-	a := &app{ref: o.appRef(), object: o, raw: raw, parent: parent, read: map[location]bool{}}
+	a := &app{ref: o.appRef(), object: o, raw: raw, parent: parent, filesRead: map[location]bool{}}
 	if o.GetNamespace() == "" && parent == nil && o.group() != groupArgo {
 		a.note("it has no namespace; %s is assumed", a.namespace)
 	}

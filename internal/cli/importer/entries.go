@@ -27,7 +27,7 @@ type entry struct {
 // discoverFiles finds the apps in the input files, and returns those that no other app deploys.
 func (im *importer) discoverFiles(ctx context.Context) []*app {
 	for _, c := range im.checkouts {
-		im.recognize(c, slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return !o.isApp() || o.file.in != c }))
+		im.guessURL(c, slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return !o.isApp() || o.file.in != c }))
 	}
 	var entries []*entry
 	for _, file := range im.entryFiles() {
@@ -43,8 +43,8 @@ func (im *importer) discoverFiles(ctx context.Context) []*app {
 	}
 	var active []*entry
 	for _, e := range slices.SortedStableFunc(slices.Values(entries), func(a, b *entry) int { return len(b.deployed) - len(a.deployed) }) {
-		if im.isAbandoned(e, active) {
-			e.abandon(im.isWanted(e.file))
+		if im.isUndeployed(e, active) {
+			e.markUndeployed(im.isWanted(e.file))
 		} else {
 			active = append(active, e)
 			im.selectWanted(e)
@@ -78,7 +78,7 @@ func (im *importer) entryFiles() []location {
 
 // readEntry returns a placeholder app whose contents are the entry's objects.
 func (im *importer) readEntry(ctx context.Context, file location) *app {
-	holder := &app{ref: ref{kind: kindFile, name: file.path}, object: object{file: file}, read: map[location]bool{file: true}}
+	holder := &app{ref: ref{kind: kindFile, name: file.path}, object: object{file: file}, filesRead: map[location]bool{file: true}}
 	isChart := path.Base(file.path) == chartFile
 	switch err := im.scan.unreadable[file]; {
 	case err != nil:
@@ -93,14 +93,14 @@ func (im *importer) readEntry(ctx context.Context, file location) *app {
 		holder.contents = slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return o.file != file })
 	}
 	if isChart {
-		im.recognize(file.in, holder.contents)
+		im.guessURL(file.in, holder.contents)
 	}
 	return holder
 }
 
 func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 	holder := im.readEntry(ctx, file)
-	e := &entry{file: file, own: holder.read, deployed: map[location]bool{}}
+	e := &entry{file: file, own: holder.filesRead, deployed: map[location]bool{}}
 	for _, o := range holder.contents {
 		if o.isApp() {
 			o.file = file
@@ -119,7 +119,7 @@ func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 	im.roots = append(im.roots, e.roots...)
 	im.expand(ctx, e.roots)
 	for _, a := range flatten(e.roots) {
-		maps.Copy(e.deployed, a.read)
+		maps.Copy(e.deployed, a.filesRead)
 	}
 	return e
 }
@@ -132,7 +132,7 @@ func (im *importer) includeUnbuilt(holder *app) {
 	holder.note("%s does not build, so its namespace and patches are not applied", file.path)
 	for _, o := range im.scan.objects {
 		if o.isApp() && slices.Contains(im.wanted, o.file) && slices.Contains(im.scan.outermost(o.file, map[location]bool{}), file) {
-			holder.contents, holder.read[o.file] = append(holder.contents, o), true
+			holder.contents, holder.filesRead[o.file] = append(holder.contents, o), true
 		}
 	}
 }
@@ -140,7 +140,7 @@ func (im *importer) includeUnbuilt(holder *app) {
 // isUndeployed reports whether e appears to be commented out or never enabled. It assumes so if another entry
 // deploys the app files around e's file, but not that file. Importing e would then install new software. An
 // entry that -f names, by its file or its subfolder, counts as deployed.
-func (im *importer) isAbandoned(e *entry, entries []*entry) bool {
+func (im *importer) isUndeployed(e *entry, entries []*entry) bool {
 	if slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
 		return false
 	}
@@ -151,10 +151,10 @@ func (im *importer) isAbandoned(e *entry, entries []*entry) bool {
 	})
 }
 
-func (e *entry) abandon(report bool) {
+func (e *entry) markUndeployed(report bool) {
 	for _, a := range e.roots {
 		a.children, a.addons, a.contents, a.problems, a.notes = nil, nil, nil, nil, nil
-		a.selected, a.abandoned, a.skipped = report, true, "no app that was read deploys "+e.file.path+"; name it with -f to import it"
+		a.selected, a.undeployed, a.skipped = report, true, "no app that was read deploys "+e.file.path+"; name it with -f to import it"
 	}
 }
 
@@ -163,7 +163,7 @@ func (im *importer) selectWanted(e *entry) {
 	for _, a := range flatten(e.roots) {
 		read := e.own
 		if a.parent != nil {
-			read = a.parent.read
+			read = a.parent.filesRead
 		}
 		a.selected = im.isWanted(e.file) || a.parent != nil && a.parent.selected || slices.ContainsFunc(im.scan.objects, func(o object) bool {
 			return read[o.file] && o.GetKind() == a.kind && o.GetName() == a.name && im.isWanted(o.file)
@@ -180,8 +180,8 @@ func separateClusters(roots []*app) {
 	names := map[location]string{}
 	for _, a := range roots {
 		dir := a.object.file.dir()
-		if !a.abandoned && slices.ContainsFunc(roots, func(b *app) bool {
-			return !b.abandoned && b.ref == a.ref && b.cluster == a.cluster && b.object.file.dir() != dir
+		if !a.undeployed && slices.ContainsFunc(roots, func(b *app) bool {
+			return !b.undeployed && b.ref == a.ref && b.cluster == a.cluster && b.object.file.dir() != dir
 		}) {
 			names[dir] = dir.path
 		}

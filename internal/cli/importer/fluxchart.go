@@ -30,7 +30,7 @@ func (im *importer) fluxChart(a *app, d *addon, spec helmReleaseSpec) {
 		im.helmChart(a, d, spec.Chart.Spec, a.namespace)
 		return
 	}
-	source := spec.ChartRef.from(a.namespace)
+	source := spec.ChartRef.resolve(a.namespace)
 	switch o, found := im.find(a, source); {
 	case source.kind != kindOCIRepository && source.kind != "HelmChart":
 		a.refuse("its chart is in %s; charts must be in a Helm repository, a registry or git", source)
@@ -55,7 +55,7 @@ func (im *importer) helmChart(a *app, d *addon, chart chartSpec, namespace strin
 	}) {
 		a.note("valuesFiles are merged over the chart's values.yaml, which they replace in Flux")
 	}
-	source := chart.SourceRef.from(namespace)
+	source := chart.SourceRef.resolve(namespace)
 	if source.kind != "HelmRepository" {
 		im.gitChart(a, d, chart, source)
 		return
@@ -66,7 +66,7 @@ func (im *importer) helmChart(a *app, d *addon, chart chartSpec, namespace strin
 		return
 	}
 	var access sourceAccess
-	credentials := a.source(im.substituted(o), source.namespace, &access, &access, "type", "passCredentials")
+	credentials := a.decodeSource(im.substituted(o), source.namespace, &access, &access, "type", "passCredentials")
 	d.Spec.Source.Helm = &addons.HelmSource{
 		Repo: access.URL, Chart: chart.Chart, Version: cmp.Or(chart.Version, "*"), CredentialsSecretRef: a.copyCredentials(credentials),
 	}
@@ -101,7 +101,7 @@ func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSou
 			Tag    string `json:"tag"`
 		} `json:"ref"`
 	}
-	credentials := a.source(o, namespace, &spec, &spec.sourceAccess, "layerSelector")
+	credentials := a.decodeSource(o, namespace, &spec, &spec.sourceAccess, "layerSelector")
 	tag, digest, _ := strings.Cut(spec.Ref.Tag, "@")
 	repo, chart := path.Split(strings.TrimSuffix(spec.URL, "/"))
 	helm := &addons.HelmSource{
@@ -141,5 +141,5 @@ func (a *app) deployedVersion() string {
 			return version
 		}
 	}
-	return a.object.text("status", "lastAttemptedRevision")
+	return a.object.stringAt("status", "lastAttemptedRevision")
 }

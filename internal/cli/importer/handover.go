@@ -53,15 +53,15 @@ func (h *handover) script() string {
 	return strings.Join(h.lines, "\n") + "\n"
 }
 
-// moves reports whether this hand-over imports a.
-func (h *handover) moves(a *app) bool { return a.imported() && a.cluster == h.cluster }
+// imports reports whether this hand-over imports a.
+func (h *handover) imports(a *app) bool { return a.imported() && a.cluster == h.cluster }
 
 // affects reports whether app a is imported, or directly or indirectly deploys an imported app.
-func (h *handover) affects(a *app) bool { return slices.ContainsFunc(a.reachable(), h.moves) }
+func (h *handover) affects(a *app) bool { return slices.ContainsFunc(a.reachable(), h.imports) }
 
 func (h *handover) secrets() (commands []string) {
 	for _, a := range h.apps {
-		if !h.moves(a) {
+		if !h.imports(a) {
 			continue
 		}
 		if slices.ContainsFunc(a.addons, func(d *addon) bool { return len(d.private) > 0 }) {
@@ -137,9 +137,9 @@ func (h *handover) removals() (commands []string) {
 			commands = append(commands, h.leftRunning(a)...)
 		case a.parent != nil && a.parent.kind == kindApplicationSet && !h.handedOver(a.parent):
 			commands = append(commands, comment("%s stays paused, because %s would create it again.", a, a.parent))
-		case slices.ContainsFunc(a.reachable()[1:], h.remains):
+		case slices.ContainsFunc(a.reachable()[1:], h.leavesObjects):
 			commands = append(commands, retained(a.ref, "it also deploys apps that were not imported"))
-		case h.remains(a):
+		case h.leavesObjects(a):
 			commands = append(commands, retained(a.ref, "its own objects were not imported"))
 		default:
 			commands = append(commands, h.removal(a))
@@ -154,7 +154,7 @@ func retained(r ref, reason string) string {
 
 // leftRunning explains why the hand-over has no command for a skipped app.
 func (h *handover) leftRunning(a *app) []string {
-	if !a.selected || a.abandoned || a.kind == kindRelease || a.cluster != h.cluster || h.remains(a) {
+	if !a.selected || a.undeployed || a.kind == kindRelease || a.cluster != h.cluster || h.leavesObjects(a) {
 		return nil
 	}
 	return []string{
@@ -165,11 +165,13 @@ func (h *handover) leftRunning(a *app) []string {
 
 // handedOver reports whether app a can be deleted: neither it nor any app below it has objects that the
 // hand-over leaves behind.
-func (h *handover) handedOver(a *app) bool { return !slices.ContainsFunc(a.reachable(), h.remains) }
+func (h *handover) handedOver(a *app) bool {
+	return !slices.ContainsFunc(a.reachable(), h.leavesObjects)
+}
 
-// remains reports whether a has objects of its own that this hand-over does not import.
-func (h *handover) remains(a *app) bool {
-	return !h.moves(a) && (a.skipped == "" || len(a.problems) > 0)
+// leavesObjects reports whether a has objects of its own that this hand-over does not import.
+func (h *handover) leavesObjects(a *app) bool {
+	return !h.imports(a) && (a.skipped == "" || len(a.problems) > 0)
 }
 
 func (h *handover) removal(a *app) string {

@@ -29,10 +29,10 @@ func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 		a.contents = append(a.contents, d.contents...)
 		return
 	}
-	files := &localFiles{checkout: d.checkout, read: a.read}
+	files := &localFiles{checkout: d.checkout, filesRead: a.filesRead}
 	bare := d.Addon()
 	bare.Name, bare.Spec.Substitute = "app", nil
-	if a.kind == kindFile || a.object.text("spec", "decryption", "provider") != "" {
+	if a.kind == kindFile || a.object.stringAt("spec", "decryption", "provider") != "" {
 		bare.Spec.Decryption = &addons.Decryption{} // without a key, encrypted values become placeholders
 	}
 	out, err := (&source.Offline{}).Render(ctx, bare, files)
@@ -69,7 +69,7 @@ func (im *importer) inspectionFailed(a *app, d *addon, err error, incomplete boo
 // Helm charts from kustomizations.
 type localFiles struct {
 	*checkout
-	read       map[location]bool
+	filesRead  map[location]bool
 	incomplete bool
 	hosts      []string
 	// encrypted is set if a file that was read is encrypted with SOPS. withoutAge names such a file that has no
@@ -94,7 +94,7 @@ func (f *localFiles) report(a *app, d *addon) {
 }
 
 func (f *localFiles) Open(name string) (fs.File, error) {
-	f.read[location{f.checkout, name}] = true
+	f.filesRead[location{f.checkout, name}] = true
 	if info, err := f.Stat(name); err != nil || !info.Mode().IsRegular() || info.Size() > maxScanned {
 		return f.files.Open(name)
 	}

@@ -22,7 +22,7 @@ type fluxRef struct {
 	Optional  bool   `json:"optional"`
 }
 
-func (r fluxRef) from(namespace string) ref {
+func (r fluxRef) resolve(namespace string) ref {
 	return ref{r.Kind, cmp.Or(r.Namespace, namespace), r.Name}
 }
 
@@ -93,7 +93,7 @@ func (im *importer) convertKustomization(a *app) {
 		a.note("decryption names no Secret; if the folder has SOPS files, set decryption.secretRef to one with an age key")
 	}
 	folder := cmp.Or(spec.Path, ".")
-	if r, ok := im.fluxRepository(a, spec.SourceRef.from(a.namespace), folder); ok {
+	if r, ok := im.fluxRepository(a, spec.SourceRef.resolve(a.namespace), folder); ok {
 		d.Spec.Source.Git, d.checkout = im.gitSource(a, r, folder), r.top.in
 		a.addons = []*addon{d}
 	}
@@ -125,7 +125,7 @@ func (a *app) applyCommon(d *addon, spec fluxCommon) {
 	}
 	for _, dependency := range spec.DependsOn {
 		dependency.Kind = a.kind
-		a.needs = append(a.needs, dependency.from(a.namespace))
+		a.dependsOn = append(a.dependsOn, dependency.resolve(a.namespace))
 	}
 }
 
@@ -151,9 +151,9 @@ type sourceAccess struct {
 	Provider      string   `json:"provider"`
 }
 
-// source decodes the spec of a Flux source into spec. access must point to the sourceAccess within spec. It
-// returns the Secret that holds the source's credentials.
-func (a *app) source(o object, namespace string, spec any, access *sourceAccess, harmless ...string) ref {
+// decodeSource decodes the spec of a Flux source into spec. access must point to the sourceAccess within spec.
+// It returns the Secret that holds the source's credentials.
+func (a *app) decodeSource(o object, namespace string, spec any, access *sourceAccess, harmless ...string) ref {
 	a.decode(o, spec, append(harmless, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
 	fields, _ := o.Object["spec"].(map[string]any)
 	for _, field := range []string{"verify", "proxySecretRef", "serviceAccountName", "certSecretRef", "insecure"} {
@@ -207,13 +207,13 @@ func (im *importer) gitRepository(a *app, o object, namespace string) repository
 		} `json:"ref"`
 		Ignore string `json:"ignore"`
 	}
-	credentials := a.source(o, namespace, &spec, &spec.sourceAccess, "gitImplementation", "sparseCheckout", "recurseSubmodules")
+	credentials := a.decodeSource(o, namespace, &spec, &spec.sourceAccess, "gitImplementation", "sparseCheckout", "recurseSubmodules")
 	if spec.Ref.SemVer != "" && spec.Ref.Commit+spec.Ref.Name == "" {
 		a.refuse("%s follows a version range; name a tag, branch or commit", o.ref())
 	}
 	r := im.repository(spec.URL, cmp.Or(spec.Ref.Commit, strings.TrimPrefix(spec.Ref.Name, "refs/heads/"), spec.Ref.Tag, spec.Ref.Branch))
 	r.credentials = credentials
-	if spec.Ignore != "" && a.kind == kindKustomization && !hasKustomization(r.at(a.object.text("spec", "path"))) {
+	if spec.Ignore != "" && a.kind == kindKustomization && !hasKustomization(r.at(a.object.stringAt("spec", "path"))) {
 		a.note("spec.ignore of %s is not carried over; it matters if it hides manifests in a folder without a kustomization", o.ref())
 	}
 	return r

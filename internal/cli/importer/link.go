@@ -90,7 +90,7 @@ func link(apps []*app) {
 // dependencies returns the apps that a or one of its ancestors waits for.
 func (a *app) dependencies(apps []*app) (all []*app) {
 	for at := a; at != nil; at = at.parent {
-		for _, need := range at.needs {
+		for _, need := range at.dependsOn {
 			if i := slices.IndexFunc(apps, func(other *app) bool { return other.ref == need }); i >= 0 {
 				all = append(all, apps[i])
 			} else {
@@ -167,9 +167,9 @@ func breakCycles(apps []*app) {
 	}
 }
 
-// shareNamespaces retains namespaceMetadata on only the first add-on of each namespace, because a namespace can
-// have only one owner.
-func shareNamespaces(apps []*app) {
+// dedupeNamespaceMetadata retains namespaceMetadata on only the first add-on of each namespace, because a
+// namespace can have only one owner.
+func dedupeNamespaceMetadata(apps []*app) {
 	owners := map[string]*addon{}
 	for _, a := range apps {
 		for _, d := range a.addons {

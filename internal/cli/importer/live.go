@@ -115,7 +115,7 @@ func (l *live) readVariables(ctx context.Context, a *app) error {
 	var spec kustomizationSpec
 	(&app{}).decode(a.object, &spec)
 	for _, from := range spec.PostBuild.SubstituteFrom {
-		source, o := from.from(a.namespace), &unstructured.Unstructured{}
+		source, o := from.resolve(a.namespace), &unstructured.Unstructured{}
 		if _, known := l.objects[source]; known {
 			continue
 		}

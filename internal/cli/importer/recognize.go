@@ -12,9 +12,9 @@ import (
 
 var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 
-// recognize guesses the URL by which apps refer to checkout c when none of c's remotes match, as with a mirror
+// guessURL guesses the URL by which apps refer to checkout c when none of c's remotes match, as with a mirror
 // or a fork. It picks the URL with the most referenced paths that exist in c.
-func (im *importer) recognize(c *checkout, objects []object) {
+func (im *importer) guessURL(c *checkout, objects []object) {
 	votes := map[string]int{}
 	for _, o := range objects {
 		for _, use := range im.pathRefs(o) {
@@ -43,8 +43,8 @@ func (im *importer) pathRefs(o object) []pathRef {
 	}
 	var all []pathRef
 	for _, source := range im.scan.objects {
-		if source.GetKind() == kindGitRepository && source.GetName() == o.text("spec", "sourceRef", "name") {
-			all = append(all, pathRef{source.text("spec", "url"), o.text("spec", "path")})
+		if source.GetKind() == kindGitRepository && source.GetName() == o.stringAt("spec", "sourceRef", "name") {
+			all = append(all, pathRef{source.stringAt("spec", "url"), o.stringAt("spec", "path")})
 		}
 	}
 	return all

@@ -68,9 +68,9 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 	im.selectNamed(apps)
 	for _, a := range apps {
 		a.noteFluxOperator()
-		a.trim()
+		a.omitGitOpsObjects()
 		a.combineSources()
-		if a.kind == kindHelmRelease && !a.abandoned {
+		if a.kind == kindHelmRelease && !a.undeployed {
 			im.convertHelmRelease(a)
 		}
 	}
@@ -106,7 +106,7 @@ func (r ref) is(name string) bool { return name == r.name || name == r.namespace
 func (im *importer) byCluster(apps []*app) map[string][]*app {
 	selected := map[string]bool{}
 	for _, a := range apps {
-		if a.selected && !a.abandoned && a.kind != kindFile {
+		if a.selected && !a.undeployed && a.kind != kindFile {
 			selected[a.cluster] = true
 		}
 	}
@@ -124,7 +124,7 @@ func (im *importer) byCluster(apps []*app) map[string][]*app {
 // finish names, links and formats the add-ons of one cluster.
 func finish(dir string, apps []*app) {
 	for i, a := range apps {
-		if a.kind != kindFile && !a.abandoned && slices.ContainsFunc(apps[:i], func(b *app) bool { return b.ref == a.ref && b.cluster == a.cluster && !b.abandoned }) {
+		if a.kind != kindFile && !a.undeployed && slices.ContainsFunc(apps[:i], func(b *app) bool { return b.ref == a.ref && b.cluster == a.cluster && !b.undeployed }) {
 			a.addons = nil
 			a.refuse("it is defined twice; name the file that is deployed with -f")
 		}
@@ -136,7 +136,7 @@ func finish(dir string, apps []*app) {
 		a.format() // the first pass finds invalid definitions, which other add-ons must not depend on
 		a.checkFiles(dir, defined)
 	}
-	shareNamespaces(apps)
+	dedupeNamespaceMetadata(apps)
 	link(apps)
 	for _, a := range apps {
 		a.format()
