@@ -51,7 +51,7 @@ func StartCluster(ctx context.Context, group *child.Group, o ClusterOptions) (*C
 	return c, c.Node.Join(ctx, group, c.ControlPlane)
 }
 
-// start runs the control plane and installs Fairlead's objects.
+// start runs the control plane and installs Fairlead's CRDs and RBAC manifests.
 func (c *Cluster) start(ctx context.Context, group *child.Group, o ClusterOptions) error {
 	var err error
 	if c.ControlPlane, err = controlplane.Start(ctx, group, o.ControlPlane); err != nil {

@@ -44,7 +44,7 @@ func (e *AlreadyRunningError) Error() string {
 
 // lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
 // non-empty directory that has no lock file, so that Options.Clean never deletes unrelated files.
-func lock(dir string, me owner) (*os.File, error) {
+func lock(dir string, self owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)
 	}
@@ -69,7 +69,7 @@ func lock(dir string, me owner) (*os.File, error) {
 		return nil, errors.Join(&AlreadyRunningError{StateDir: dir, owner: other}, f.Close())
 	}
 	if err == nil {
-		err = writeOwner(f, me)
+		err = writeOwner(f, self)
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("lock the state directory: %w", err), f.Close())

@@ -39,8 +39,8 @@ type Options struct {
 	Node bool
 	// NodeSubnet chooses the node's addresses; see node.Options.
 	NodeSubnet int
-	// Kubeconfig names an existing cluster to use instead of a local one. Its current context must be allowed
-	// to install Fairlead's CRDs.
+	// Kubeconfig is the path of a kubeconfig for an existing cluster, which is used instead of a local one. The
+	// current context must be allowed to apply Fairlead's CRDs and RBAC manifests.
 	Kubeconfig string
 	// TemporalAddress names an existing Temporal to use instead of a local one.
 	TemporalAddress string
@@ -53,7 +53,8 @@ type Options struct {
 	Progress func(message string)
 }
 
-// Ports holds the loopback ports on which the stack listens.
+// Ports holds the ports on which the stack listens. They are loopback ports of the host, except that with
+// Options.Node the Kubernetes API and etcd listen in the node's network namespace.
 type Ports struct {
 	Kubernetes int
 	Etcd       int
@@ -134,8 +135,8 @@ func (o *Options) listeners() []listener {
 	return all
 }
 
-// listensOn reports whether the stack listens on a port of the host. value identifies the port, and must point
-// to a field of o.Ports.
+// listensOn reports whether the stack opens a given port on the host. value must point to a field of o.Ports,
+// because ports are identified by pointer and not by number.
 func (o *Options) listensOn(value *int) bool {
 	switch value {
 	case &o.Ports.Kubernetes, &o.Ports.Etcd:

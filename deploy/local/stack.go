@@ -39,7 +39,7 @@ import (
 
 // Stack is a running local stack.
 type Stack struct {
-	// RESTConfig has administrator credentials for the cluster.
+	// RESTConfig has administrator credentials for the local cluster, or the credentials of Options.Kubeconfig.
 	RESTConfig *rest.Config
 	// Kubeconfig is the path of the equivalent kubeconfig file.
 	Kubeconfig string
@@ -86,7 +86,7 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 }
 
 func (s *Stack) start(ctx context.Context) error {
-	if err := s.clear(ctx); err != nil {
+	if err := s.resetState(ctx); err != nil {
 		return err
 	}
 	if s.options.FindServers != nil {
@@ -107,8 +107,9 @@ func (s *Stack) start(ctx context.Context) error {
 	return s.startEcho(ctx)
 }
 
-// clear stops anything that a previous run left running, and deletes the state if Options.Clean is set.
-func (s *Stack) clear(ctx context.Context) error {
+// resetState stops anything that a previous run left running, and deletes the state if Options.Clean is set. It
+// also creates s.group.
+func (s *Stack) resetState(ctx context.Context) error {
 	var err error
 	if s.group, err = child.NewGroup(s.options.StateDir); err != nil {
 		return err
@@ -170,7 +171,7 @@ func (s *Stack) startCluster(ctx context.Context) error {
 	return nil
 }
 
-// useCluster installs Fairlead's objects in an existing cluster.
+// useCluster installs Fairlead's CRDs and RBAC manifests in an existing cluster.
 func (s *Stack) useCluster(ctx context.Context) error {
 	s.Kubeconfig = s.options.Kubeconfig
 	config, err := kube.Load(s.Kubeconfig)
@@ -223,7 +224,7 @@ func (s *Stack) startEcho(ctx context.Context) error {
 	if err := s.writeExamples(); err != nil {
 		return fmt.Errorf("write the examples: %w", err)
 	}
-	return examples.Write() // rewrites the examples that refer to the sample repositories
+	return examples.Write() // must run last: it overwrites the Addon examples
 }
 
 // Done returns a channel that is closed when a server exits unexpectedly. The caller should then call Stop.

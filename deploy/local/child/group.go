@@ -61,7 +61,7 @@ func (g *Group) observe(p *Process) {
 	<-p.Done()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_ = os.Remove(p.record) // a stale record names a dead process, which is harmless
+	_ = os.Remove(p.recordFile) // a stale record names a dead process, which is harmless
 	if g.stopping || g.err != nil {
 		return
 	}

@@ -106,8 +106,8 @@ func identify(pid int) (record, error) {
 	if err != nil {
 		return record{}, fmt.Errorf("read state of process %d: %w", pid, err)
 	}
-	// The command in parentheses may contain spaces. The state is the first field after the command, and the
-	// start time is field 22.
+	// Split after the command name, which is in parentheses and may contain spaces. In the numbering of
+	// proc(5), fields[0] is then field 3 (the state) and fields[19] is field 22 (the start time).
 	text := string(stat)
 	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
 	if len(fields) < 20 {

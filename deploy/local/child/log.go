@@ -81,13 +81,13 @@ func tail(path string) []string {
 	lines := strings.Split(text, "\n")
 	lines = lines[max(0, len(lines)-tailLines):]
 	for i, line := range lines {
-		lines[i] = readable(line)
+		lines[i] = formatLogLine(line)
 	}
 	return lines
 }
 
-// readable reduces a JSON log line to its level, message and error. It returns other lines unchanged.
-func readable(line string) string {
+// formatLogLine reduces a JSON log line to its level, message and error. It returns other lines unchanged.
+func formatLogLine(line string) string {
 	var entry struct {
 		Level, Msg string
 		Error      any

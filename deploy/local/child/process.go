@@ -41,7 +41,7 @@ type Spec struct {
 type Process struct {
 	name       string
 	logFile    string
-	record     string
+	recordFile string
 	grace      time.Duration
 	safeToKill bool // see Spec.KeepsNothing
 	pid        int
@@ -53,7 +53,7 @@ func (g *Group) launch(spec Spec) (*Process, error) {
 	p := &Process{
 		name:       spec.Name,
 		logFile:    filepath.Join(g.logDir, spec.Name+".log"),
-		record:     filepath.Join(g.runDir, spec.Name+recordSuffix),
+		recordFile: filepath.Join(g.runDir, spec.Name+recordSuffix),
 		grace:      spec.Grace,
 		safeToKill: spec.KeepsNothing,
 		done:       make(chan struct{}),
@@ -80,7 +80,7 @@ func (g *Group) launch(spec Spec) (*Process, error) {
 	if err := <-started; err != nil {
 		return nil, fmt.Errorf("start %s: %w", spec.Name, err)
 	}
-	if err := writeRecord(p.record, p.pid); err != nil {
+	if err := writeRecord(p.recordFile, p.pid); err != nil {
 		return nil, errors.Join(err, p.kill())
 	}
 	return p, nil

@@ -134,13 +134,13 @@ func checkServed(ctx context.Context, c client.Client, applied *unstructured.Uns
 	}
 	for _, condition := range crd.Status.Conditions {
 		if condition.Type == apiextensionsv1.Established && condition.Status == apiextensionsv1.ConditionTrue {
-			return list(ctx, c, crd)
+			return listServedVersions(ctx, c, crd)
 		}
 	}
 	return errors.New("the CRD is not established yet")
 }
 
-func list(ctx context.Context, c client.Client, crd apiextensionsv1.CustomResourceDefinition) error {
+func listServedVersions(ctx context.Context, c client.Client, crd apiextensionsv1.CustomResourceDefinition) error {
 	for _, version := range crd.Spec.Versions {
 		if !version.Served {
 			continue

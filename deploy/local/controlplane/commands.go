@@ -81,7 +81,8 @@ func (c *ControlPlane) apiServer() child.Spec {
 	return child.Spec{
 		Name:    programAPIServer,
 		Command: c.command(programAPIServer, args...),
-		// kube-apiserver waits a minute for open watches. Killing it is safe: its state is in etcd.
+		// At shutdown, kube-apiserver waits up to a minute for open watches. Killing it sooner is safe, because
+		// its state is in etcd.
 		Grace:        3 * time.Second,
 		KeepsNothing: true,
 	}

@@ -70,8 +70,8 @@ func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	return a, nil
 }
 
-// ensure issues the certificate for l if it is missing, expires soon, was signed by another CA or lacks an
-// address.
+// ensure issues the certificate for l unless a valid one exists. A certificate is invalid if it expires within
+// renewBefore, was signed by another CA, has another common name or lacks one of l's IP addresses.
 func (a *authority) ensure(l leaf) error {
 	cert, _, err := readPair(a.dir, l.name)
 	if err == nil && a.valid(cert, l) {

@@ -42,7 +42,8 @@ func Handler() http.Handler {
 	return mux
 }
 
-// Beside mounts an additional handler at a path prefix, in place of the echo handler.
+// Beside is an additional handler that Serve mounts at the prefix Path. The prefix is stripped from the URL
+// before Handler is called.
 type Beside struct {
 	Path    string
 	Handler http.Handler

@@ -44,8 +44,8 @@ type environment struct {
 // shared is global because TestMain has no other way to pass state to the tests.
 var shared environment
 
-// Main runs the tests and then stops the servers that they started. Each package that uses localtest must
-// declare
+// Main runs the tests and then stops the servers that they started. A package whose tests call ControlPlane,
+// Temporal, Node or Fairlead must declare
 //
 //	func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 func Main(m *testing.M) int {
@@ -136,11 +136,11 @@ type lazy[T any] struct {
 	err   error
 }
 
-func (p *lazy[T]) get(t testing.TB, start func() (T, error)) T {
+func (l *lazy[T]) get(t testing.TB, start func() (T, error)) T {
 	t.Helper()
-	p.once.Do(func() { p.value, p.err = start() })
-	if p.err != nil {
-		t.Fatalf("set up the test environment: %v", p.err)
+	l.once.Do(func() { l.value, l.err = start() })
+	if l.err != nil {
+		t.Fatalf("set up the test environment: %v", l.err)
 	}
-	return p.value
+	return l.value
 }

@@ -62,8 +62,11 @@ func (e *environment) startNode(bin string) (*local.Cluster, error) {
 	return c, err
 }
 
-// Alone waits until no other test binary runs a node, and blocks new ones until the test ends. It is for tests
-// that inspect or modify the host state that nodes share.
+// Alone waits until every test binary that has called Node has stopped its node. Until the test ends, other
+// calls to Alone and Node then block. Alone is for tests that inspect or modify the host state that nodes
+// share.
+//
+// Alone deadlocks if this test binary has already called Node.
 func Alone(t testing.TB) {
 	t.Helper()
 	unlock, err := lockNodes(unix.LOCK_EX)

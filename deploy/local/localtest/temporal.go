@@ -41,8 +41,8 @@ func Temporal(t testing.TB) (address, namespace string) {
 	return s.Address, namespace
 }
 
-// deleteSchedules stops a finished test's Schedules from loading the shared server. It ignores errors,
-// because a remaining Schedule costs only CPU time.
+// deleteSchedules deletes the Schedules of a finished test, which would otherwise keep firing on the shared
+// server. It ignores errors, because a remaining Schedule costs only CPU time.
 func deleteSchedules(address, namespace string) {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()

@@ -90,7 +90,7 @@ func hierarchies(file string) ([]string, error) {
 	}
 	var found []string
 	for _, m := range mounts {
-		if m.kind == "cgroup" || m.kind == "cgroup2" {
+		if m.fsType == "cgroup" || m.fsType == "cgroup2" {
 			found = append(found, m.point)
 		}
 	}

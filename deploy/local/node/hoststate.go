@@ -34,7 +34,7 @@ type hostState struct {
 
 // saveHostState saves the host's state and then creates the mount points.
 func saveHostState() error {
-	m := hostState{Settings: map[string]string{}}
+	state := hostState{Settings: map[string]string{}}
 	for _, name := range kernelSettings {
 		value, err := os.ReadFile(settingFile(name))
 		if errors.Is(err, os.ErrNotExist) {
@@ -43,25 +43,25 @@ func saveHostState() error {
 		if err != nil {
 			return fmt.Errorf("read kernel setting: %w", err)
 		}
-		m.Settings[name] = strings.TrimSpace(string(value))
+		state.Settings[name] = strings.TrimSpace(string(value))
 	}
 	for _, dir := range privateDirs {
 		if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
-			m.MadeDirs = append(m.MadeDirs, dir)
+			state.MadeDirs = append(state.MadeDirs, dir)
 		}
 	}
 	var err error
-	if m.NamespaceMount, err = mounted(namespaceDir); err != nil {
+	if state.NamespaceMount, err = mounted(namespaceDir); err != nil {
 		return err
 	}
-	data, err := json.MarshalIndent(m, "", "  ")
+	data, err := json.MarshalIndent(state, "", "  ")
 	if err != nil {
 		return fmt.Errorf("save the host settings: %w", err)
 	}
 	if err := os.WriteFile(hostStateFile, data, 0o600); err != nil {
 		return fmt.Errorf("save the host settings: %w", err)
 	}
-	for _, dir := range m.MadeDirs {
+	for _, dir := range state.MadeDirs {
 		if err := os.MkdirAll(dir, 0o755); err != nil { // #nosec G301 -- the mode that the Debian packages use
 			return fmt.Errorf("create mount point: %w", err)
 		}
@@ -78,20 +78,20 @@ func restoreHostState() error {
 	if err != nil {
 		return fmt.Errorf("read the saved host settings: %w", err)
 	}
-	var m hostState
-	if err := json.Unmarshal(data, &m); err != nil {
+	var state hostState
+	if err := json.Unmarshal(data, &state); err != nil {
 		return fmt.Errorf("read the saved host settings: %s is corrupt; delete it: %w", hostStateFile, err)
 	}
-	for name, value := range m.Settings {
+	for name, value := range state.Settings {
 		if err := restoreSetting(name, value); err != nil {
 			return err
 		}
 	}
-	for _, dir := range m.MadeDirs {
+	for _, dir := range state.MadeDirs {
 		// Remove fails, as intended, if the directory is now in use.
 		_ = os.Remove(dir)
 	}
-	if m.NamespaceMount {
+	if state.NamespaceMount {
 		return nil
 	}
 	return unmountNamespaceDir()

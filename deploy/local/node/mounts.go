@@ -12,8 +12,8 @@ const mountInfo = "/proc/self/mountinfo"
 
 // mount is a mounted file system.
 type mount struct {
-	point string
-	kind  string
+	point  string
+	fsType string
 }
 
 func readMounts(file string) ([]mount, error) {
@@ -29,7 +29,7 @@ func readMounts(file string) ([]mount, error) {
 		before, after, _ := strings.Cut(lines.Text(), " - ")
 		fields, kind := strings.Fields(before), strings.Fields(after)
 		if len(fields) > 4 && len(kind) > 0 {
-			mounts = append(mounts, mount{point: fields[4], kind: kind[0]})
+			mounts = append(mounts, mount{point: fields[4], fsType: kind[0]})
 		}
 	}
 	if err := lines.Err(); err != nil {

@@ -1,5 +1,5 @@
-// Package node runs a Kubernetes node on this machine. It isolates containerd, kubelet and
-// kube-proxy in their own network and mount namespaces.
+// Package node runs a Kubernetes node on this machine. containerd, kubelet and kube-proxy run in the node's own
+// network namespace. containerd and kubelet also share a private mount namespace.
 package node
 
 import (
@@ -88,7 +88,7 @@ func newNode(o Options) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the state directory: %w", err)
 	}
-	// A network interface name has at most 15 characters.
+	// The name uses only three bytes of the hash, because a network interface name has at most 15 characters.
 	sum := sha256.Sum256([]byte(dir))
 	return &Node{options: o, dir: filepath.Join(dir, "node"), name: "fairlead" + hex.EncodeToString(sum[:3])}, nil
 }
@@ -107,7 +107,7 @@ func (n *Node) prepare(ctx context.Context) error {
 // StartRuntime runs containerd and loads the images.
 func (n *Node) StartRuntime(ctx context.Context, group *child.Group) error {
 	n.options.Progress("starting containerd")
-	if err := n.writeFiles(settings{Dir: n.dir, CNIPrograms: cniPrograms, PodCIDR: n.podCIDR()}, "containerd.toml", "cni/pods.conflist"); err != nil {
+	if err := n.writeFiles(templateData{Dir: n.dir, CNIPrograms: cniDir, PodCIDR: n.podCIDR()}, "containerd.toml", "cni/pods.conflist"); err != nil {
 		return err
 	}
 	if err := n.startContainerd(group); err != nil {
@@ -135,8 +135,8 @@ func (n *Node) Join(ctx context.Context, group *child.Group, c *controlplane.Con
 	return c.WaitNode(ctx, since)
 }
 
-// Close removes the node's processes, mounts, cgroups, link and routes, and restores the host's settings. The
-// child processes must have exited.
+// Close removes the node's processes, mounts, cgroups, link and routes. If no other node is running, it also
+// restores the host's settings. Stop the child.Group before calling Close.
 func (n *Node) Close(ctx context.Context) error {
 	if err := n.clean(ctx); err != nil {
 		return fmt.Errorf("stop the node: %w", err)

@@ -30,8 +30,8 @@ const (
 	pollEvery      = 50 * time.Millisecond
 )
 
-// settings is the data for the templates.
-type settings struct {
+// templateData is the data for the templates.
+type templateData struct {
 	Dir             string
 	Name            string
 	NodeName        string
@@ -43,7 +43,7 @@ type settings struct {
 }
 
 // writeFiles renders the template of each path into the node's directory.
-func (n *Node) writeFiles(s settings, paths ...string) error {
+func (n *Node) writeFiles(s templateData, paths ...string) error {
 	for _, path := range paths {
 		var text bytes.Buffer
 		if err := templates.ExecuteTemplate(&text, filepath.Base(path)+".tmpl", s); err != nil {
@@ -78,8 +78,8 @@ shift
 exec "$@"
 `
 
-// startContainerd runs containerd in a new mount namespace. The namespace disappears with containerd and the
-// last container, so no mount can leak.
+// startContainerd runs containerd in a new mount namespace. The kernel destroys the namespace when its last
+// process exits, so no mount can leak.
 func (n *Node) startContainerd(group *child.Group) error {
 	private := filepath.Join(n.dir, "private")
 	command := append(n.Prefix(), "unshare", "--mount", "--propagation=private", "sh", "-c", bindMountScript, "privately", private)
@@ -150,7 +150,7 @@ func (n *Node) startKubelet(group *child.Group, c *controlplane.ControlPlane) er
 	if err := os.WriteFile(filepath.Join(n.dir, "resolv.conf"), []byte("nameserver 127.0.0.1\n"), 0o600); err != nil {
 		return fmt.Errorf("write resolv.conf of pods: %w", err)
 	}
-	s := settings{Dir: n.dir, Name: n.name, Address: n.Address(), AuthorityFile: c.AuthorityFile()}
+	s := templateData{Dir: n.dir, Name: n.name, Address: n.Address(), AuthorityFile: c.AuthorityFile()}
 	if err := n.writeFiles(s, "kubelet.yaml"); err != nil {
 		return err
 	}
@@ -171,7 +171,7 @@ func (n *Node) startKubeProxy(group *child.Group, c *controlplane.ControlPlane) 
 	if err != nil {
 		return err
 	}
-	s := settings{PodCIDR: n.podCIDR(), NodeName: controlplane.NodeName, ProxyKubeconfig: kubeconfig}
+	s := templateData{PodCIDR: n.podCIDR(), NodeName: controlplane.NodeName, ProxyKubeconfig: kubeconfig}
 	if err := n.writeFiles(s, "kube-proxy.yaml"); err != nil {
 		return err
 	}

@@ -19,11 +19,11 @@ var (
 	nodesDir      = filepath.Join(sharedDir, "nodes")
 )
 
-// register records the node in sharedDir and creates its network. Both happen under one lock, so a registered
-// node without a network must have crashed.
+// register records the node in sharedDir and creates its network. The first node on the host also saves the
+// host state. All of this happens under one lock, so a registered node without a network is not running.
 func (n *Node) register(makeNetwork func() error) error {
-	return locked(func() error {
-		others, err := n.others()
+	return withHostLock(func() error {
+		others, err := n.otherNodes()
 		if err != nil {
 			return err
 		}
@@ -45,14 +45,14 @@ func (n *Node) register(makeNetwork func() error) error {
 // unregister removes the node's network and, if no other node is running, restores the host state. It is safe
 // to call for a node that was never registered.
 func (n *Node) unregister(removeNetwork func() error) error {
-	return locked(func() error {
+	return withHostLock(func() error {
 		if err := removeNetwork(); err != nil {
 			return err
 		}
 		if err := os.Remove(filepath.Join(nodesDir, n.name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return fmt.Errorf("unregister the node: %w", err)
 		}
-		others, err := n.others()
+		others, err := n.otherNodes()
 		if err != nil || len(others) > 0 {
 			return err
 		}
@@ -66,8 +66,9 @@ func (n *Node) unregister(removeNetwork func() error) error {
 	})
 }
 
-// others returns the names of the other nodes on this host.
-func (n *Node) others() ([]string, error) {
+// otherNodes returns the names of the other nodes on this host. It omits a registered node whose network
+// namespace does not exist.
+func (n *Node) otherNodes() ([]string, error) {
 	entries, err := os.ReadDir(nodesDir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("list the nodes of this machine: %w", err)
@@ -82,8 +83,9 @@ func (n *Node) others() ([]string, error) {
 	return names, nil
 }
 
-// locked calls f under a host-wide lock. It locks an existing directory, so that no lock file is left behind.
-func locked(f func() error) error {
+// withHostLock calls f under a host-wide lock. It locks an existing directory, so that no lock file is left
+// behind.
+func withHostLock(f func() error) error {
 	dir, err := os.Open(filepath.Dir(sharedDir))
 	if err != nil {
 		return fmt.Errorf("lock the machine's nodes: %w", err)

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/deploy/local/controlplane"
 )
 
-// cniPrograms is the directory in which Debian installs the CNI plugins.
-const cniPrograms = "/usr/lib/cni"
+// cniDir is the directory in which Debian installs the CNI plugins.
+const cniDir = "/usr/lib/cni"
 
 // requirements lists the programs that the host must provide, with their Debian packages.
 var requirements = []struct{ program, pkg string }{
@@ -21,10 +21,10 @@ var requirements = []struct{ program, pkg string }{
 	{"containerd-shim-runc-v2", "containerd"},
 	{"ctr", "containerd"},
 	{"runc", "runc"},
-	{filepath.Join(cniPrograms, "bridge"), "containernetworking-plugins"},
-	{filepath.Join(cniPrograms, "host-local"), "containernetworking-plugins"},
-	{filepath.Join(cniPrograms, "loopback"), "containernetworking-plugins"},
-	{filepath.Join(cniPrograms, "portmap"), "containernetworking-plugins"},
+	{filepath.Join(cniDir, "bridge"), "containernetworking-plugins"},
+	{filepath.Join(cniDir, "host-local"), "containernetworking-plugins"},
+	{filepath.Join(cniDir, "loopback"), "containernetworking-plugins"},
+	{filepath.Join(cniDir, "portmap"), "containernetworking-plugins"},
 	{"iptables", "iptables"},
 	{"ip", "iproute2"},
 	{"nsenter", "util-linux"},
@@ -35,7 +35,8 @@ var requirements = []struct{ program, pkg string }{
 // builtPrograms come from Options.BinDir instead of a Debian package.
 var builtPrograms = []string{"kubelet", "kube-proxy"}
 
-// checkRequirements reports all missing requirements in one error.
+// checkRequirements fails unless the process runs as root. It then reports all missing programs and images in
+// one error.
 func checkRequirements(binDir string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("a node needs root: it creates network namespaces and control groups")

@@ -84,8 +84,8 @@ func findHolder(address string) (*holder.Holder, error) {
 // Reserve picks ports from this range. It lies below the kernel's ephemeral ports, so that an outgoing
 // connection cannot take a port between its reservation and its use.
 const (
-	firstFree = 20000
-	lastFree  = 32000
+	portRangeStart = 20000
+	portRangeEnd   = 32000
 )
 
 // Reservation holds ports that no other Reserve call on this machine returns.
@@ -101,7 +101,7 @@ type Reservation struct {
 // called or this process exits.
 func Reserve(n int) (*Reservation, error) {
 	r := &Reservation{}
-	for port := firstFree; port < lastFree && len(r.Ports) < n; port++ {
+	for port := portRangeStart; port < portRangeEnd && len(r.Ports) < n; port++ {
 		fd, err := lockPort(port)
 		if err != nil {
 			r.Release()
@@ -119,7 +119,7 @@ func Reserve(n int) (*Reservation, error) {
 	}
 	if len(r.Ports) < n {
 		r.Release()
-		return nil, fmt.Errorf("find %d free ports between %d and %d: only %d are free", n, firstFree, lastFree, len(r.Ports))
+		return nil, fmt.Errorf("find %d free ports between %d and %d: only %d are free", n, portRangeStart, portRangeEnd, len(r.Ports))
 	}
 	return r, nil
 }
@@ -140,8 +140,8 @@ func bindable(port int) bool {
 
 // Release makes the ports available to other Reserve calls.
 func (r *Reservation) Release() {
-	for _, m := range r.locks {
-		_ = unix.Close(m)
+	for _, fd := range r.locks {
+		_ = unix.Close(fd)
 	}
 	r.locks = nil
 }

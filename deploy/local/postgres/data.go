@@ -14,16 +14,16 @@ import (
 // debianPackage provides the server.
 const debianPackage = "postgresql"
 
-// binaries matches the server executable of each installed Debian version.
-const binaries = "/usr/lib/postgresql/*/bin/postgres"
+// serverGlob matches the server executable of each installed Debian version.
+const serverGlob = "/usr/lib/postgresql/*/bin/postgres"
 
-// hostAccess is pg_hba.conf. It allows password logins from any address; the listen addresses limit who can
+// hbaConfig is pg_hba.conf. It allows password logins from any address; the listen addresses limit who can
 // connect.
-const hostAccess = "host all all all scram-sha-256\n"
+const hbaConfig = "host all all all scram-sha-256\n"
 
-// programs returns the bin directory of the newest installed version.
-func programs() (string, error) {
-	found, err := filepath.Glob(binaries)
+// findBinDir returns the bin directory of the newest installed version.
+func findBinDir() (string, error) {
+	found, err := filepath.Glob(serverGlob)
 	if err != nil {
 		return "", fmt.Errorf("find PostgreSQL: %w", err)
 	}
@@ -36,7 +36,7 @@ func programs() (string, error) {
 		}
 	}
 	if dir == "" {
-		return "", fmt.Errorf("PostgreSQL is not installed (nothing matches %s): install Debian's package %s", binaries, debianPackage)
+		return "", fmt.Errorf("PostgreSQL is not installed (nothing matches %s): install Debian's package %s", serverGlob, debianPackage)
 	}
 	return dir, nil
 }
@@ -44,14 +44,14 @@ func programs() (string, error) {
 // ensureData creates the data directory if it does not exist. It initializes the directory under a temporary
 // name, so that an interrupted start leaves no partial one.
 func ensureData(ctx context.Context, bin string, who account, o Options) error {
-	if _, err := os.Stat(o.data()); err == nil {
+	if _, err := os.Stat(o.dataDir()); err == nil {
 		return nil
 	}
 	o.Progress("creating PostgreSQL's data directory")
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return fmt.Errorf("create directory of PostgreSQL: %w", err)
 	}
-	fresh := o.data() + ".new"
+	fresh := o.dataDir() + ".new"
 	if err := os.RemoveAll(fresh); err != nil {
 		return fmt.Errorf("remove a partial data directory: %w", err)
 	}
@@ -72,7 +72,7 @@ func ensureData(ctx context.Context, bin string, who account, o Options) error {
 	if err := initialize(ctx, bin, who, o.Dir, fresh); err != nil {
 		return err
 	}
-	if err := os.Rename(fresh, o.data()); err != nil {
+	if err := os.Rename(fresh, o.dataDir()); err != nil {
 		return fmt.Errorf("finish the data directory of PostgreSQL: %w", err)
 	}
 	return nil
@@ -87,7 +87,7 @@ func initialize(ctx context.Context, bin string, who account, dir, data string) 
 		return fmt.Errorf("initialize PostgreSQL in %s: %w: %s", data, err, out)
 	}
 	// This overwrites an existing file, so the account remains its owner.
-	if err := os.WriteFile(filepath.Join(data, "pg_hba.conf"), []byte(hostAccess), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(data, "pg_hba.conf"), []byte(hbaConfig), 0o600); err != nil {
 		return fmt.Errorf("write pg_hba.conf: %w", err)
 	}
 	return nil

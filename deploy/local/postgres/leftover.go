@@ -19,7 +19,7 @@ const shmemLine = 6
 
 // Remove deletes dir and any shared memory that a killed server left. The server must not be running.
 func Remove(ctx context.Context, dir string) error {
-	data := Options{Dir: dir}.data()
+	data := Options{Dir: dir}.dataDir()
 	if err := waitDetached(ctx, data); err != nil {
 		return err
 	}

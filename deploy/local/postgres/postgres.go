@@ -20,8 +20,8 @@ const (
 	childName = "postgres"
 	// role is the superuser, with a generated password.
 	role = "fairlead"
-	// maintenance is a database that always exists.
-	maintenance = "postgres"
+	// maintenanceDatabase is a database that always exists.
+	maintenanceDatabase = "postgres"
 
 	loopback = "127.0.0.1"
 
@@ -61,7 +61,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if o.Progress == nil {
 		o.Progress = func(string) {}
 	}
-	bin, err := programs()
+	bin, err := findBinDir()
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if s.password, err = readPassword(o.Dir); err != nil {
 		return nil, err
 	}
-	if err := waitDetached(ctx, o.data()); err != nil {
+	if err := waitDetached(ctx, o.dataDir()); err != nil {
 		return nil, err
 	}
 	o.Progress("starting PostgreSQL")
@@ -89,7 +89,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	return s, s.waitReady(ctx, group)
 }
 
-func (o Options) data() string { return filepath.Join(o.Dir, "data") }
+func (o Options) dataDir() string { return filepath.Join(o.Dir, "data") }
 
 func (o Options) command(bin string) []string {
 	fsync := "off"
@@ -97,7 +97,7 @@ func (o Options) command(bin string) []string {
 		fsync = "on"
 	}
 	return []string{
-		filepath.Join(bin, "postgres"), "-D", o.data(),
+		filepath.Join(bin, "postgres"), "-D", o.dataDir(),
 		"-c", "listen_addresses=" + strings.Join(append([]string{loopback}, o.Addresses...), ","),
 		"-c", "port=" + strconv.Itoa(o.Port),
 		"-c", "unix_socket_directories=",
@@ -127,16 +127,16 @@ func (s *Server) PID() int { return s.process.PID() }
 
 // CreateDatabase creates an empty database.
 func (s *Server) CreateDatabase(ctx context.Context, name string) error {
-	return s.maintain(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize())
+	return s.execStatement(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize())
 }
 
 // DropDatabase drops a database and terminates its sessions.
 func (s *Server) DropDatabase(ctx context.Context, name string) error {
-	return s.maintain(ctx, "DROP DATABASE "+pgx.Identifier{name}.Sanitize()+" WITH (FORCE)")
+	return s.execStatement(ctx, "DROP DATABASE "+pgx.Identifier{name}.Sanitize()+" WITH (FORCE)")
 }
 
-func (s *Server) maintain(ctx context.Context, statement string) error {
-	conn, err := pgx.Connect(ctx, s.DSN(maintenance))
+func (s *Server) execStatement(ctx context.Context, statement string) error {
+	conn, err := pgx.Connect(ctx, s.DSN(maintenanceDatabase))
 	if err != nil {
 		return fmt.Errorf("connect to the local PostgreSQL: %w", err)
 	}
@@ -172,7 +172,7 @@ func (s *Server) waitReady(ctx context.Context, group *child.Group) error {
 func (s *Server) ping(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
-	conn, err := pgx.Connect(ctx, s.DSN(maintenance))
+	conn, err := pgx.Connect(ctx, s.DSN(maintenanceDatabase))
 	if err != nil {
 		return fmt.Errorf("connect to the local PostgreSQL: %w", err)
 	}

@@ -15,7 +15,7 @@ const ChartsPath = "/charts/"
 
 // Samples generates the samples from Files into Dir.
 type Samples struct {
-	// Dir receives the charts, the git repositories and the Addon manifests.
+	// Dir receives the charts, the git repositories, the catalog and the Addon manifests.
 	Dir string
 	// Files has the layout of deploy.Examples.
 	Files fs.FS

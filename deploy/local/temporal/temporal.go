@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Program is the server's file name.
+// Program is the file name of the server that is built from temporal/devserver. See also CLI.
 const Program = "temporal-devserver"
 
 const (
@@ -99,7 +99,7 @@ func ProgramIn(dir string) string {
 	return CLI
 }
 
-// flags returns the flags that both servers accept.
+// flags returns the flags that both Program and CLI accept.
 func (o Options) flags() []string {
 	line := []string{
 		"--ip=" + host,
@@ -120,7 +120,7 @@ func (o Options) flags() []string {
 	return line
 }
 
-// waitReady polls until check succeeds or a child exits.
+// waitReady polls until check succeeds, a child exits, ctx is done or startTimeout passes.
 func waitReady(ctx context.Context, group *child.Group, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -1,6 +1,5 @@
-// Package porttest reserves free loopback ports for tests. A reserved port refuses
-// connections until the test listens on it, and no other test on the machine is given
-// the port before this one ends.
+// Package porttest reserves free loopback ports for tests. A reserved port refuses connections until the test
+// listens on it. The reservation lasts until the test ends, and applies to all tests on the machine.
 package porttest
 
 import (
