@@ -43,7 +43,7 @@ func (s *notifySettings) addFlags(f *pflag.FlagSet) {
 
 func (s *notifySettings) check() error {
 	for _, name := range s.receivers {
-		if len(validation.IsDNS1123Subdomain(name)) > 0 { // not quoted, because it may be the webhook's URL
+		if len(validation.IsDNS1123Subdomain(name)) > 0 { // the error omits name, which may be a secret webhook URL
 			return errors.New("--notify takes the names of Secrets; put the URL in a Secret's key url")
 		}
 	}
@@ -57,44 +57,44 @@ func checkHTTPURL(flag, value string) error {
 	return nil
 }
 
-func (p *runner) timelineStore() *timeline.Store {
-	return &timeline.Store{Client: p.live, Namespace: p.addons.system, Name: p.manager.scopedName("fairlead-activity")}
+func (r *runner) timelineStore() *timeline.Store {
+	return &timeline.Store{Client: r.live, Namespace: r.addons.system, Name: r.manager.scopedName("fairlead-activity")}
 }
 
 // addTimeline records the activity timeline in the elected starter.
-func (p *runner) addTimeline() error {
-	recorder := &timeline.Recorder{Store: p.timelineStore(), Now: time.Now, Log: p.log}
+func (r *runner) addTimeline() error {
+	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
 	runnables := []manager.RunnableFunc{func(ctx context.Context) error {
 		recorder.Run(ctx)
 		return nil
 	}}
-	if p.manager.managesProxies() {
-		runnables = append(runnables, p.record(recorder, &crawl.Proxy{}, &crawl.ProxyList{}), p.record(recorder, &crawl.ProxyPool{}, &crawl.ProxyPoolList{}))
+	if r.manager.managesProxies() {
+		runnables = append(runnables, r.subscribeRecorder(recorder, &crawl.Proxy{}, &crawl.ProxyList{}), r.subscribeRecorder(recorder, &crawl.ProxyPool{}, &crawl.ProxyPoolList{}))
 	}
-	if p.manager.managesAddons() {
-		runnables = append(runnables, p.record(recorder, &addons.Addon{}, &addons.AddonList{}), p.record(recorder, &addons.GitSync{}, &addons.GitSyncList{}))
+	if r.manager.managesAddons() {
+		runnables = append(runnables, r.subscribeRecorder(recorder, &addons.Addon{}, &addons.AddonList{}), r.subscribeRecorder(recorder, &addons.GitSync{}, &addons.GitSyncList{}))
 	}
-	for _, r := range runnables {
-		if err := p.mgr.Add(r); err != nil {
+	for _, runnable := range runnables {
+		if err := r.mgr.Add(runnable); err != nil {
 			return fmt.Errorf("add the activity timeline: %w", err)
 		}
 	}
 	return nil
 }
 
-// record returns a runnable that subscribes the recorder to a kind's informer, retrying until the kind can be
-// listed. It logs no errors, because the kind's controller reports them.
-func (p *runner) record(recorder *timeline.Recorder, kind client.Object, list client.ObjectList) manager.RunnableFunc {
+// subscribeRecorder returns a runnable that subscribes the recorder to a kind's informer, retrying until the
+// kind can be listed. It logs no errors, because the kind's controller reports them.
+func (r *runner) subscribeRecorder(recorder *timeline.Recorder, kind client.Object, list client.ObjectList) manager.RunnableFunc {
 	options := &client.ListOptions{Limit: 1}
-	if len(p.manager.namespaces) > 0 {
-		options.Namespace = p.manager.namespaces[0] // ignored for a cluster-scoped kind
+	if len(r.manager.namespaces) > 0 {
+		options.Namespace = r.manager.namespaces[0] // ignored for a cluster-scoped kind
 	}
 	return func(ctx context.Context) error {
-		_ = wait.PollUntilContextCancel(ctx, poolCRDInterval, true, func(ctx context.Context) (bool, error) { // fails only at shutdown
-			err := p.live.List(ctx, list, options)
+		_ = wait.PollUntilContextCancel(ctx, crdPollInterval, true, func(ctx context.Context) (bool, error) { // fails only at shutdown
+			err := r.live.List(ctx, list, options)
 			if err == nil {
 				var informer cache.Informer
-				if informer, err = p.mgr.GetCache().GetInformer(ctx, kind, cache.BlockUntilSynced(false)); err == nil {
+				if informer, err = r.mgr.GetCache().GetInformer(ctx, kind, cache.BlockUntilSynced(false)); err == nil {
 					_, err = informer.AddEventHandler(recorder)
 				}
 			}
@@ -105,20 +105,20 @@ func (p *runner) record(recorder *timeline.Recorder, kind client.Object, list cl
 }
 
 // addMonitor starts notifications from the elected starter.
-func (p *runner) addMonitor(signaller *starter.Signaller, s notifySettings) error {
+func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) error {
 	if err := s.check(); err != nil || len(s.receivers) == 0 {
 		return err
 	}
 	m := &notify.Monitor{
-		Objects:   notify.Objects{Live: p.live, Proxies: p.manager.managesProxies(), Namespaces: p.manager.namespaces},
-		State:     client.ObjectKey{Namespace: p.addons.system, Name: p.manager.electionID() + "-alerts"},
-		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: cmp.Or(s.consoleURL, "http://"+p.api.address),
-		Start: signaller.Notify, Now: time.Now, Log: p.log,
+		Objects:   notify.Objects{Live: r.live, Proxies: r.manager.managesProxies(), Namespaces: r.manager.namespaces},
+		State:     client.ObjectKey{Namespace: r.addons.system, Name: r.manager.electionID() + "-alerts"},
+		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: cmp.Or(s.consoleURL, "http://"+r.api.address),
+		Start: signaller.Notify, Now: time.Now, Log: r.log,
 	}
-	if p.manager.managesAddons() {
-		m.Addons = p.mgr.GetClient()
+	if r.manager.managesAddons() {
+		m.Addons = r.mgr.GetClient()
 	}
-	return p.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+	return r.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 		m.Run(ctx)
 		return nil
 	}))
@@ -126,10 +126,10 @@ func (p *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 
 // notificationQueue returns a separate task queue, so that a slow receiver cannot occupy the slots of
 // reconciles.
-func (p *runner) notificationQueue() worker.Queue {
-	sender := &notify.Sender{Secrets: p.live, Namespace: p.addons.system, Temporal: p.temporal, Record: p.timelineStore().Append, Now: time.Now, Log: p.log}
-	return worker.Queue{Name: wire.QueueNotifications, Register: func(r sdkworker.Registry, _ *events.Recorder) {
-		r.RegisterWorkflowWithOptions(notifyworkflow.Workflow, workflow.RegisterOptions{Name: wire.WorkflowNotify})
-		r.RegisterActivityWithOptions(sender.Deliver, activity.RegisterOptions{Name: wire.ActivityDeliver})
+func (r *runner) notificationQueue() worker.Queue {
+	sender := &notify.Sender{Secrets: r.live, Namespace: r.addons.system, Temporal: r.temporal, Record: r.timelineStore().Append, Now: time.Now, Log: r.log}
+	return worker.Queue{Name: wire.QueueNotifications, Register: func(registry sdkworker.Registry, _ *events.Recorder) {
+		registry.RegisterWorkflowWithOptions(notifyworkflow.Workflow, workflow.RegisterOptions{Name: wire.WorkflowNotify})
+		registry.RegisterActivityWithOptions(sender.Deliver, activity.RegisterOptions{Name: wire.ActivityDeliver})
 	}}
 }

@@ -12,8 +12,8 @@ import (
 
 // openCache creates and locks the cache directory for charts and git repositories. Another process that shared
 // it could evict files that this one is reading.
-func (p *runner) openCache() (dir string, err error) {
-	if dir = p.addons.cacheDir; dir == "" {
+func (r *runner) openCache() (dir string, err error) {
+	if dir = r.addons.cacheDir; dir == "" {
 		user, err := os.UserCacheDir()
 		if err != nil {
 			return "", fmt.Errorf("find the user's cache directory (override with --%s): %w", FlagCacheDir, err)
@@ -24,7 +24,7 @@ func (p *runner) openCache() (dir string, err error) {
 	if err != nil {
 		return "", fmt.Errorf("open cache directory %s (--%s): %w", dir, FlagCacheDir, err)
 	}
-	err = p.mgr.Add(anyReplica(func(ctx context.Context) error {
+	err = r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		<-ctx.Done()
 		return lock.Close()
 	}))

@@ -34,7 +34,8 @@ import (
 
 // addonSettings configure the add-on controller.
 type addonSettings struct {
-	// system is the namespace of stored renders, referenced Secrets and the add-on service account.
+	// system is the value of --system-namespace. That namespace holds Fairlead's own state, such as stored
+	// renders and the activity timeline. It also holds referenced Secrets and the add-on service account.
 	system     string
 	gitBaseURL string
 	// cacheDir caches charts and git repositories. Empty selects the user's cache directory.
@@ -84,17 +85,16 @@ func (s *addonSettings) identity() string {
 	return fmt.Sprintf("system:serviceaccount:%s:%s", s.system, addons.ServiceAccount)
 }
 
-// remedy is the advice in the error that is returned when the system namespace or the add-on RBAC rules are
-// missing.
-const remedy = "kubectl apply -f deploy/rbac, or disable add-ons with --only " + onlyProxies
+// addonSetupAdvice is added to the error when the system namespace or the add-on RBAC rules are missing.
+const addonSetupAdvice = "kubectl apply -f deploy/rbac, or disable add-ons with --only " + onlyProxies
 
 // addonOptions builds the worker's add-on activities and adds their watchers to the manager.
-func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller) (*worker.AddonOptions, error) {
-	s := p.addons
-	if err := checkSystemNamespace(ctx, p.live, s.system); err != nil {
+func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller) (*worker.AddonOptions, error) {
+	s := r.addons
+	if err := checkSystemNamespace(ctx, r.live, s.system); err != nil {
 		return nil, err
 	}
-	c, err := cluster.Open(p.rest, s.identity())
+	c, err := cluster.Open(r.rest, s.identity())
 	if err != nil {
 		return nil, err
 	}
@@ -102,34 +102,34 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		return nil, err
 	}
 	sets, err := setstore.Open(ctx, setstore.Options{
-		Client: p.live, Namespace: s.system, Clock: clock.RealClock{}, Random: rand.Reader, CacheFor: cacheSetsFor,
+		Client: r.live, Namespace: s.system, Clock: clock.RealClock{}, Random: rand.Reader, CacheFor: setCacheTTL,
 	})
 	if err != nil {
 		return nil, err
 	}
 	store := kept.Store{Store: sets}
-	if err := p.serveInspector(c, store.Hash); err != nil {
+	if err := r.serveInspector(c, store.Hash); err != nil {
 		return nil, err
 	}
-	sources, err := p.addonSources(c, store)
+	sources, err := r.addonSources(c, store)
 	if err != nil {
 		return nil, err
 	}
-	neighbours := &neighbour.Directory{Live: p.live, Cache: p.mgr.GetClient(), Store: store, Sources: sources}
+	neighbours := &neighbour.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store, Sources: sources}
 	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now}
-	drift := &addon.DriftWatcher{Cache: p.mgr.GetClient(), Live: p.live, Look: looker, Signal: workflows.AddonDrifted, Log: p.log}
-	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
-		drift.Events = events.NewRecorder(p.live, p.log)
+	drift := &addon.DriftWatcher{Cache: r.mgr.GetClient(), Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
+		drift.Events = events.NewRecorder(r.live, r.log)
 		defer drift.Events.Close(ctx)
 		drift.Run(ctx)
 		return nil
 	})); err != nil {
 		return nil, fmt.Errorf("add the drift watcher: %w", err)
 	}
-	// Watch as the add-on service account, which is allowed to watch Secrets and ConfigMaps in every
-	// installation.
-	values := &addon.ValuesWatcher{Metadata: c.Metadata, Namespace: s.system, Cache: p.mgr.GetClient(), Workflows: workflows, Log: p.log}
-	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
+	// Watch as the add-on service account, because the worker's own account may not be allowed to watch Secrets
+	// and ConfigMaps.
+	values := &addon.ValuesWatcher{Metadata: c.Metadata, Namespace: s.system, Cache: r.mgr.GetClient(), Workflows: workflows, Log: r.log}
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		values.Run(ctx)
 		return nil
 	})); err != nil {
@@ -137,18 +137,18 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}
 	return &worker.AddonOptions{
 		Activities: addon.Activities{
-			Client: p.live, Look: looker, Store: store, System: s.system, Workflows: workflows, Log: p.log, Now: time.Now,
+			Client: r.live, Look: looker, Store: store, System: s.system, Workflows: workflows, Log: r.log, Now: time.Now,
 		},
 		Sweep: &addon.Sweep{
-			Client: p.mgr.GetClient(), Look: looker, Workflows: workflows, KeepKey: store.KeepKey, CheckDrift: drift.Check,
-			Parallel: sweepConcurrency, Log: p.log,
+			Client: r.mgr.GetClient(), Look: looker, Workflows: workflows, KeepKey: store.KeepKey, CheckDrift: drift.Check,
+			Parallel: sweepConcurrency, Log: r.log,
 		},
 	}, nil
 }
 
-// cacheSetsFor is how long the set store caches what it has read. It is long enough for the steps of one sync,
-// and short enough to notice a deleted Secret.
-const cacheSetsFor = 30 * time.Second
+// setCacheTTL is how long the set store serves a set from memory after this process has stored it. It is long
+// enough for the steps of one sync, and short enough to notice a deleted Secret.
+const setCacheTTL = 30 * time.Second
 
 // sweepConcurrency is the number of add-ons that a sweep checks in parallel.
 const sweepConcurrency = 8
@@ -164,8 +164,8 @@ func runningProgram() (string, error) {
 }
 
 // addonSources sets up fetching and rendering. The render child processes stop with the manager.
-func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sources, error) {
-	dir, err := p.openCache()
+func (r *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sources, error) {
+	dir, err := r.openCache()
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 		return nil, fmt.Errorf("locate the fairlead binary: %w", err)
 	}
 	renderer := &child.Renderer{Command: []string{self, RenderChildName}}
-	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		<-ctx.Done()
 		renderer.Close()
 		return nil
@@ -186,19 +186,19 @@ func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 		Git:       &git.Reader{Dir: filepath.Join(dir, "git")},
 		Renderer:  renderer,
 		Cluster:   c,
-		Client:    p.live,
-		Namespace: p.addons.system,
-		GitBase:   p.addons.gitBaseURL,
+		Client:    r.live,
+		Namespace: r.addons.system,
+		GitBase:   r.addons.gitBaseURL,
 		Hash:      store.Hash,
 
-		RemoteHosts: p.addons.remoteHosts,
+		RemoteHosts: r.addons.remoteHosts,
 	}, nil
 }
 
 func checkSystemNamespace(ctx context.Context, live client.Reader, name string) error {
 	err := live.Get(ctx, types.NamespacedName{Name: name}, &corev1.Namespace{})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("start the add-on controller: namespace %q does not exist (--%s): %s", name, flagSystem, remedy)
+		return fmt.Errorf("start the add-on controller: namespace %q does not exist (--%s): %s", name, flagSystem, addonSetupAdvice)
 	}
 	return nil // other errors are ignored: using a namespace needs no permission to read it
 }
@@ -209,7 +209,7 @@ func checkIdentity(ctx context.Context, impersonating client.Client, identity st
 	err := impersonating.Create(ctx, &authenticationv1.SelfSubjectReview{})
 	switch {
 	case apierrors.IsForbidden(err):
-		return fmt.Errorf("start the add-on controller: this process is not allowed to impersonate %s (--%s): %s: %w", identity, flagSystem, remedy, err)
+		return fmt.Errorf("start the add-on controller: this process is not allowed to impersonate %s (--%s): %s: %w", identity, flagSystem, addonSetupAdvice, err)
 	case err != nil:
 		return fmt.Errorf("start the add-on controller: impersonate %s: %w", identity, err)
 	}

@@ -73,18 +73,18 @@ func (s *apiSettings) check() error {
 	return nil
 }
 
-func (p *runner) addAPI(context.Context) error {
-	targets, err := p.openTargets()
+func (r *runner) addAPI(context.Context) error {
+	targets, err := r.openTargets()
 	if err != nil {
 		return err
 	}
-	access, err := accesslog.Open(p.api.accessLog, p.log)
+	access, err := accesslog.Open(r.api.accessLog, r.log)
 	if err != nil {
 		return err
 	}
-	api, d, err := p.newAPI(server.Options{
-		Secrets: p.mgr.GetClient(), Addons: p.servedAddons(), Activity: p.timelineStore(), Targets: targets, Metrics: p.metrics,
-		Pools: p.servedPools(p.api.importNamespace), AccessLog: access,
+	api, d, err := r.newAPI(server.Options{
+		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
+		Pools: r.servedPools(r.api.importNamespace), AccessLog: access,
 	})
 	if err != nil {
 		return err
@@ -93,9 +93,9 @@ func (p *runner) addAPI(context.Context) error {
 		d.Run(ctx)
 		return nil
 	}
-	serving := []anyReplica{runDesk, closingAfter(p.serveAPI(api), access), p.watchProxies(api, d)}
-	if p.manager.managesProxies() {
-		serving = append(serving, p.servePools(api))
+	serving := []anyReplica{runDesk, closingAfter(r.serveAPI(api), access), r.watchProxies(api, d)}
+	if r.manager.managesProxies() {
+		serving = append(serving, r.servePools(api))
 	}
 	if targets != nil {
 		serving = append(serving, func(ctx context.Context) error {
@@ -103,11 +103,11 @@ func (p *runner) addAPI(context.Context) error {
 			return nil
 		})
 	}
-	if p.manager.managesAddons() {
-		serving = append(serving, p.cacheAddons)
+	if r.manager.managesAddons() {
+		serving = append(serving, r.cacheAddons)
 	}
 	for _, runnable := range serving {
-		if err := p.mgr.Add(runnable); err != nil {
+		if err := r.mgr.Add(runnable); err != nil {
 			return fmt.Errorf("add the HTTP API: %w", err)
 		}
 	}
@@ -116,79 +116,79 @@ func (p *runner) addAPI(context.Context) error {
 
 // newAPI fills in the options that do not depend on the controller-runtime manager. It creates the API and the
 // desk, which runs the lease engine on the lease store.
-func (p *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err error) {
-	if err := p.api.check(); err != nil {
+func (r *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err error) {
+	if err := r.api.check(); err != nil {
 		return nil, nil, err
 	}
-	store, err := p.api.leases.openStore(p.log)
+	store, err := r.api.leases.openStore(r.log)
 	if err != nil {
 		return nil, nil, err
 	}
-	if o.Tokens, err = p.openTokens(); err != nil {
+	if o.Tokens, err = r.openTokens(); err != nil {
 		return nil, nil, err
 	}
 	o.Desk = desk.New(desk.Options{
 		Place:  store,
-		Engine: lease.Options{Ban: p.api.cooldown, SessionIdle: p.api.sessionIdle},
+		Engine: lease.Options{Ban: r.api.cooldown, SessionIdle: r.api.sessionIdle},
 		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
-		Log:    p.log,
+		Log:    r.log,
 	})
-	o.Objects, o.Workflows, o.Log, o.MaxLeaseTTL = p.live, &starter.Signaller{Temporal: p.temporal}, p.log, p.api.maxLeaseTTL
+	o.Objects, o.Workflows, o.Log, o.MaxLeaseTTL = r.live, &starter.Signaller{Temporal: r.temporal}, r.log, r.api.maxLeaseTTL
 	api, err = server.New(o)
 	return api, o.Desk, err
 }
 
 // openTargets returns nil if there is no targets file.
-func (p *runner) openTargets() (*server.Targets, error) {
-	if p.api.targetsFile == "" {
+func (r *runner) openTargets() (*server.Targets, error) {
+	if r.api.targetsFile == "" {
 		return nil, nil
 	}
-	return server.OpenTargets(p.api.targetsFile, p.log, clock.RealClock{})
+	return server.OpenTargets(r.api.targetsFile, r.log, clock.RealClock{})
 }
 
-func (p *runner) serveAPI(api *server.API) anyReplica {
+func (r *runner) serveAPI(api *server.API) anyReplica {
 	return func(ctx context.Context) error {
-		secure, err := p.apiTLS()
+		secure, err := r.apiTLS()
 		if err != nil {
 			return err
 		}
-		handler, err := p.withConsole(telemetry.TraceHandler(api))
+		handler, err := r.withConsole(telemetry.TraceHandler(api))
 		if err != nil {
 			return err
 		}
-		return p.listen(ctx, api, handler, secure)
+		return r.listen(ctx, api, handler, secure)
 	}
 }
 
 // listen serves handler on the API's address until ctx is canceled. secure is nil for plain HTTP.
-func (p *runner) listen(ctx context.Context, api *server.API, handler http.Handler, secure *tls.Config) error {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", p.api.address)
+func (r *runner) listen(ctx context.Context, api *server.API, handler http.Handler, secure *tls.Config) error {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", r.api.address)
 	if err != nil {
 		return fmt.Errorf("serve the HTTP API (--http-address): %w", err)
 	}
 	if secure != nil {
 		l = tls.NewListener(l, secure)
 	}
-	api.SetPeerName(p.api.tls.peerName)
-	return server.Serve(ctx, l, handler, p.log)
+	api.SetPeerName(r.api.tls.peerName)
+	return server.Serve(ctx, l, handler, r.log)
 }
 
 // watchProxies feeds the cached Proxies to the API.
-func (p *runner) watchProxies(api *server.API, d *desk.Desk) anyReplica {
+func (r *runner) watchProxies(api *server.API, d *desk.Desk) anyReplica {
 	return func(ctx context.Context) error {
-		err := api.Watch(ctx, p.mgr.GetCache())
+		err := api.Watch(ctx, r.mgr.GetCache())
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil:
 			return err
-		case p.api.onReady == nil:
+		case r.api.onReady == nil:
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 		case <-d.Opened():
-			p.api.onReady()
+			r.api.onReady()
 		}
 		return nil
 	}

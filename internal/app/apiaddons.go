@@ -20,33 +20,33 @@ import (
 )
 
 // servedAddons returns the dependencies of the API's add-on routes, or nil if add-ons are disabled.
-func (p *runner) servedAddons() *server.Addons {
-	if !p.manager.managesAddons() {
+func (r *runner) servedAddons() *server.Addons {
+	if !r.manager.managesAddons() {
 		return nil
 	}
-	sets := &addonSets{client: p.live, namespace: p.addons.system}
+	sets := &addonSets{client: r.live, namespace: r.addons.system}
 	return &server.Addons{
-		Cache:     p.mgr.GetClient(),
-		Objects:   p.live,
+		Cache:     r.mgr.GetClient(),
+		Objects:   r.live,
 		Sets:      sets,
-		Inspector: p.apiInspector(sets),
+		Inspector: r.apiInspector(sets),
 
-		Git:         &editor.Editor{Client: p.live, Source: p.gitSource(p.temporaryGitReader()), Log: p.log},
-		Live:        p.live,
-		Namespace:   p.addons.system,
-		CatalogFile: p.console.CatalogFile,
+		Git:         &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Log: r.log},
+		Live:        r.live,
+		Namespace:   r.addons.system,
+		CatalogFile: r.console.CatalogFile,
 	}
 }
 
 // cacheAddons warms the Addon cache before the first request. A missing CRD is not an error, because it may be
 // installed later.
-func (p *runner) cacheAddons(ctx context.Context) error {
-	_, err := p.mgr.GetCache().GetInformer(ctx, &addons.Addon{})
+func (r *runner) cacheAddons(ctx context.Context) error {
+	_, err := r.mgr.GetCache().GetInformer(ctx, &addons.Addon{})
 	switch {
 	case ctx.Err() != nil:
 		return nil
 	case meta.IsNoMatchError(err):
-		p.log.Warn("the Addon CRD is not installed, so the API serves no add-ons; apply deploy/crds")
+		r.log.Warn("the Addon CRD is not installed, so the API serves no add-ons; apply deploy/crds")
 		return nil
 	case err != nil:
 		return fmt.Errorf("watch the Addons: %w", err)
@@ -96,16 +96,16 @@ func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (server.Plan, err
 }
 
 // apiPlan converts a stored plan to its API form, omitting the data that only a sync needs.
-func apiPlan(p kept.Plan) server.Plan {
-	out := server.Plan{Hash: p.Hash, Made: p.Made, Counts: server.PlanCounts(p.Counts), Items: make([]server.PlanItem, len(p.Items))}
-	for i := range p.Items {
-		item := &p.Items[i]
+func apiPlan(stored kept.Plan) server.Plan {
+	out := server.Plan{Hash: stored.Hash, Made: stored.Made, Counts: server.PlanCounts(stored.Counts), Items: make([]server.PlanItem, len(stored.Items))}
+	for i := range stored.Items {
+		item := &stored.Items[i]
 		out.Items[i] = server.PlanItem{
 			ObjectRef: addon.RefOf(item.ID, item.Version), Action: string(item.Action), Diff: item.Diff, Immutable: item.Immutable,
 			Unverified: item.Unverified, Blocked: item.Blocked, Owner: item.Owner, Note: item.Note, Adopts: item.Adopts, Warning: item.Warnings(),
 		}
 	}
-	for _, h := range p.Hooks {
+	for _, h := range stored.Hooks {
 		out.Hooks = append(out.Hooks, apiHook(h))
 	}
 	return out

@@ -11,15 +11,16 @@ import (
 	"example.com/fairlead/api/server"
 )
 
-// serveJournal serves a reduced API, which only renews and releases the leases in the lease store, until ctx is
-// canceled. It is used while Kubernetes is unavailable at startup, when no manager can be created.
-func (p *runner) serveJournal(ctx context.Context) error {
-	api, d, err := p.newAPI(server.Options{Secrets: p.live})
+// serveWithoutKubernetes serves a reduced API until ctx is canceled. That API only renews and releases the
+// leases in the lease store. It is used while Kubernetes is unavailable at startup, when no manager can be
+// created.
+func (r *runner) serveWithoutKubernetes(ctx context.Context) error {
+	api, d, err := r.newAPI(server.Options{Secrets: r.live})
 	if err != nil {
 		return err
 	}
 	var secure *tls.Config
-	if s := p.api.tls; s.certFile != "" || s.keyFile != "" {
+	if s := r.api.tls; s.certFile != "" || s.keyFile != "" {
 		certificate, err := tls.LoadX509KeyPair(s.certFile, s.keyFile)
 		if err != nil {
 			return fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)
@@ -27,11 +28,11 @@ func (p *runner) serveJournal(ctx context.Context) error {
 		secure = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	}
 	var delay time.Duration
-	if p.api.leases.postgresFile != "" { // let a replica that has already cached the Proxies become the leader first
-		delay = 2 * p.api.leases.leaderLease
+	if r.api.leases.postgresFile != "" { // let a replica that has already cached the Proxies become the leader first
+		delay = 2 * r.api.leases.leaderLease
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return p.listen(ctx, api, api.WithoutKubernetes(), secure) })
+	group.Go(func() error { return r.listen(ctx, api, api.WithoutKubernetes(), secure) })
 	group.Go(func() error {
 		select {
 		case <-time.After(delay):

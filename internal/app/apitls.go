@@ -21,8 +21,8 @@ func (s *tlsSettings) addFlags(f *pflag.FlagSet) {
 }
 
 // apiTLS returns the listener's TLS configuration, or nil for plain HTTP.
-func (p *runner) apiTLS() (*tls.Config, error) {
-	s := p.api.tls
+func (r *runner) apiTLS() (*tls.Config, error) {
+	s := r.api.tls
 	if s.certFile == "" && s.keyFile == "" {
 		return nil, nil
 	}
@@ -33,7 +33,7 @@ func (p *runner) apiTLS() (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)
 	}
-	if err := p.mgr.Add(anyReplica(watcher.Start)); err != nil {
+	if err := r.mgr.Add(anyReplica(watcher.Start)); err != nil {
 		return nil, fmt.Errorf("watch the certificate: %w", err)
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: watcher.GetCertificate}, nil

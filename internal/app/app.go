@@ -1,4 +1,5 @@
-// Package app holds the settings and wiring of the starter, worker and API.
+// Package app holds the settings and wiring of the starter, worker, API and gateway. Each can run as its own
+// process, and Combined runs all of them in one.
 package app
 
 import (
@@ -31,7 +32,7 @@ type settings struct {
 	defaultProbeURL string
 	legacyFinalizer string
 	traceProbes     bool
-	leases          drain.Options
+	leaseAPI        drain.Options
 	poolListHosts   []string
 
 	// cluster identifies the cluster that owns the instances.
@@ -45,7 +46,8 @@ type settings struct {
 	console ConsoleSettings
 	// onPolling, if set, is called once the worker serves all its queues.
 	onPolling func()
-	// duringOutage, if set, runs at startup until the Kubernetes API is available for the first time.
+	// duringOutage, if set, is called when the Kubernetes API is unavailable at startup. Its context is
+	// canceled once the Kubernetes API responds.
 	duringOutage func(*runner, context.Context) error
 }
 
@@ -73,8 +75,8 @@ func addClusterFlag(f *pflag.FlagSet, cluster *desired.Cluster) {
 
 // addLeaseFlags registers the flags with which the worker reaches the API.
 func (s *settings) addLeaseFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.leases.URL, drain.FlagURL, "", "`URL` of the API, queried for active leases; without it a replacement waits for the full drainTimeout")
-	f.StringVar(&s.leases.TokenFile, drain.FlagTokenFile, "", "`file` containing an API token with the read scope; read on every request")
+	f.StringVar(&s.leaseAPI.URL, drain.FlagURL, "", "`URL` of the API, queried for active leases; without it a replacement waits for the full drainTimeout")
+	f.StringVar(&s.leaseAPI.TokenFile, drain.FlagTokenFile, "", "`file` containing an API token with the read scope; read on every request")
 }
 
 // runner runs the components of one process on a shared object cache.
@@ -91,7 +93,7 @@ type runner struct {
 }
 
 // adder adds one component to the manager.
-type adder func(p *runner, ctx context.Context) error
+type adder func(r *runner, ctx context.Context) error
 
 // run runs the components until ctx is canceled.
 func run(ctx context.Context, s settings, add ...adder) error {
@@ -100,25 +102,25 @@ func run(ctx context.Context, s settings, add ...adder) error {
 	if err != nil {
 		return err
 	}
-	p := &runner{settings: s}
-	if p.metrics, err = processMetrics(); err != nil {
+	r := &runner{settings: s}
+	if r.metrics, err = processMetrics(); err != nil {
 		return err
 	}
-	if p.live, err = client.New(s.rest, client.Options{Scheme: scheme}); err != nil {
+	if r.live, err = client.New(s.rest, client.Options{Scheme: scheme}); err != nil {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
-	if p.clusterID, err = p.connect(ctx); err != nil {
+	if r.clusterID, err = r.connect(ctx); err != nil {
 		return err
 	}
-	if p.mgr, err = newManager(ctx, s, scheme, p.live); err != nil {
+	if r.mgr, err = newManager(ctx, s, scheme, r.live); err != nil {
 		return err
 	}
 	for _, a := range add {
-		if err := a(p, ctx); err != nil {
+		if err := a(r, ctx); err != nil {
 			return err
 		}
 	}
-	if err := p.mgr.Start(ctx); err != nil {
+	if err := r.mgr.Start(ctx); err != nil {
 		return fmt.Errorf("run: %w", err)
 	}
 	return nil

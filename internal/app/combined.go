@@ -22,7 +22,7 @@ type Environment struct {
 	REST              *rest.Config
 	TemporalAddress   string
 	TemporalNamespace string
-	// StateDir holds the lease journal and the add-on cache.
+	// StateDir holds the lease journal, the add-on cache and the gateway's default CA.
 	StateDir      string
 	ProvidersFile string
 	ProbeURL      string
@@ -36,7 +36,8 @@ type Environment struct {
 	OnReady func()
 }
 
-// NewCombined registers on f the flags that Environment does not determine.
+// NewCombined returns a Combined and registers its flags on f. The remaining settings come from the Environment
+// that is passed to Run.
 func NewCombined(f *pflag.FlagSet) *Combined {
 	c := &Combined{settings: defaultSettings(), flags: f}
 	s := &c.settings
@@ -55,7 +56,8 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	return c
 }
 
-// Check validates the flags, so that a mistake is reported before any server starts.
+// Check validates the namespace, --only and gateway flags, so that a mistake in them is reported before any
+// server starts. The other flags are validated by Run.
 func (c *Combined) Check() error { return errors.Join(c.settings.manager.check(), c.gateway.check()) }
 
 // Run runs the components until ctx is canceled.
@@ -66,7 +68,7 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 	s.api.address, s.api.tokensFile = env.HTTPAddress, env.TokensFile
 	s.console, s.api.accessLog = env.Console, c.gateway.accessLog
 	s.api.leases.file = filepath.Join(env.StateDir, "leases.db")
-	s.leases.URL, s.leases.TokenFile = env.APIURL, env.APITokenFile
+	s.leaseAPI.URL, s.leaseAPI.TokenFile = env.APIURL, env.APITokenFile
 
 	servers := connections{
 		temporalAddress:   env.TemporalAddress,

@@ -52,7 +52,7 @@ func Starter(f *pflag.FlagSet) *Component {
 func API(f *pflag.FlagSet) *Component {
 	c := newComponent(f, dialLazily, (*runner).addAPI)
 	s := &c.settings
-	s.duringOutage = (*runner).serveJournal
+	s.duringOutage = (*runner).serveWithoutKubernetes
 	s.api.addFlags(f)
 	s.manager.addScopeFlags(f)
 	s.manager.addOnlyFlag(f)

@@ -48,7 +48,7 @@ func (c *connections) rest() (*rest.Config, error) {
 // dialler connects to Temporal.
 type dialler func(context.Context, conn.Options) (temporalclient.Client, error)
 
-// dial waits until Temporal is available.
+// dial connects to Temporal and registers missing search attributes. It retries while Temporal is unavailable.
 func dial(ctx context.Context, o conn.Options) (temporalclient.Client, error) {
 	return conn.Dial(ctx, o)
 }

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/gateway/authority"
 )
 
-// certificateRecheck is how often the listener's certificate is read again.
+// certificateRecheck is the minimum time between reloads of the listener's certificate.
 const certificateRecheck = 10 * time.Second
 
 // gatewayFiles are the files that enable the gateway's optional features.

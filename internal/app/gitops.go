@@ -30,7 +30,8 @@ import (
 // ConsoleSettings configures the web console and its catalog.
 type ConsoleSettings struct {
 	CatalogFile, TemporalUI string
-	// LoginCode, if set, is a one-time code with which a browser signs in to the console using LoginToken.
+	// LoginCode, if set, enables a single-use sign-in link. The browser that opens the link is signed in to the
+	// console with LoginToken.
 	LoginCode, LoginToken string
 
 	oidc signin.Settings
@@ -46,46 +47,46 @@ func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 }
 
 // withConsole serves the console in front of api.
-func (p *runner) withConsole(api http.Handler) (http.Handler, error) {
-	s := p.console
+func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
+	s := r.console
 	if u, err := url.Parse(s.TemporalUI); s.TemporalUI != "" && (err != nil || u.Host == "") {
 		return nil, fmt.Errorf("--temporal-ui-url %q must be an http:// or https:// URL", s.TemporalUI)
 	}
 	if _, err := catalog.Load(s.CatalogFile); err != nil {
 		// A typo in the catalog must not stop leasing.
-		p.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
+		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
 	}
 	return console.New(console.Options{
-		API: api, Cluster: p.live, Namespaces: p.manager.namespaces, Log: p.log,
-		TemporalUI: s.TemporalUI, TemporalNamespace: p.temporalOptions.Namespace,
+		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
+		TemporalUI: s.TemporalUI, TemporalNamespace: r.temporalOptions.Namespace,
 		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
 	})
 }
 
 // gitSyncQueue returns the task queue for GitSyncs. It shares the add-ons' git reader, so that a commit is
 // fetched only once.
-func (p *runner) gitSyncQueue(addons *worker.AddonOptions) worker.Queue {
+func (r *runner) gitSyncQueue(addons *worker.AddonOptions) worker.Queue {
 	sources, _ := addons.Activities.Look.Sources.(*source.Sources) // addonOptions always sets this type
-	return worker.Queue{Name: wire.QueueGitSync, Register: func(r sdkworker.Registry, recorder *events.Recorder) {
-		acts := gitsync.New(p.live, p.gitSource(sources.Git))
+	return worker.Queue{Name: wire.QueueGitSync, Register: func(registry sdkworker.Registry, recorder *events.Recorder) {
+		acts := gitsync.New(r.live, r.gitSource(sources.Git))
 		acts.Events = recorder
-		r.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
-		r.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})
-		r.RegisterActivityWithOptions(acts.Apply, activity.RegisterOptions{Name: wire.ActivityGitApply})
-		r.RegisterActivityWithOptions(acts.Sync, activity.RegisterOptions{Name: wire.ActivityGitSync})
-		r.RegisterActivityWithOptions(acts.AwaitChange, activity.RegisterOptions{Name: wire.ActivityGitAwait})
+		registry.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
+		registry.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})
+		registry.RegisterActivityWithOptions(acts.Apply, activity.RegisterOptions{Name: wire.ActivityGitApply})
+		registry.RegisterActivityWithOptions(acts.Sync, activity.RegisterOptions{Name: wire.ActivityGitSync})
+		registry.RegisterActivityWithOptions(acts.AwaitChange, activity.RegisterOptions{Name: wire.ActivityGitAwait})
 	}}
 }
 
-func (p *runner) gitSource(reader *git.Reader) *checkout.Source {
-	return &checkout.Source{Git: reader, Secrets: p.live, Namespace: p.addons.system, BaseURL: p.addons.gitBaseURL}
+func (r *runner) gitSource(reader *git.Reader) *checkout.Source {
+	return &checkout.Source{Git: reader, Secrets: r.live, Namespace: r.addons.system, BaseURL: r.addons.gitBaseURL}
 }
 
 // temporaryGitReader returns a git reader whose cache directory is created on first use and removed at exit.
-func (p *runner) temporaryGitReader() *git.Reader {
+func (r *runner) temporaryGitReader() *git.Reader {
 	dir := filepath.Join(os.TempDir(), "fairlead-git-"+rand.Text())
 	// Add fails only once the manager is stopping, when there is nothing to remove.
-	_ = p.mgr.Add(anyReplica(func(ctx context.Context) error {
+	_ = r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		<-ctx.Done()
 		_ = os.RemoveAll(dir)
 		return nil

@@ -18,30 +18,32 @@ func (s *addonSettings) addWorkerFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.workerURL, flagWorkerURL, "", "`URL` of a worker's --metrics-address, which then reads the live objects of add-ons (default: impersonate the add-on service account)")
 }
 
-// apiInspector returns the API's access to the live objects of add-ons.
-func (p *runner) apiInspector(sets *addonSets) server.Inspector {
-	if address := p.addons.workerURL; address != "" {
-		direct := &http.Client{Transport: &http.Transport{}} // HTTP_PROXY is meant for git hosts
+// apiInspector returns the Inspector with which the API reads the live objects of add-ons. With --worker-url,
+// it queries a worker. Otherwise it impersonates the add-on service account, and is nil if that client cannot
+// be created.
+func (r *runner) apiInspector(sets *addonSets) server.Inspector {
+	if address := r.addons.workerURL; address != "" {
+		direct := &http.Client{Transport: &http.Transport{}} // ignores HTTP_PROXY, which is meant for git hosts
 		return &inspect.Remote{URL: address, Client: direct, Signer: sets.Signer}
 	}
-	c, err := cluster.Open(p.rest, p.addons.identity())
+	c, err := cluster.Open(r.rest, r.addons.identity())
 	if err != nil {
-		p.log.Error("the API cannot show the live objects of add-ons", "error", err) // the API can still serve leases
+		r.log.Error("the API cannot show the live objects of add-ons", "error", err) // the API can still serve leases
 		return nil
 	}
-	return p.inspector(c)
+	return r.inspector(c)
 }
 
 // serveInspector lets an API with --worker-url use this worker's access to the cluster.
-func (p *runner) serveInspector(c *cluster.Cluster, sign func([]byte) string) error {
-	if err := p.mgr.AddMetricsServerExtraHandler(inspect.Path, p.inspector(c).Handler(sign)); err != nil {
+func (r *runner) serveInspector(c *cluster.Cluster, sign func([]byte) string) error {
+	if err := r.mgr.AddMetricsServerExtraHandler(inspect.Path, r.inspector(c).Handler(sign)); err != nil {
 		return fmt.Errorf("serve the objects of add-ons: %w", err)
 	}
 	return nil
 }
 
-func (p *runner) inspector(c *cluster.Cluster) *inspect.Inspector {
-	sets := &addonSets{client: p.live, namespace: p.addons.system}
-	values := &source.Sources{Client: c.Client, Namespace: p.addons.system}
-	return inspect.New(inspect.Options{Addons: p.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: values.Secrets})
+func (r *runner) inspector(c *cluster.Cluster) *inspect.Inspector {
+	sets := &addonSets{client: r.live, namespace: r.addons.system}
+	values := &source.Sources{Client: c.Client, Namespace: r.addons.system}
+	return inspect.New(inspect.Options{Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: values.Secrets})
 }

@@ -27,8 +27,8 @@ const (
 type leaseSettings struct {
 	// file is the path of the local lease store, which only a single replica can use.
 	file string
-	// postgresFile holds the connection string of a shared database. Replicas reach each other at
-	// their advertiseURL.
+	// postgresFile is the path of a file that contains the connection string of a shared database. advertiseURL
+	// is the URL at which the other replicas reach this one.
 	postgresFile, advertiseURL string
 	leaderLease                time.Duration
 	// fileGiven reports whether --leases was set. It is nil if the command has no such flag.

@@ -45,7 +45,8 @@ type managerSettings struct {
 	namespaces []string
 	// proxyNamespace reports whether a namespace was selected with --proxy-namespace.
 	proxyNamespace bool
-	// only lists the controllers to run; empty selects the default.
+	// only lists the controllers to run. If it is empty, proxies are managed, and so are add-ons unless
+	// namespaces is set.
 	only []string
 
 	leaderElect       bool
@@ -98,7 +99,8 @@ func (s *managerSettings) kinds() []client.Object {
 	return kinds
 }
 
-// electionID names the Lease with which starters elect a leader.
+// electionID names the Lease with which starters elect a leader. The name of the stored alert state is derived
+// from it.
 func (s *managerSettings) electionID() string {
 	if s.managesProxies() {
 		return s.scopedName("fairlead-starter")
@@ -106,8 +108,8 @@ func (s *managerSettings) electionID() string {
 	return "fairlead-starter-addons"
 }
 
-// scopedName appends a hash of the watched namespaces to name, so that installations with
-// different --namespace values do not share a Lease.
+// scopedName appends a hash of the watched namespaces to name, so that installations with different --namespace
+// values do not share a Lease or an activity timeline. It returns name unchanged if all namespaces are watched.
 func (s *managerSettings) scopedName(name string) string {
 	if len(s.namespaces) == 0 {
 		return name

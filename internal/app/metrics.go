@@ -12,16 +12,16 @@ import (
 
 // addAddonMetrics exports the add-on metrics from the elected starter only, so that sums
 // across replicas are correct.
-func (p *runner) addAddonMetrics(ctx context.Context) error {
-	metrics, err := telemetry.NewAddonMetrics(p.metrics)
+func (r *runner) addAddonMetrics(ctx context.Context) error {
+	metrics, err := telemetry.NewAddonMetrics(r.metrics)
 	if err != nil {
 		return err
 	}
-	informer, err := p.mgr.GetCache().GetInformer(ctx, &addons.Addon{})
+	informer, err := r.mgr.GetCache().GetInformer(ctx, &addons.Addon{})
 	if err != nil {
 		return fmt.Errorf("watch Addons: %w", err)
 	}
-	return p.mgr.Add(manager.RunnableFunc(func(context.Context) error {
+	return r.mgr.Add(manager.RunnableFunc(func(context.Context) error {
 		_, err := informer.AddEventHandler(metrics)
 		return err
 	}))

@@ -18,27 +18,27 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// poolCRDInterval is the time between checks for a missing ProxyPool CRD.
-const poolCRDInterval = 15 * time.Second
+// crdPollInterval is the time between attempts to list a kind whose CRD or RBAC rules are missing.
+const crdPollInterval = 15 * time.Second
 
 func (s *settings) addPoolFlags(f *pflag.FlagSet) {
 	f.StringSliceVar(&s.poolListHosts, "pool-list-hosts", nil, "`hosts` that a ProxyPool's list.url may name, such as api.vendor.example or *.vendor.example (default: none)")
 }
 
-func (p *runner) managePools(work *worker.Options) error {
-	o := pool.Options{Client: p.live, Cache: p.mgr.GetClient(), ListHosts: p.poolListHosts, Clock: clock.RealClock{}}
-	if p.leases.URL != "" {
+func (r *runner) managePools(work *worker.Options) error {
+	o := pool.Options{Client: r.live, Cache: r.mgr.GetClient(), ListHosts: r.poolListHosts, Clock: clock.RealClock{}}
+	if r.leaseAPI.URL != "" {
 		var err error
-		if o.API, err = apiclient.New(apiclient.Options{URL: p.leases.URL, TokenFile: p.leases.TokenFile, Patience: -1}); err != nil {
-			return cmp.Or(p.leases.Check(), err) // prefer the error from Check, which names the flag
+		if o.API, err = apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1}); err != nil {
+			return cmp.Or(r.leaseAPI.Check(), err) // prefer the error from Check, which names the flag
 		}
 	}
 	work.Queues = append(work.Queues, worker.PoolQueue(o))
 	return nil
 }
 
-func (p *runner) watchPools(signaller *starter.Signaller) anyReplica {
-	return p.withPools(func(context.Context) error { return starter.AddPools(p.mgr, signaller) })
+func (r *runner) watchPools(signaller *starter.Signaller) anyReplica {
+	return r.withPools(func(context.Context) error { return starter.AddPools(r.mgr, signaller) })
 }
 
 func addImportFlag(f *pflag.FlagSet, namespace *string) {
@@ -47,45 +47,45 @@ func addImportFlag(f *pflag.FlagSet, namespace *string) {
 
 // servedPools returns the dependencies of the API's pool routes, or nil if this process does not manage
 // proxies.
-func (p *runner) servedPools(importNamespace string) *server.Pools {
-	if !p.manager.managesProxies() {
+func (r *runner) servedPools(importNamespace string) *server.Pools {
+	if !r.manager.managesProxies() {
 		return nil
 	}
-	proposed := cmp.Or(importNamespace, cmp.Or(p.manager.namespaces...), metav1.NamespaceDefault)
-	return &server.Pools{Client: p.live, Namespaces: p.manager.namespaces, ImportNamespace: proposed}
+	proposed := cmp.Or(importNamespace, cmp.Or(r.manager.namespaces...), metav1.NamespaceDefault)
+	return &server.Pools{Client: r.live, Namespaces: r.manager.namespaces, ImportNamespace: proposed}
 }
 
 // servePools returns a runnable that feeds the cached ProxyPools to the API and runs the pool autoscaler.
-func (p *runner) servePools(api *server.API) anyReplica {
-	return p.withPools(func(ctx context.Context) error {
-		if err := api.WatchPools(ctx, p.mgr.GetCache()); err != nil && ctx.Err() == nil {
+func (r *runner) servePools(api *server.API) anyReplica {
+	return r.withPools(func(ctx context.Context) error {
+		if err := api.WatchPools(ctx, r.mgr.GetCache()); err != nil && ctx.Err() == nil {
 			return err
 		}
-		api.Autoscale(ctx, p.live)
+		api.Autoscale(ctx, r.live)
 		return nil
 	})
 }
 
-// withPools wraps run so that it starts only once ProxyPools can be listed. A watch on a missing CRD, or one
-// without permission, would stop the other controllers.
-func (p *runner) withPools(run anyReplica) anyReplica {
+// withPools wraps run so that it starts only once ProxyPools can be listed. Starting a watch while the CRD or
+// the RBAC rules are missing would stop the other controllers.
+func (r *runner) withPools(run anyReplica) anyReplica {
 	options := &client.ListOptions{Limit: 1}
-	if len(p.manager.namespaces) > 0 {
-		options.Namespace = p.manager.namespaces[0]
+	if len(r.manager.namespaces) > 0 {
+		options.Namespace = r.manager.namespaces[0]
 	}
 	return func(ctx context.Context) error {
 		for first := true; ; first = false {
-			err := p.live.List(ctx, &crawl.ProxyPoolList{}, options)
+			err := r.live.List(ctx, &crawl.ProxyPoolList{}, options)
 			if err == nil {
 				return run(ctx)
 			}
 			if first && ctx.Err() == nil {
-				p.log.Warn("ProxyPools are not managed until their CRD and RBAC rules are installed", "error", err)
+				r.log.Warn("ProxyPools are not managed until their CRD and RBAC rules are installed", "error", err)
 			}
 			select {
 			case <-ctx.Done():
 				return nil
-			case <-time.After(poolCRDInterval):
+			case <-time.After(crdPollInterval):
 			}
 		}
 	}

@@ -28,20 +28,20 @@ const (
 )
 
 // addProber runs the prober in the one worker that holds its Lease.
-func (p *runner) addProber(workflows worker.Teller) error {
-	vectors, err := probe.NewVectors(p.metrics)
+func (r *runner) addProber(workflows worker.Teller) error {
+	vectors, err := probe.NewVectors(r.metrics)
 	if err != nil {
 		return err
 	}
 	options := worker.ProbeOptions{
-		Cache: p.mgr.GetClient(), Kubernetes: p.live, Tell: workflows,
-		DefaultURL: p.defaultProbeURL, Metrics: vectors, Log: p.log, Providers: p.registry,
+		Cache: r.mgr.GetClient(), Kubernetes: r.live, Tell: workflows,
+		DefaultURL: r.defaultProbeURL, Metrics: vectors, Log: r.log, Providers: r.registry,
 	}
-	if p.traceProbes {
+	if r.traceProbes {
 		options.Tracer = otel.Tracer("fairlead")
 	}
-	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
-		lock, err := p.proberLock(ctx)
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
+		lock, err := r.proberLock(ctx)
 		for err == nil && ctx.Err() == nil {
 			err = whileLeading(ctx, lock, func(ctx context.Context) { worker.Probe(ctx, options) })
 		}
@@ -52,12 +52,12 @@ func (p *runner) addProber(workflows worker.Teller) error {
 	return nil
 }
 
-func (p *runner) proberLock(ctx context.Context) (resourcelock.Interface, error) {
-	namespace, err := findElectionNamespace(ctx, p.manager.electionNamespace, podNamespaceFile, p.live)
+func (r *runner) proberLock(ctx context.Context) (resourcelock.Interface, error) {
+	namespace, err := findElectionNamespace(ctx, r.manager.electionNamespace, podNamespaceFile, r.live)
 	if err != nil {
 		return nil, err
 	}
-	config := rest.CopyConfig(p.rest)
+	config := rest.CopyConfig(r.rest)
 	config.Timeout = proberRenewDeadline / 2 // a single hung request must not cause the Lease to be lost
 	leases, err := coordination.NewForConfig(config)
 	if err != nil {
@@ -65,7 +65,7 @@ func (p *runner) proberLock(ctx context.Context) (resourcelock.Interface, error)
 	}
 	host, _ := os.Hostname() // informational; the suffix makes the identity unique
 	return &resourcelock.LeaseLock{
-		LeaseMeta:  metav1.ObjectMeta{Namespace: namespace, Name: p.manager.scopedName("fairlead-prober")},
+		LeaseMeta:  metav1.ObjectMeta{Namespace: namespace, Name: r.manager.scopedName("fairlead-prober")},
 		Client:     leases,
 		LockConfig: resourcelock.ResourceLockConfig{Identity: host + "_" + rand.Text()},
 	}, nil

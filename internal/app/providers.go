@@ -14,31 +14,31 @@ import (
 )
 
 // builders returns a builder for each provider type.
-func (p *runner) builders(clusterID string) map[string]provider.Builder {
+func (r *runner) builders(clusterID string) map[string]provider.Builder {
 	return map[string]provider.Builder{
 		process.Type:    process.Builder(process.Options{ClusterID: clusterID}),
-		kubernetes.Type: kubernetes.Builder(p.rest, clusterID),
+		kubernetes.Type: kubernetes.Builder(r.rest, clusterID),
 		gcp.Type:        gcp.Builder(clusterID),
 		kvm.Type:        kvm.Builder(clusterID),
 	}
 }
 
-func (p *runner) providerTypes() []string { return slices.Collect(maps.Keys(p.builders(""))) }
+func (r *runner) providerTypes() []string { return slices.Collect(maps.Keys(r.builders(""))) }
 
 // providers loads the providers file on first use and watches it for changes.
-func (p *runner) providers() (*provider.Registry, error) {
-	if p.registry != nil {
-		return p.registry, nil
+func (r *runner) providers() (*provider.Registry, error) {
+	if r.registry != nil {
+		return r.registry, nil
 	}
 	var err error
-	if p.registry, err = provider.Load(p.providersFile, provider.NamesOnly(p.providerTypes()...), p.log); err != nil {
+	if r.registry, err = provider.Load(r.providersFile, provider.NamesOnly(r.providerTypes()...), r.log); err != nil {
 		return nil, err
 	}
-	if err := p.registry.SetCluster(p.clusterID, p.builders(p.clusterID)); err != nil {
+	if err := r.registry.SetCluster(r.clusterID, r.builders(r.clusterID)); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(p.mgr.Add(anyReplica(p.registry.Follow)), p.mgr.Add(anyReplica(p.followCluster))); err != nil {
+	if err := errors.Join(r.mgr.Add(anyReplica(r.registry.Follow)), r.mgr.Add(anyReplica(r.followCluster))); err != nil {
 		return nil, fmt.Errorf("follow the providers file: %w", err)
 	}
-	return p.registry, nil
+	return r.registry, nil
 }

@@ -11,14 +11,14 @@ import (
 )
 
 // openTokens returns the API's credentials: bearer tokens and, if configured, single sign-on sessions.
-func (p *runner) openTokens() (*server.Tokens, error) {
-	tokens, err := server.OpenTokensWithDiscovery(p.api.tokensFile, os.Getenv(server.DiscoveryTokenEnv), p.log, clock.RealClock{})
+func (r *runner) openTokens() (*server.Tokens, error) {
+	tokens, err := server.OpenTokensWithDiscovery(r.api.tokensFile, os.Getenv(server.DiscoveryTokenEnv), r.log, clock.RealClock{})
 	if err != nil {
 		return nil, err
 	}
-	p.console.signIn, err = p.console.oidc.Open(&signin.States{Client: p.live, Namespace: p.addons.system}, time.Now)
-	if p.console.signIn == nil {
+	r.console.signIn, err = r.console.oidc.Open(&signin.States{Client: r.live, Namespace: r.addons.system}, time.Now)
+	if r.console.signIn == nil {
 		return tokens, err
 	}
-	return server.WithSessions(tokens, p.console.signIn), nil
+	return server.WithSessions(tokens, r.console.signIn), nil
 }

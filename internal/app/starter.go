@@ -7,29 +7,29 @@ import (
 	"example.com/fairlead/starter"
 )
 
-func (p *runner) addStarter(ctx context.Context) error {
-	signaller := &starter.Signaller{Temporal: p.temporal}
-	if err := errors.Join(p.addTimeline(), p.addMonitor(signaller, p.notify)); err != nil {
+func (r *runner) addStarter(ctx context.Context) error {
+	signaller := &starter.Signaller{Temporal: r.temporal}
+	if err := errors.Join(r.addTimeline(), r.addMonitor(signaller, r.notify)); err != nil {
 		return err
 	}
-	if p.manager.managesProxies() {
-		if err := p.mgr.Add(p.watchPools(signaller)); err != nil {
+	if r.manager.managesProxies() {
+		if err := r.mgr.Add(r.watchPools(signaller)); err != nil {
 			return err
 		}
-		if err := starter.AddProxies(ctx, p.mgr, signaller); err != nil {
-			return err
-		}
-	}
-	if p.manager.managesAddons() {
-		if err := p.addAddonMetrics(ctx); err != nil {
-			return err
-		}
-		if err := starter.AddGitSyncs(p.mgr, signaller, p.log); err != nil {
-			return err
-		}
-		if err := starter.AddAddons(ctx, p.mgr, signaller); err != nil {
+		if err := starter.AddProxies(ctx, r.mgr, signaller); err != nil {
 			return err
 		}
 	}
-	return p.addSchedules()
+	if r.manager.managesAddons() {
+		if err := r.addAddonMetrics(ctx); err != nil {
+			return err
+		}
+		if err := starter.AddGitSyncs(r.mgr, signaller, r.log); err != nil {
+			return err
+		}
+		if err := starter.AddAddons(ctx, r.mgr, signaller); err != nil {
+			return err
+		}
+	}
+	return r.addSchedules()
 }

@@ -30,13 +30,13 @@ const (
 	flagAddonsEvery = "addon-sweep-interval"
 )
 
-// addScheduleFlags adds the starter's flags.
+// addScheduleFlags registers the sweep intervals, which the starter uses.
 func (s *sweepSettings) addScheduleFlags(f *pflag.FlagSet) {
 	f.DurationVar(&s.every, flagEvery, s.every, "`interval` between sweeps of each provider, in whole seconds")
 	f.DurationVar(&s.addonsEvery, flagAddonsEvery, s.addonsEvery, "`interval` between add-on sweeps, in whole seconds")
 }
 
-// addOrphanFlags adds the worker's flags.
+// addOrphanFlags registers the flags for orphans and provider health checks, which the worker uses.
 func (s *sweepSettings) addOrphanFlags(f *pflag.FlagSet) {
 	f.Var(&s.orphans.Mode, "orphans", "action for instances whose Proxy no longer exists: delete, report or off")
 	f.DurationVar(&s.orphans.MinAge, "orphan-min-age", s.orphans.MinAge, "minimum age before an instance counts as orphaned")
@@ -79,40 +79,40 @@ func validateChecks(c sweep.Checks) error {
 }
 
 // sweepOptions builds the worker's options for provider sweeps.
-func (p *runner) sweepOptions(workflows sweep.Workflows) (*worker.SweepOptions, error) {
-	if err := p.sweeps.check(); err != nil {
+func (r *runner) sweepOptions(workflows sweep.Workflows) (*worker.SweepOptions, error) {
+	if err := r.sweeps.check(); err != nil {
 		return nil, err
 	}
-	metrics, err := sweep.NewMetrics(p.metrics)
+	metrics, err := sweep.NewMetrics(r.metrics)
 	if err != nil {
 		return nil, err
 	}
-	orphans := p.sweeps.orphans
-	orphans.Namespaces = p.manager.namespaces
-	if p.manager.proxyNamespace && !p.sweeps.gcAllowNamespaced && orphans.Mode == sweep.Delete {
-		p.log.Warn("orphans are reported but not deleted, because --proxy-namespace is set without --gc-allow-namespaced")
+	orphans := r.sweeps.orphans
+	orphans.Namespaces = r.manager.namespaces
+	if r.manager.proxyNamespace && !r.sweeps.gcAllowNamespaced && orphans.Mode == sweep.Delete {
+		r.log.Warn("orphans are reported but not deleted, because --proxy-namespace is set without --gc-allow-namespaced")
 		orphans.Mode = sweep.Report
 	}
-	return &worker.SweepOptions{Cache: p.mgr.GetClient(), Workflows: workflows, Orphans: orphans, Checks: p.sweeps.checks, Metrics: metrics}, nil
+	return &worker.SweepOptions{Cache: r.mgr.GetClient(), Workflows: workflows, Orphans: orphans, Checks: r.sweeps.checks, Metrics: metrics}, nil
 }
 
 // addSchedules makes the starter maintain the Temporal Schedules that trigger sweeps.
-func (p *runner) addSchedules() error {
-	if err := p.sweeps.check(); err != nil {
+func (r *runner) addSchedules() error {
+	if err := r.sweeps.check(); err != nil {
 		return err
 	}
-	s := &starter.Schedules{Temporal: p.temporal, Every: p.sweeps.every, Log: p.log}
-	if p.manager.managesProxies() {
-		names, err := p.providerNames()
+	s := &starter.Schedules{Temporal: r.temporal, Every: r.sweeps.every, Log: r.log}
+	if r.manager.managesProxies() {
+		names, err := r.providerNames()
 		if err != nil {
 			return err
 		}
 		s.Providers = names
 	}
-	if p.manager.managesAddons() {
-		s.AddonsEvery = p.sweeps.addonsEvery
+	if r.manager.managesAddons() {
+		s.AddonsEvery = r.sweeps.addonsEvery
 	}
-	if err := p.mgr.Add(s); err != nil {
+	if err := r.mgr.Add(s); err != nil {
 		return fmt.Errorf("add the sweep Schedules: %w", err)
 	}
 	return nil
@@ -120,15 +120,15 @@ func (p *runner) addSchedules() error {
 
 // providerNames returns a registry that tracks the names in the providers file. A standalone starter does not
 // load the provider settings, because it has no access to the backends.
-func (p *runner) providerNames() (*provider.Registry, error) {
-	if p.registry != nil {
-		return p.registry, nil
+func (r *runner) providerNames() (*provider.Registry, error) {
+	if r.registry != nil {
+		return r.registry, nil
 	}
-	names, err := provider.Load(p.providersFile, provider.NamesOnly(p.providerTypes()...), p.log)
+	names, err := provider.Load(r.providersFile, provider.NamesOnly(r.providerTypes()...), r.log)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.mgr.Add(anyReplica(names.Follow)); err != nil {
+	if err := r.mgr.Add(anyReplica(names.Follow)); err != nil {
 		return nil, fmt.Errorf("follow the providers file: %w", err)
 	}
 	return names, nil

@@ -14,30 +14,30 @@ import (
 // workflow replays one short run when it is next signaled.
 const cachedWorkflows = 2000
 
-func (p *runner) addWorker(ctx context.Context) error {
+func (r *runner) addWorker(ctx context.Context) error {
 	sdkworker.SetStickyWorkflowCacheSize(cachedWorkflows) // for the whole process
-	if err := p.mgr.AddReadyzCheck("temporal", temporalReady(p.temporal, p.temporalOptions.Namespace)); err != nil {
+	if err := r.mgr.AddReadyzCheck("temporal", temporalReady(r.temporal, r.temporalOptions.Namespace)); err != nil {
 		return fmt.Errorf("add the Temporal readiness check: %w", err)
 	}
-	work := worker.Options{Temporal: p.temporal, Kubernetes: p.live, Log: p.log, OnPolling: p.onPolling}
-	signaller := &starter.Signaller{Temporal: p.temporal}
-	work.Queues = append(work.Queues, p.notificationQueue())
-	if p.manager.managesProxies() {
-		if err := p.managePools(&work); err != nil {
+	work := worker.Options{Temporal: r.temporal, Kubernetes: r.live, Log: r.log, OnPolling: r.onPolling}
+	signaller := &starter.Signaller{Temporal: r.temporal}
+	work.Queues = append(work.Queues, r.notificationQueue())
+	if r.manager.managesProxies() {
+		if err := r.managePools(&work); err != nil {
 			return err
 		}
-		if err := p.manageProxies(&work, signaller); err != nil {
+		if err := r.manageProxies(&work, signaller); err != nil {
 			return err
 		}
 	}
-	if p.manager.managesAddons() {
+	if r.manager.managesAddons() {
 		var err error
-		if work.Addons, err = p.addonOptions(ctx, signaller); err != nil {
+		if work.Addons, err = r.addonOptions(ctx, signaller); err != nil {
 			return err
 		}
-		work.Queues = append(work.Queues, p.gitSyncQueue(work.Addons))
+		work.Queues = append(work.Queues, r.gitSyncQueue(work.Addons))
 	}
-	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error { return p.runWorker(ctx, work) })); err != nil {
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error { return r.runWorker(ctx, work) })); err != nil {
 		return fmt.Errorf("add the worker: %w", err)
 	}
 	return nil
@@ -45,8 +45,8 @@ func (p *runner) addWorker(ctx context.Context) error {
 
 // runWorker waits until Temporal is available and then polls for tasks. The prober runs independently and does
 // not wait.
-func (p *runner) runWorker(ctx context.Context, work worker.Options) error {
-	check, err := dial(ctx, p.temporalOptions)
+func (r *runner) runWorker(ctx context.Context, work worker.Options) error {
+	check, err := dial(ctx, r.temporalOptions)
 	if err != nil {
 		return err
 	}
@@ -55,26 +55,26 @@ func (p *runner) runWorker(ctx context.Context, work worker.Options) error {
 }
 
 // manageProxies enables the Proxy workflows and adds their background tasks.
-func (p *runner) manageProxies(work *worker.Options, signaller *starter.Signaller) error {
-	providers, err := p.providers()
+func (r *runner) manageProxies(work *worker.Options, signaller *starter.Signaller) error {
+	providers, err := r.providers()
 	if err != nil {
 		return err
 	}
-	if err := p.leases.Check(); err != nil {
+	if err := r.leaseAPI.Check(); err != nil {
 		return err
 	}
-	work.Providers, work.API, work.Cluster, work.LegacyFinalizer = providers, p.leases, p.cluster, p.legacyFinalizer
-	if work.ProviderMetrics, err = worker.NewProviderMetrics(p.metrics); err != nil {
+	work.Providers, work.API, work.Cluster, work.LegacyFinalizer = providers, r.leaseAPI, r.cluster, r.legacyFinalizer
+	if work.ProviderMetrics, err = worker.NewProviderMetrics(r.metrics); err != nil {
 		return err
 	}
-	if work.Sweeps, err = p.sweepOptions(signaller); err != nil {
+	if work.Sweeps, err = r.sweepOptions(signaller); err != nil {
 		return err
 	}
-	if err := p.addProber(signaller); err != nil {
+	if err := r.addProber(signaller); err != nil {
 		return err
 	}
-	wake := worker.WakeOptions{Cache: p.mgr.GetClient(), Wake: signaller, Providers: providers, Log: p.log}
-	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
+	wake := worker.WakeOptions{Cache: r.mgr.GetClient(), Wake: signaller, Providers: providers, Log: r.log}
+	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		worker.WakeMoved(ctx, wake)
 		return nil
 	})); err != nil {
