@@ -69,15 +69,15 @@ func (l *lifecycle) retained() []string {
 	return []string{"CustomResourceDefinition/widgets." + group(l.name), "Namespace/" + l.name}
 }
 
-// ran reports whether a hook should have run by now.
-func (l *lifecycle) ran(h hookSpec, uninstalled bool) bool {
+// shouldHaveRun reports whether a hook should have run by now.
+func (l *lifecycle) shouldHaveRun(h hookSpec, uninstalled bool) bool {
 	return strings.HasSuffix(h.event, "-install") || strings.HasSuffix(h.event, "-upgrade") && l.version == secondVersion || uninstalled
 }
 
 // hooks returns the hook Jobs that should exist, given their delete policies.
 func (l *lifecycle) hooks(uninstalled bool) (all []string) {
 	for _, h := range hookJobs {
-		if h.retained && l.ran(h, uninstalled) {
+		if h.retained && l.shouldHaveRun(h, uninstalled) {
 			all = append(all, "Job/"+h.name)
 		}
 	}
@@ -106,12 +106,13 @@ func (l *lifecycle) checkUninstalled(ctx context.Context) error {
 	return l.checkJobs(true)
 }
 
-// checkJobs verifies that each hook succeeded exactly once, and that no hook run created two Jobs.
+// checkJobs verifies that each hook that should have run succeeded exactly once, and that the other hooks
+// created no Job. It also verifies that no hook run created two Jobs.
 func (l *lifecycle) checkJobs(uninstalled bool) error {
 	created := l.cluster.jobsIn(l.name)
 	for _, h := range hookJobs {
 		want, most := 0, 0
-		if l.ran(h, uninstalled) {
+		if l.shouldHaveRun(h, uninstalled) {
 			want, most = 1, 1
 			if h.failsOnce {
 				most++
@@ -167,7 +168,8 @@ func (l *lifecycle) checkObjects(ctx context.Context, want []string) error {
 	return nil
 }
 
-// compare returns a violation if got has missing, extra or duplicate entries.
+// compare returns a violation unless got has the same entries as want, without duplicates. missing and extra
+// are the verdicts for a missing and an unexpected entry.
 func (l *lifecycle) compare(where string, want, got []string, missing, extra verdict) error {
 	lacks := slices.DeleteFunc(slices.Clone(want), func(o string) bool { return slices.Contains(got, o) })
 	more := slices.DeleteFunc(slices.Clone(got), func(o string) bool { return slices.Contains(want, o) })
@@ -211,11 +213,11 @@ func (l *lifecycle) listResource(ctx context.Context, resource schema.GroupVersi
 	if !slices.Contains(kind.Verbs, "list") || kind.Kind == "Event" {
 		return nil, nil
 	}
-	of, options := l.objects.Resource(resource).Namespace(l.name), metav1.ListOptions{}
+	lister, options := l.objects.Resource(resource).Namespace(l.name), metav1.ListOptions{}
 	if !kind.Namespaced {
-		of, options.LabelSelector = l.objects.Resource(resource), addons.LabelAddon+"="+l.name
+		lister, options.LabelSelector = l.objects.Resource(resource), addons.LabelAddon+"="+l.name
 	}
-	list, err := of.List(ctx, options)
+	list, err := lister.List(ctx, options)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return nil, fmt.Errorf("list %s: %w", resource.Resource, err)
 	}

@@ -72,7 +72,7 @@ func (c *cluster) handleEvent(ctx context.Context, e watch.Event) {
 	case *batchv1.Job:
 		c.mu.Lock()
 		_, known := c.jobs[o.UID]
-		first := !known && !c.has(o.Namespace, o.Name)
+		first := !known && !c.wasCreated(o.Namespace, o.Name)
 		c.jobs[o.UID] = job{o.Namespace, o.Name, o.Annotations[addons.AnnotationHookRun], c.jobs[o.UID].succeeded || o.Status.Succeeded > 0}
 		c.mu.Unlock()
 		if !known {
@@ -85,8 +85,8 @@ func (c *cluster) handleEvent(ctx context.Context, e watch.Event) {
 	}
 }
 
-// has reports whether a Job with this name was created earlier. The caller holds c.mu.
-func (c *cluster) has(namespace, name string) bool {
+// wasCreated reports whether a Job with this name was created earlier. The caller holds c.mu.
+func (c *cluster) wasCreated(namespace, name string) bool {
 	for _, j := range c.jobs {
 		if j.namespace == namespace && j.name == name {
 			return true

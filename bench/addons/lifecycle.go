@@ -32,7 +32,7 @@ type lifecycle struct {
 
 	name string
 	ref  wire.AddonRef
-	// syncs is the number of syncs so far.
+	// syncs is the number of syncs triggered so far. status.history must list that many.
 	syncs int
 	// version is the chart version that should be installed.
 	version string
@@ -71,7 +71,7 @@ func (l *lifecycle) runSteps(ctx context.Context) error {
 		do   func(context.Context) error
 	}{
 		{"install", l.install}, {"drift", l.drift}, {"upgrade", l.upgrade}, {"uninstall", l.uninstall},
-		{"workflow completion", l.waitCompleted}, {"search for secrets", l.search}, {"clean up", l.cleanUp},
+		{"workflow completion", l.waitCompleted}, {"search for secrets", l.searchSecrets}, {"clean up", l.cleanUp},
 	} {
 		if err := step.do(ctx); err != nil {
 			if v := new(violation); errors.As(err, &v) {

@@ -88,7 +88,7 @@ func (p *program) kill() {
 	process, exited := p.process, p.exited
 	p.killed = true
 	if process != nil {
-		_ = process.Kill() // run reports a process that has already exited
+		_ = process.Kill() // fails only if the process has already exited
 	}
 	p.mu.Unlock()
 	if process != nil {

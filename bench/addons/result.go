@@ -32,7 +32,7 @@ func violated(kind verdict, format string, args ...any) *violation {
 // result summarizes a run.
 type result struct {
 	lifecycles, kills int
-	// steps holds the numbers of the writes at which a worker was killed.
+	// steps is the set of killPoint.step values at which a worker was killed.
 	steps map[int]bool
 	// counts holds the number of violations of each kind.
 	counts map[verdict]int

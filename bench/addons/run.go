@@ -207,7 +207,7 @@ func (r *run) fail(v *violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.counts[v.verdict]++
-	if r.result.counts[v.verdict] == 1 { // print only the first: one violation often causes others
+	if r.result.counts[v.verdict] == 1 { // print only the first of each kind: one violation often causes others
 		r.printf("VIOLATION, seed %d: %s", r.seed, v)
 	}
 }
@@ -220,11 +220,11 @@ func (r *run) printf(format string, args ...any) {
 func (r *run) summarize() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var words []string
+	var parts []string
 	for _, what := range slices.Sorted(maps.Keys(r.killsByWrite)) {
-		words = append(words, fmt.Sprintf("%s %d", what, r.killsByWrite[what]))
+		parts = append(parts, fmt.Sprintf("%s %d", what, r.killsByWrite[what]))
 	}
-	if len(words) > 0 {
-		r.printf("kills at: %s", strings.Join(words, ", "))
+	if len(parts) > 0 {
+		r.printf("kills at: %s", strings.Join(parts, ", "))
 	}
 }

@@ -21,9 +21,9 @@ import (
 
 const mergePatch = types.MergePatchType
 
-// search looks for secrets in the add-on's workflow histories and Events. The Addon itself is checked on every
-// poll.
-func (l *lifecycle) search(ctx context.Context) error {
+// searchSecrets looks for secrets in the add-on's workflow histories and Events. waitSynced and waitDeleted
+// check the Addon itself.
+func (l *lifecycle) searchSecrets(ctx context.Context) error {
 	if err := l.searchHistories(ctx); err != nil {
 		return err
 	}
@@ -132,8 +132,8 @@ func (r *run) searchLogs() error {
 	return nil
 }
 
-// cleanUp deletes the CRD and the values Secret, which would slow down later lifecycles. The namespace remains,
-// because no namespace controller is running.
+// cleanUp deletes the CRD and the values Secret, so that they do not slow down later lifecycles. The namespace
+// remains, because no namespace controller is running.
 func (l *lifecycle) cleanUp(ctx context.Context) error {
 	definitions := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 	values := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: systemNamespace, Name: l.name}}

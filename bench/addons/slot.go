@@ -67,13 +67,13 @@ func (s *slot) program(component string, more ...string) *program {
 
 // route starts g and gives p a kubeconfig that points to it.
 func (s *slot) route(p *program, g *gate) error {
-	at, server, err := s.stack.open(g)
+	gateURL, server, err := s.stack.startGate(g)
 	if err != nil {
 		return err
 	}
 	s.servers = append(s.servers, server)
 	c := clientcmdapi.NewConfig()
-	c.Clusters[s.name] = &clientcmdapi.Cluster{Server: at}
+	c.Clusters[s.name] = &clientcmdapi.Cluster{Server: gateURL}
 	c.Contexts[s.name] = &clientcmdapi.Context{Cluster: s.name}
 	c.CurrentContext = s.name
 	file := filepath.Join(s.dir, p.name+".kubeconfig")

@@ -94,8 +94,9 @@ func listen() (net.Listener, error) {
 	return l, nil
 }
 
-// open starts a gate, and returns its URL.
-func (s *stack) open(g *gate) (string, *http.Server, error) {
+// startGate starts g in front of the API server. It returns the gate's URL and its server, which the caller
+// must close.
+func (s *stack) startGate(g *gate) (string, *http.Server, error) {
 	target, err := url.Parse(s.kube.Host)
 	if err != nil {
 		return "", nil, fmt.Errorf("find the API server: %w", err)
