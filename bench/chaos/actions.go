@@ -48,11 +48,11 @@ func (a *actor) do(ctx context.Context, st step) error {
 		return a.writeSecrets(ctx, st.roll)
 	case actRemoveInputs:
 		err := a.deleteSecrets(ctx)
-		a.later(ctx, st.duration, func() error { return a.writeSecrets(ctx, st.roll) })
+		a.scheduleUndo(ctx, st.duration, func() error { return a.writeSecrets(ctx, st.roll) })
 		return err
 	case actPause:
 		err := a.annotate(ctx, crawl.AnnotationPaused, "true")
-		a.later(ctx, st.duration, func() error { return a.annotate(ctx, crawl.AnnotationPaused, "") })
+		a.scheduleUndo(ctx, st.duration, func() error { return a.annotate(ctx, crawl.AnnotationPaused, "") })
 		return err
 	case actReplace:
 		return a.annotate(ctx, crawl.AnnotationReplace, strconv.FormatUint(st.roll, 36))
@@ -64,7 +64,7 @@ func (a *actor) do(ctx context.Context, st step) error {
 	}
 }
 
-func (a *actor) later(ctx context.Context, after time.Duration, undo func() error) {
+func (a *actor) scheduleUndo(ctx context.Context, after time.Duration, undo func() error) {
 	a.undos.Go(func() error {
 		if err := sleep(ctx, after); err != nil {
 			return err
@@ -166,7 +166,7 @@ func authSecret(lifecycle int) string { return fmt.Sprintf("auth-%04d", lifecycl
 func initSecret(lifecycle int) string { return fmt.Sprintf("init-%04d", lifecycle) }
 
 // writeSecrets writes new content to the lifecycle's auth and cloud-init Secrets. The content includes the
-// canary, a marker that must never appear outside these Secrets.
+// canary, a marker that must never appear in a workflow history or a log.
 func (a *actor) writeSecrets(ctx context.Context, roll uint64) error {
 	edition := strconv.FormatUint(roll, 36)
 	for name, data := range map[string]map[string]string{

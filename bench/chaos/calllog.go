@@ -20,12 +20,14 @@ import (
 type call struct {
 	At       time.Time `json:"at"`
 	Instance string    `json:"instance"`
-	// Who is the script ID of the instance's Proxy: "12.1" is the first object of lifecycle 12.
+	// Who is the script ID of the instance's Proxy: "12.1" is the first object of lifecycle 12. For a List
+	// call, both Who and Instance hold the provider's name.
 	Who    string `json:"who,omitempty"`
 	Method method `json:"method"`
 	N      int    `json:"n"`
 	Fault  fault  `json:"fault,omitempty"`
-	// Delay applies to faultSlow and faultLandsLate.
+	// Delay is set for faultSlow and faultLandsLate. A slow call waits for a quarter of it. A late call waits
+	// for all of it, unless the call's deadline is too close.
 	Delay time.Duration `json:"delay,omitempty"`
 	// Note is the later outcome of a call that is already logged.
 	Note string `json:"note,omitempty"`

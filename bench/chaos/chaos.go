@@ -160,7 +160,8 @@ func (r *run) fail(v *violation) {
 const allFaultsThreshold = 100
 
 // checkFaultCoverage reports the faults that never fired and so were not tested. They fail a run of at least
-// allFaultsThreshold lifecycles; a shorter run only prints them.
+// allFaultsThreshold lifecycles; a shorter run only prints them. With -gcp, it checks the emulator's faults
+// instead of allFaults.
 func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {

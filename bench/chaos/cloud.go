@@ -110,7 +110,7 @@ func (o *observer) instancesOf(prov string) ([]instance, error) {
 	var all []instance
 	for _, vm := range cloud.VMs() {
 		incarnation, err := strconv.ParseInt(vm.Labels["fairlead-incarnation"], 10, 64)
-		if err != nil { // An abandoned VM has no labels.
+		if err != nil { // An abandoned VM has lost its Fairlead labels.
 			continue
 		}
 		all = append(all, instance{
@@ -161,16 +161,17 @@ func (o *observer) cloudResources(part string) (links []string) {
 	return slices.DeleteFunc(links, func(link string) bool { return !strings.Contains(link, part) })
 }
 
-// countCloud adds the running VMs to left.processes. It returns an error if an unfinished operation could still
-// create a resource, or if a deleted Proxy left one behind.
-func (o *observer) countCloud(left inventory) error {
+// countCloud adds the running VMs to found.processes. It returns an error while any operation is unfinished,
+// because an operation could still create a resource. It also returns an error if a Proxy that was deleted
+// without skip-cleanup left a resource behind.
+func (o *observer) countCloud(found inventory) error {
 	if pending := o.cloudResources("/operations/"); len(pending) > 0 {
 		return fmt.Errorf("operations are unfinished: %v", pending)
 	}
 	for _, cloud := range o.clouds {
 		for _, vm := range cloud.VMs() {
 			if vm.Status == "RUNNING" {
-				left.processes[vm.Name]++
+				found.processes[vm.Name]++
 			}
 		}
 	}

@@ -30,8 +30,8 @@ func (a *actor) disturb(ctx context.Context, st step) error {
 			err = a.disturbRun(ctx, st, id, desc.WorkflowExecution.RunID)
 		}
 		var notFound *serviceerror.NotFound
-		var wrong *serviceerror.InvalidArgument // the run ended meanwhile
-		if errors.As(err, &notFound) || errors.As(err, &wrong) {
+		var invalid *serviceerror.InvalidArgument // the run ended meanwhile
+		if errors.As(err, &notFound) || errors.As(err, &invalid) {
 			return nil
 		}
 		return err
@@ -78,7 +78,7 @@ func (a *actor) reset(ctx context.Context, id, runID string, roll uint64) error 
 
 // watchEnds verifies, until ctx is done, that no workflow ends on its own while its object has the finalizer.
 func (r *run) watchEnds(ctx context.Context) {
-	for sleep(ctx, endsEvery) == nil {
+	for sleep(ctx, endCheckEvery) == nil {
 		for _, s := range r.observer.all() {
 			if err := r.checkEnd(ctx, s.ref); err != nil {
 				break // a server is down; retry in the next round
@@ -87,7 +87,7 @@ func (r *run) watchEnds(ctx context.Context) {
 	}
 }
 
-const endsEvery = 15 * time.Second
+const endCheckEvery = 15 * time.Second
 
 func (r *run) checkEnd(ctx context.Context, ref wire.ProxyRef) error {
 	ended, how, err := r.endedByItself(ctx, ref)

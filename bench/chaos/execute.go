@@ -46,12 +46,12 @@ func (r *run) runScripts(ctx context.Context, scripts []script) error {
 	r.settled.Add(len(scripts))
 	for _, s := range scripts {
 		all.Go(func() {
-			stays := s.objects[len(s.objects)-1].ending == deletedWhenIdle
+			waitsForIdle := s.objects[len(s.objects)-1].ending == deletedWhenIdle
 			err := r.lifecycle(ctx, s)
 			if err != nil {
 				r.stop(fmt.Errorf("lifecycle %d: %w", s.lifecycle, err))
 			}
-			if !stays {
+			if !waitsForIdle {
 				r.settled.Done()
 			}
 			r.mu.Lock()

@@ -47,13 +47,13 @@ const (
 	methodList   method = "List"
 )
 
-// faultyCalls limits how many of an object's calls to each method can fail. After that the backend is healthy,
-// so that convergence can be checked.
+// faultyCalls is how many of an object's first calls to each method can have a fault. Later calls have none, so
+// that convergence can be checked.
 var faultyCalls = map[method]int{methodCreate: 6, methodGet: 40, methodDelete: 10, methodDisown: 3, methodList: 1 << 30}
 
 // lostAttempts are the faults that leave the outcome of a Create unknown. The instance's entry then stays in
-// status.instances for 90 seconds. A lifecycle gets at most one of these faults, or it would spend most of its
-// time waiting.
+// status.instances for 90 seconds. At most one Create per lifecycle gets such a fault; otherwise the lifecycle
+// would spend most of its time waiting.
 var lostAttempts = []weighted[fault]{{20, faultReplyLost}, {24, faultLandsLate}, {12, faultBusy}, {12, faultRefused}, {3, faultCrash}}
 
 // forcedFaults are assigned round-robin to the first Create of each of the first forcedLifecycles lifecycles,
@@ -106,7 +106,7 @@ func drawFault(seed uint64, scriptID string, m method, n int) fault {
 	return draw(dice.New(seed, "fault", scriptID, m, n), otherFaults[m])
 }
 
-// delayOf returns the delay of a slow or late call.
+// delayOf draws call.Delay for a slow or late call.
 func delayOf(seed uint64, scriptID string, m method, n int) time.Duration {
 	d := dice.New(seed, "delay", scriptID, m, n)
 	if m == methodCreate && d.Chance(40) {

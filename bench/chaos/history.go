@@ -23,7 +23,7 @@ func (a *actor) readHistories(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		known := slices.Clone(a.runs) // include the runs that the script ended, since no later run links to them
+		known := slices.Clone(a.runs) // a later run may not link to a run that the script ended
 		for runID := range runs {
 			links, err := a.readHistory(ctx, id, runID, a.ref.UID)
 			if err != nil {
@@ -40,8 +40,8 @@ func (a *actor) readHistories(ctx context.Context) error {
 	})
 }
 
-// readHistory checks one workflow run and returns the IDs of the runs that it links to. uid is empty for a
-// sweep.
+// readHistory checks one workflow run and returns the IDs of the runs that it links to. uid is the UID of the
+// workflow's Proxy, or empty for a sweep.
 func (r *run) readHistory(ctx context.Context, id, runID, uid string) (links []string, err error) {
 	events := r.temporal.GetWorkflowHistory(ctx, id, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	n := 0

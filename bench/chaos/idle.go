@@ -29,17 +29,17 @@ func (r *run) checkIdle(ctx context.Context) error {
 
 // compareAll compares the Proxy objects with the instances and proxy processes that exist.
 func (o *observer) compareAll() error {
-	left := inventory{dirs: map[string]int{}, processes: map[string]int{}}
+	found := inventory{dirs: map[string]int{}, processes: map[string]int{}}
 	for prov := range o.stateDirs {
 		all, err := o.instancesOf(prov)
 		if err != nil {
 			return err
 		}
 		for _, i := range all {
-			left.dirs[i.name]++
+			found.dirs[i.name]++
 		}
 	}
-	if err := o.countCloud(left); err != nil {
+	if err := o.countCloud(found); err != nil {
 		return err
 	}
 	running, err := readProcesses(o.owner)
@@ -47,12 +47,12 @@ func (o *observer) compareAll() error {
 		return err
 	}
 	for _, p := range running {
-		left.processes[p.name()]++
+		found.processes[p.name()]++
 		if !p.listening {
-			left.notListening = append(left.notListening, p.name())
+			found.notListening = append(found.notListening, p.name())
 		}
 	}
-	return o.match(left)
+	return o.match(found)
 }
 
 // errUnready is wrapped if the only problem is that some proxies are not Ready.
@@ -66,14 +66,14 @@ type inventory struct {
 	notListening []string
 }
 
-func (o *observer) match(left inventory) error {
+func (o *observer) match(found inventory) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var errs, unready []error
 	for name, s := range o.byInstance {
-		dirs, processes, want := left.dirs[name], left.processes[name], 1
-		delete(left.dirs, name)
-		delete(left.processes, name)
+		dirs, processes, want := found.dirs[name], found.processes[name], 1
+		delete(found.dirs, name)
+		delete(found.processes, name)
 		switch {
 		case s.abandoned:
 			continue
@@ -81,15 +81,15 @@ func (o *observer) match(left inventory) error {
 			want = 0
 		case !upToDate(s.latest):
 			unready = append(unready, fmt.Errorf("proxy %s (%s) is not Ready: %s", s.ref, s.scriptID, brief(s.latest)))
-		case slices.Contains(left.notListening, name):
+		case slices.Contains(found.notListening, name):
 			errs = append(errs, fmt.Errorf("the process of proxy %s (%s) does not listen", s.ref, s.scriptID))
 		}
 		if dirs != want || processes != want {
 			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, want %d", s.ref, s.scriptID, brief(s.latest), dirs, processes, want))
 		}
 	}
-	if len(left.dirs)+len(left.processes) > 0 {
-		errs = append(errs, fmt.Errorf("directories %v and processes %v belong to no object", left.dirs, left.processes))
+	if len(found.dirs)+len(found.processes) > 0 {
+		errs = append(errs, fmt.Errorf("directories %v and processes %v belong to no object", found.dirs, found.processes))
 	}
 	if err := errors.Join(errs...); err != nil || len(unready) == 0 {
 		return err

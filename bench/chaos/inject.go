@@ -38,7 +38,8 @@ type injector struct {
 	last provider.Listing
 }
 
-// Unwrap exposes the optional interfaces of the real provider.
+// Unwrap exposes the optional interfaces of the real provider. Calls through them, such as DeleteRetaining,
+// bypass the injector.
 func (p *injector) Unwrap() provider.Provider { return p.Provider }
 
 // begin logs the call and injects the faults that precede it: a delay or a rejection.
@@ -77,9 +78,9 @@ func (p *injector) after(c call, err error) error {
 	return err
 }
 
-// later runs a delayed call in the background, within the attempt's deadline. The call is lost if the worker
-// dies first.
-func (p *injector) later(ctx context.Context, c call, do func(context.Context) error) {
+// runDelayed runs a delayed call in the background, within the attempt's deadline. The call is lost if the
+// worker dies first.
+func (p *injector) runDelayed(ctx context.Context, c call, do func(context.Context) error) {
 	wait := c.Delay
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -105,7 +106,7 @@ func (p *injector) Create(ctx context.Context, req provider.Request) (provider.I
 		return provider.Instance{}, err
 	}
 	if c.Fault == faultLandsLate {
-		p.later(ctx, c, func(ctx context.Context) error {
+		p.runDelayed(ctx, c, func(ctx context.Context) error {
 			_, err := p.create(ctx, c, req)
 			return err
 		})
@@ -175,11 +176,11 @@ func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 		return err
 	}
 	switch _, retains := provider.As[provider.Retainer](p); {
-	case retains: // Inject neither fault below: a Retainer reports success only after releasing its resources.
+	case retains: // Both faults below report success early, which a Retainer must never do.
 	case c.Fault == faultIgnored:
 		return nil
 	case c.Fault == faultLandsLate:
-		p.later(ctx, c, func(ctx context.Context) error { return p.Provider.Delete(ctx, id) })
+		p.runDelayed(ctx, c, func(ctx context.Context) error { return p.Provider.Delete(ctx, id) })
 		return nil
 	}
 	return p.after(c, p.Provider.Delete(ctx, id))

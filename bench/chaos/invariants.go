@@ -33,9 +33,9 @@ type violation struct {
 
 func (v *violation) Error() string { return string(v.verdict) + ": " + v.what }
 
-// observe checks a version of an object, which may be slightly stale, against the previous one. An entry that
-// is removed from status.instances (the ledger) is never added again, so an instance that outlives its entry
-// has leaked.
+// observe checks a new version of an object against the previous one. The version may already be stale, but the
+// leak check is still valid: an entry that is removed from the ledger is never added again. An instance that
+// outlives its entry has therefore leaked.
 func (o *observer) observe(p *crawl.Proxy) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -65,7 +65,7 @@ func (o *observer) observe(p *crawl.Proxy) {
 		}
 	}
 	if controllerutil.ContainsFinalizer(was, crawl.Finalizer) && !controllerutil.ContainsFinalizer(p, crawl.Finalizer) {
-		o.mustHaveNone(s, "the finalizer was removed")
+		o.checkNoInstance(s, "the finalizer was removed")
 	}
 }
 
@@ -81,12 +81,12 @@ func (o *observer) observeDeletion(p *crawl.Proxy) {
 		s.abandoned = true
 	}
 	if !s.abandoned {
-		o.mustHaveNone(s, "the object was deleted")
+		o.checkNoInstance(s, "the object was deleted")
 	}
 }
 
-// mustHaveNone reports a leak if the subject has an instance or any cloud resource.
-func (o *observer) mustHaveNone(s *subject, since string) {
+// checkNoInstance reports a leak if the subject has an instance or any cloud resource.
+func (o *observer) checkNoInstance(s *subject, since string) {
 	if links := o.cloudResources(provider.InstanceName(s.ref.UID)); len(links) > 0 {
 		o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("%s while %v exist", since, links)})
 		return
@@ -113,8 +113,9 @@ func entryOf(s *crawl.ProxyStatus, e crawl.InstanceRecord) *crawl.InstanceRecord
 	return nil
 }
 
-// inLedger reads a Proxy and looks up e in its status.instances. If the Proxy or the entry is missing, problem
-// says so, unless skip-cleanup is set. err is set if the API server is unavailable.
+// inLedger reads a Proxy and looks up e in its status.instances. problem is set if the Proxy or the entry is
+// missing. If the Proxy exists and has skip-cleanup, inLedger returns neither an entry nor a problem. err is
+// set if the API server is unavailable.
 func inLedger(ctx context.Context, live client.Reader, ref wire.ProxyRef, e crawl.InstanceRecord) (found *crawl.InstanceRecord, problem string, err error) {
 	var p crawl.Proxy
 	err = live.Get(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, &p)

@@ -35,7 +35,8 @@ func (i instance) entry() crawl.InstanceRecord {
 	return crawl.InstanceRecord{Provider: i.provider, Place: i.place, Name: i.name, Incarnation: i.incarnation}
 }
 
-// readInstance reads an instance's directory. found is false if the directory is missing or is being deleted.
+// readInstance reads an instance's directory. found is false if the directory has no readable instance.json,
+// for example because it is being deleted.
 func readInstance(prov, stateDir, name string) (i instance, found bool) {
 	i = instance{provider: prov, name: name, dir: filepath.Join(stateDir, name)}
 	data, err := os.ReadFile(filepath.Join(i.dir, "instance.json")) // #nosec G304 -- a path of this run
@@ -99,7 +100,7 @@ type proxyProcess struct {
 func (p proxyProcess) name() string { return filepath.Base(filepath.Dir(p.lockFile)) }
 
 // fakeReboot replaces the boot ID in the process's lock file, as if the process had started before a reboot. It
-// returns false if the file no longer exists.
+// returns false if that fails, usually because the file no longer exists.
 func (p proxyProcess) fakeReboot() bool {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Time limits. A create call with an unknown outcome costs 90 seconds, and each
-// injected quota error 5 minutes.
+// The time limits are long because they must allow for injected faults. A Create with an unknown outcome delays
+// an object by 90 seconds, and each quota error by 5 minutes.
 const (
 	convergeLimit = 22 * time.Minute
 	deleteLimit   = 7 * time.Minute
@@ -102,17 +102,17 @@ func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
 
 // create creates the object, or adopts one that an earlier call created before its response was lost.
 func (r *run) create(ctx context.Context, p *crawl.Proxy, scriptID string) error {
-	made := p.DeepCopy()
-	err := r.live.Create(ctx, made)
+	created := p.DeepCopy()
+	err := r.live.Create(ctx, created)
 	if apierrors.IsAlreadyExists(err) {
-		found := r.live.Get(ctx, client.ObjectKeyFromObject(p), made)
-		if found != nil || made.Spec.Attributes[attributeScriptID] != scriptID {
+		found := r.live.Get(ctx, client.ObjectKeyFromObject(p), created)
+		if found != nil || created.Spec.Attributes[attributeScriptID] != scriptID {
 			return errors.Join(err, found)
 		}
 		err = nil
 	}
 	if err == nil {
-		*p = *made
+		*p = *created
 	}
 	return err
 }
@@ -176,8 +176,8 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 	return a.readHistories(ctx)
 }
 
-// converge waits until the proxy is Ready and up to date. If untilIdle is set, it also waits until all other
-// lifecycles have finished.
+// converge waits until the proxy is Ready and up to date. Meanwhile, it requests a replacement whenever
+// needsOperator is true. If untilIdle is set, it then waits until the run's idle check has passed.
 func (a *actor) converge(ctx context.Context, untilIdle bool) error {
 	nudging, stop := context.WithCancel(ctx)
 	var nudges sync.WaitGroup

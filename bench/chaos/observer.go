@@ -105,13 +105,13 @@ func (o *observer) follow(ctx context.Context) error {
 }
 
 func (o *observer) relist(items []crawl.Proxy) {
-	there := map[string]bool{}
+	listed := map[string]bool{}
 	for i := range items {
-		there[string(items[i].UID)] = true
+		listed[string(items[i].UID)] = true
 		o.observe(&items[i])
 	}
 	for _, s := range o.all() {
-		if !there[s.ref.UID] {
+		if !listed[s.ref.UID] {
 			o.observeDeletion(s.latest)
 		}
 	}
@@ -205,15 +205,16 @@ func (o *observer) wake() {
 
 // await waits until the object with this UID has been observed and satisfies wanted.
 func (o *observer) await(ctx context.Context, uid string, wanted func(s *subject) bool) error {
-	return o.awaitAll(ctx, func() bool {
+	return o.awaitCondition(ctx, func() bool {
 		s, ok := o.subjects[uid]
 		return ok && wanted(s)
 	})
 }
 
-// awaitBacklog waits until no more than limit unpaused objects have no status.
+// awaitBacklog waits until at most limit objects are waiting for their first status. Paused objects do not
+// count.
 func (o *observer) awaitBacklog(ctx context.Context, limit int) error {
-	return o.awaitAll(ctx, func() bool {
+	return o.awaitCondition(ctx, func() bool {
 		n := 0
 		for _, s := range o.subjects {
 			if !s.deleted && s.latest.Status.Sequence == 0 && !s.latest.Paused() {
@@ -224,8 +225,8 @@ func (o *observer) awaitBacklog(ctx context.Context, limit int) error {
 	})
 }
 
-// awaitAll waits until wanted, which is called under the lock, returns true.
-func (o *observer) awaitAll(ctx context.Context, wanted func() bool) error {
+// awaitCondition waits until wanted, which is called under the lock, returns true.
+func (o *observer) awaitCondition(ctx context.Context, wanted func() bool) error {
 	for {
 		o.mu.Lock()
 		done, changed := wanted(), o.changed

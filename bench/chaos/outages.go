@@ -27,8 +27,8 @@ type scheduledOutage struct {
 	duration time.Duration
 }
 
-// firstOutages occur in every run, however short. Later outages are further apart, so that most interrupted
-// work finishes before the next one.
+// firstOutages open every run in quick succession, so that a short run has every kind of outage. Later outages
+// are further apart, so that most interrupted work finishes before the next one.
 var firstOutages = []outage{killWorker, secondStarter, killAPIServer, killStarter, killTemporal, killWorker}
 
 var laterOutages = []weighted[outage]{{50, killWorker}, {18, killStarter}, {18, secondStarter}, {8, killAPIServer}, {6, killTemporal}}
@@ -77,10 +77,10 @@ func (r *run) injectOutage(ctx context.Context, o scheduledOutage) error {
 }
 
 // runSecondStarter runs an additional starter for a while and then kills it.
-func (r *run) runSecondStarter(ctx context.Context, lasts time.Duration) error {
-	while, cancel := context.WithTimeout(ctx, lasts)
+func (r *run) runSecondStarter(ctx context.Context, duration time.Duration) error {
+	limited, cancel := context.WithTimeout(ctx, duration)
 	defer cancel()
-	p, err := startProgram(while, r.dir, "second-starter", roleStarter, r.role)
+	p, err := startProgram(limited, r.dir, "second-starter", roleStarter, r.role)
 	if err != nil {
 		return err
 	}

@@ -84,9 +84,9 @@ func (p *progress) summary(o *observer) string {
 }
 
 func table[K ~string](counts map[K]int) string {
-	var words []string
+	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(counts)) {
-		words = append(words, fmt.Sprintf("%s %d", k, counts[k]))
+		parts = append(parts, fmt.Sprintf("%s %d", k, counts[k]))
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }

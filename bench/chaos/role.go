@@ -103,17 +103,17 @@ type component struct {
 }
 
 func runComponent(ctx context.Context, file string, add func(context.Context, *component) error) error {
-	p := &component{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
-	slog.SetDefault(p.log)
-	ctrl.SetLogger(logr.FromSlogHandler(p.log.Handler()))
+	c := &component{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+	slog.SetDefault(c.log)
+	ctrl.SetLogger(logr.FromSlogHandler(c.log.Handler()))
 	data, err := os.ReadFile(file) // #nosec G304 G703 -- written by the parent process
 	if err != nil {
 		return fmt.Errorf("read the role's settings: %w", err)
 	}
-	if err := json.Unmarshal(data, &p.roleSettings); err != nil {
+	if err := json.Unmarshal(data, &c.roleSettings); err != nil {
 		return fmt.Errorf("read the role's settings: %w", err)
 	}
-	rest, err := kube.Load(p.Kubeconfig)
+	rest, err := kube.Load(c.Kubeconfig)
 	if err != nil {
 		return fmt.Errorf("read the kubeconfig: %w", err)
 	}
@@ -121,36 +121,36 @@ func runComponent(ctx context.Context, file string, add func(context.Context, *c
 	if err != nil {
 		return err
 	}
-	if p.live, err = client.New(rest, client.Options{Scheme: scheme}); err != nil {
+	if c.live, err = client.New(rest, client.Options{Scheme: scheme}); err != nil {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
-	p.mgr, err = ctrl.NewManager(rest, ctrl.Options{Scheme: scheme, Cache: cache.Options{ByObject: starter.CacheByObject()}, Metrics: server.Options{BindAddress: "0"}})
+	c.mgr, err = ctrl.NewManager(rest, ctrl.Options{Scheme: scheme, Cache: cache.Options{ByObject: starter.CacheByObject()}, Metrics: server.Options{BindAddress: "0"}})
 	if err != nil {
 		return fmt.Errorf("set up the manager: %w", err)
 	}
-	if p.temporal, err = conn.Dial(ctx, conn.Options{Address: p.Temporal, Namespace: p.Namespace, Log: p.log}); err != nil {
+	if c.temporal, err = conn.Dial(ctx, conn.Options{Address: c.Temporal, Namespace: c.Namespace, Log: c.log}); err != nil {
 		return err
 	}
-	defer p.temporal.Close()
-	p.signaller = &starter.Signaller{Temporal: p.temporal}
+	defer c.temporal.Close()
+	c.signaller = &starter.Signaller{Temporal: c.temporal}
 	err = retry(ctx, "read the cluster's identity", func(ctx context.Context) error {
 		var err error
-		p.cluster, err = desired.Cluster("").ID(ctx, p.live)
+		c.cluster, err = desired.Cluster("").ID(ctx, c.live)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if err := add(ctx, p); err != nil {
+	if err := add(ctx, c); err != nil {
 		return err
 	}
-	return p.mgr.Start(ctx)
+	return c.mgr.Start(ctx)
 }
 
 // addWorker sets up `fairlead worker` with fault-injecting providers. Orphan detection is off, so that it
 // cannot hide a leak.
-func addWorker(_ context.Context, p *component) error {
-	providers, err := p.faultyProviders()
+func addWorker(_ context.Context, c *component) error {
+	providers, err := c.faultyProviders()
 	if err != nil {
 		return err
 	}
@@ -159,21 +159,21 @@ func addWorker(_ context.Context, p *component) error {
 		return err
 	}
 	work := worker.Options{
-		Temporal: p.temporal, Kubernetes: p.live, Providers: providers, Log: p.log,
-		Sweeps: &worker.SweepOptions{Cache: p.mgr.GetClient(), Workflows: p.signaller, Orphans: sweep.Orphans{Mode: sweep.Off}, Metrics: metrics},
+		Temporal: c.temporal, Kubernetes: c.live, Providers: providers, Log: c.log,
+		Sweeps: &worker.SweepOptions{Cache: c.mgr.GetClient(), Workflows: c.signaller, Orphans: sweep.Orphans{Mode: sweep.Off}, Metrics: metrics},
 	}
-	probes := worker.ProbeOptions{Cache: p.mgr.GetClient(), Tell: p.signaller, DefaultURL: p.ProbeURL, Log: p.log}
+	probes := worker.ProbeOptions{Cache: c.mgr.GetClient(), Tell: c.signaller, DefaultURL: c.ProbeURL, Log: c.log}
 	return errors.Join(
-		p.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return worker.Run(ctx, work) })),
-		p.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+		c.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return worker.Run(ctx, work) })),
+		c.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 			worker.Probe(ctx, probes)
 			return nil
 		})),
 	)
 }
 
-func (p *component) faultyProviders() (*provider.Registry, error) {
-	calls, err := openCallLog(p.CallLog)
+func (c *component) faultyProviders() (*provider.Registry, error) {
+	calls, err := openCallLog(c.CallLog)
 	if err != nil {
 		return nil, err
 	}
@@ -181,23 +181,23 @@ func (p *component) faultyProviders() (*provider.Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find the program that runs proxies: %w", err)
 	}
-	inner := process.Builder(process.Options{ClusterID: p.cluster, Command: []string{self, roleProxy, strconv.Itoa(p.Owner)}})
+	inner := process.Builder(process.Options{ClusterID: c.cluster, Command: []string{self, roleProxy, strconv.Itoa(c.Owner)}})
 	kind := process.Type
-	if p.GCP {
-		kind, inner = gcp.Type, gcp.Builder(p.cluster)
+	if c.GCP {
+		kind, inner = gcp.Type, gcp.Builder(c.cluster)
 	}
 	build := func(name string, settings json.RawMessage) (provider.Provider, error) {
 		inside, err := inner(name, settings)
 		if err != nil {
 			return nil, err
 		}
-		return &injector{Provider: inside, name: name, seed: p.Seed, calls: calls, live: p.live, margin: time.Second}, nil
+		return &injector{Provider: inside, name: name, seed: c.Seed, calls: calls, live: c.live, margin: time.Second}, nil
 	}
-	return provider.Load(p.Providers, map[string]provider.Builder{kind: build}, p.log)
+	return provider.Load(c.Providers, map[string]provider.Builder{kind: build}, c.log)
 }
 
 // addStarter sets up `fairlead starter` without leader election, so that two can run at once, and without
 // Schedules, because the harness starts the sweeps.
-func addStarter(ctx context.Context, p *component) error {
-	return starter.AddProxies(ctx, p.mgr, p.signaller)
+func addStarter(ctx context.Context, c *component) error {
+	return starter.AddProxies(ctx, c.mgr, c.signaller)
 }

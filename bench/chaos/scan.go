@@ -13,8 +13,8 @@ import (
 
 const (
 	scanEvery = 200 * time.Millisecond
-	// orphanGrace is how long a process may run without its directory. A process whose instance is deleted
-	// during start-up locks its file, notices the deletion and exits.
+	// orphanGrace is how long a process may run without its directory. If an instance is deleted while its
+	// process is starting, the process runs briefly before it notices the deletion and exits.
 	orphanGrace = 3 * time.Second
 )
 
@@ -104,7 +104,7 @@ func (o *observer) verifyUnchecked(ctx context.Context) {
 	o.unchecked = nil
 	o.mu.Unlock()
 	for _, c := range todo {
-		if !o.checked(ctx, c) {
+		if !o.tryVerifyCreate(ctx, c) {
 			o.mu.Lock()
 			o.unchecked = append(o.unchecked, c)
 			o.mu.Unlock()
@@ -112,7 +112,7 @@ func (o *observer) verifyUnchecked(ctx context.Context) {
 	}
 }
 
-func (o *observer) checked(ctx context.Context, c call) bool {
+func (o *observer) tryVerifyCreate(ctx context.Context, c call) bool {
 	o.mu.Lock()
 	s := o.byInstance[c.Instance]
 	known := s != nil && (s.abandoned || s.entries[*c.Unchecked])
@@ -127,8 +127,8 @@ func (o *observer) checked(ctx context.Context, c call) bool {
 	return err == nil
 }
 
-// scanProcesses reports a violation if an object has two processes, or if a process has lost its directory and
-// so can no longer be found.
+// scanProcesses reports a violation if an object has two processes. It also reports a process that outlives its
+// directory by more than orphanGrace, because the provider can no longer find that process.
 func (o *observer) scanProcesses() error {
 	all, err := readProcesses(o.owner)
 	if err != nil {
@@ -140,7 +140,7 @@ func (o *observer) scanProcesses() error {
 	}
 	for name, group := range byName {
 		if len(group) > 1 {
-			if err := o.confirm(name, group); err != nil {
+			if err := o.confirmDuplicate(name, group); err != nil {
 				return err
 			}
 		}
@@ -149,9 +149,9 @@ func (o *observer) scanProcesses() error {
 	return nil
 }
 
-// confirm rereads the processes before it reports a duplicate. A read of /proc/locks is not atomic, but
-// processes that appear in both reads ran at the same time.
-func (o *observer) confirm(name string, before []proxyProcess) error {
+// confirmDuplicate rereads the processes before it reports a duplicate. A read of /proc/locks is not atomic,
+// but processes that appear in both reads ran at the same time.
+func (o *observer) confirmDuplicate(name string, before []proxyProcess) error {
 	again, err := readProcesses(o.owner)
 	if err != nil {
 		return err

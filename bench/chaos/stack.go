@@ -22,8 +22,8 @@ import (
 // stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack holds the servers. Each has its own process group, so that it can be killed and restarted with its
-// data.
+// stack holds the servers. Each daemon has its own child.Group, so that it can be killed and restarted without
+// the other.
 type stack struct {
 	bin, dir string
 	ports    *ports.Reservation
@@ -34,7 +34,7 @@ type stack struct {
 	address  string // Temporal's frontend
 }
 
-// daemon is one of the servers.
+// daemon is a set of servers that restart together: the API server with etcd, or Temporal.
 type daemon struct {
 	dir   string
 	group *child.Group
@@ -83,46 +83,47 @@ func (s *stack) stop() error {
 	return errors.Join(s.api.down(), s.temporal.down())
 }
 
-func (v *daemon) up(ctx context.Context) error {
+func (d *daemon) up(ctx context.Context) error {
 	var err error
-	if v.group, err = child.NewGroup(v.dir); err != nil {
+	if d.group, err = child.NewGroup(d.dir); err != nil {
 		return err
 	}
-	return v.start(ctx, v.group)
+	return d.start(ctx, d.group)
 }
 
-func (v *daemon) down() error {
-	if v.group == nil {
+func (d *daemon) down() error {
+	if d.group == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
-	return v.group.Stop(ctx)
+	return d.group.Stop(ctx)
 }
 
-// crash kills the server, waits for down, and restarts it with its existing data.
-func (v *daemon) crash(ctx context.Context, down time.Duration) error {
-	data, err := os.ReadFile(filepath.Join(v.dir, "run", v.victim+".json"))
+// crash kills the victim and stops the daemon's other processes. After downtime, it restarts them all with
+// their existing data.
+func (d *daemon) crash(ctx context.Context, downtime time.Duration) error {
+	data, err := os.ReadFile(filepath.Join(d.dir, "run", d.victim+".json"))
 	if err != nil {
-		return fmt.Errorf("find the process of %s: %w", v.victim, err)
+		return fmt.Errorf("find the process of %s: %w", d.victim, err)
 	}
 	var victim struct{ PID int }
 	if err := json.Unmarshal(data, &victim); err != nil {
-		return fmt.Errorf("find the process of %s: %w", v.victim, err)
+		return fmt.Errorf("find the process of %s: %w", d.victim, err)
 	}
 	if err := syscall.Kill(-victim.PID, syscall.SIGKILL); err != nil {
-		return fmt.Errorf("kill %s: %w", v.victim, err)
+		return fmt.Errorf("kill %s: %w", d.victim, err)
 	}
 	select {
-	case <-v.group.Done():
+	case <-d.group.Done():
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := v.down(); err != nil {
+	if err := d.down(); err != nil {
 		return err
 	}
-	if err := sleep(ctx, down); err != nil {
+	if err := sleep(ctx, downtime); err != nil {
 		return err
 	}
-	return v.up(ctx)
+	return d.up(ctx)
 }

@@ -20,8 +20,8 @@ const (
 	sweepTimeout = 5 * time.Minute
 )
 
-// sweep runs the provider sweeps and the object sweep in place of Schedules, until ctx is done. No sweep
-// inherits orphan candidates from the previous one.
+// sweep runs the provider sweeps and the object sweep until ctx is done, in place of Schedules. Without a
+// Schedule, a sweep does not receive the previous sweep's result, so it inherits no orphan suspects.
 func (r *run) sweep(ctx context.Context) {
 	var kinds sync.WaitGroup
 	defer kinds.Wait()

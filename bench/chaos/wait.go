@@ -28,7 +28,8 @@ func wait(ctx context.Context, closed <-chan struct{}) error {
 	}
 }
 
-// retry calls try with backoff until it succeeds or ctx is done. Any call can fail during an outage.
+// retry calls try with backoff until it succeeds or ctx is done. It retries every error, because any call can
+// fail during an outage. Each attempt times out after 10 seconds.
 func retry(ctx context.Context, what string, try func(context.Context) error) error {
 	const first, longest, call = 50 * time.Millisecond, time.Second, 10 * time.Second
 	for wait := first; ; wait = min(2*wait, longest) {

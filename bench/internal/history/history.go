@@ -20,8 +20,9 @@ import (
 // maxEvent is the size limit of a history event, in bytes.
 const maxEvent = 64 << 10
 
-// Runs returns the run IDs of a workflow. Temporal's list is eventually consistent, so Runs fails if the newest
-// run is missing. To detect other gaps, check that the result includes every run that Links returns.
+// Runs returns the run IDs of a workflow, or nil if the workflow does not exist. Temporal's list is eventually
+// consistent, so Runs fails if the newest run is missing. To detect other gaps, check that the result includes
+// every run that Links returns.
 func Runs(ctx context.Context, c client.Client, namespace, id string) (map[string]bool, error) {
 	desc, err := c.DescribeWorkflow(ctx, id, "")
 	var notFound *serviceerror.NotFound
