@@ -25,7 +25,8 @@ func acquireRequest(body acquireBody, key string) request {
 	return request{method: http.MethodPost, path: "/v1/leases", body: body, key: key, wait: secondsOf(body.WaitSeconds)}
 }
 
-// retryWithKey retries a request until it is answered. The idempotency key makes that safe.
+// retryWithKey is like retry, but also retries while the API responds with key_in_use. q must have an
+// idempotency key, which makes the retries safe.
 func (c *crawler) retryWithKey(ctx context.Context, q request) reply {
 	r := c.retry(ctx, q)
 	for r.refused("key_in_use") && sleep(ctx, 100*time.Millisecond) == nil { // an earlier attempt is still waiting

@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// audit verifies that all of the crawler's acknowledged leases and sessions still exist.
+// audit verifies that the leases that the crawler holds are listed and renewable, unless they may have expired.
+// It also verifies that the crawler's sessions kept their proxies.
 func (c *crawler) audit(ctx context.Context) *violation {
 	r := c.retry(ctx, request{method: http.MethodGet, path: "/v1/leases"})
 	if ctx.Err() != nil {
@@ -53,8 +54,9 @@ func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 	return nil
 }
 
-// checkUnknownLease checks a listed lease that the crawler may not know about. Such a lease is valid only if a
-// request whose response was lost could have created it. In that case the lease is released.
+// checkUnknownLease checks a listed lease, unless the crawler holds it. A lease that the crawler held earlier
+// is valid unless its release was acknowledged before the list was requested. Any other lease is valid only if
+// an unanswered request could have created it, and is then released.
 func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *violation {
 	if c.held[id] != nil {
 		return nil

@@ -70,7 +70,7 @@ func (p *pairHistory) check() *violation {
 			continue
 		}
 		for _, g := range p.grants {
-			if v := p.breach(r, g); v != nil {
+			if v := p.checkGrant(r, g); v != nil {
 				return v
 			}
 		}
@@ -78,8 +78,9 @@ func (p *pairHistory) check() *violation {
 	return p.checkTrials()
 }
 
-// certain reports whether r certainly started a cooldown. That is not so if r got no response, or if r is a ban
-// whose reporting lease may predate another ban, because the API ignores such a report.
+// certain reports whether r certainly started or extended a cooldown. It is false if r was not acknowledged. It
+// is also false for a ban if another ban may have begun between the grant of r's lease and r, because the API
+// then ignores r.
 func (p *pairHistory) certain(r *cooldown) bool {
 	if r.got == never {
 		return false
@@ -92,8 +93,9 @@ func (p *pairHistory) certain(r *cooldown) bool {
 	return true
 }
 
-// breach returns a violation if g was granted after r and in conflict with it.
-func (p *pairHistory) breach(r *cooldown, g *grant) *violation {
+// checkGrant returns a violation if g was certainly granted during the cooldown r, or after the ban r without
+// being a trial. It returns nil if r may have been cleared first.
+func (p *pairHistory) checkGrant(r *cooldown, g *grant) *violation {
 	if !r.before(g.span) || p.mayBeCleared(r.span, g.got) {
 		return nil
 	}
@@ -115,7 +117,7 @@ func (p *pairHistory) mayBeCleared(s span, then time.Duration) bool {
 func (p *pairHistory) checkTrials() *violation {
 	for _, t := range p.grants {
 		from, to := t.alive()
-		to = min(to, p.trialOver(t))
+		to = min(to, p.earliestTrialEnd(t))
 		if !t.trial || from >= to {
 			continue
 		}
@@ -128,8 +130,8 @@ func (p *pairHistory) checkTrials() *violation {
 	return nil
 }
 
-// trialOver returns the earliest time at which a cooldown or a clearance may have ended a trial.
-func (p *pairHistory) trialOver(t *grant) time.Duration {
+// earliestTrialEnd returns the earliest time at which a cooldown or a clearance may have ended a trial.
+func (p *pairHistory) earliestTrialEnd(t *grant) time.Duration {
 	over := never
 	for _, r := range p.cooldowns {
 		if r.got >= t.sent {

@@ -104,7 +104,8 @@ func (c *crawler) act(ctx context.Context) *violation {
 	return actions[c.dice.Side(len(actions), func(i int) int { return actions[i].weight })].do(c, ctx)
 }
 
-// dropExpired forgets the leases and requests that may have expired by the crawler's clock.
+// dropExpired forgets the held leases that may have expired, and the in-doubt requests whose leases have
+// certainly expired.
 func (c *crawler) dropExpired() {
 	now := c.now()
 	for id, g := range c.held {
@@ -161,12 +162,12 @@ func (c *crawler) checkRenewal(g *grant, r reply) *violation {
 	case !r.known():
 		return nil
 	}
-	return c.lost(g, "the lease cannot be renewed", r)
+	return c.dropLost(g, "the lease cannot be renewed", r)
 }
 
-// lost drops a lease that the API no longer has. It returns a violation unless the lease may have expired by
-// the crawler's clock.
-func (c *crawler) lost(g *grant, how string, r reply) *violation {
+// dropLost drops a lease that the API no longer has. It returns a violation unless the lease may have expired
+// by the crawler's clock.
+func (c *crawler) dropLost(g *grant, how string, r reply) *violation {
 	c.drop(g.id, never)
 	if r.got >= g.until {
 		return nil
@@ -235,7 +236,7 @@ func (c *crawler) reportOne(ctx context.Context) *violation {
 		c.ledger.answered(entry, r)
 		return nil
 	case r.refused("unknown_lease"):
-		return c.lost(g, "a report on the lease was rejected", r)
+		return c.dropLost(g, "a report on the lease was rejected", r)
 	case r.known() && !r.refused("too_many_targets"):
 		return violated(otherViolation, "reporting on %s returned %s", g, r)
 	}

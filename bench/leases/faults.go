@@ -62,7 +62,7 @@ func nthFault(seed uint64, n int) (fault, time.Duration) {
 // failOver injects the nth fault into the leader, measures the time until another replica serves, and heals the
 // fault.
 func (p *phase) failOver(ctx context.Context, n int) error {
-	kind, lasts := nthFault(p.seed, n)
+	kind, duration := nthFault(p.seed, n)
 	if err := sleep(ctx, dice.New(p.seed, p.name, "pause", n).Between(500*time.Millisecond, 2500*time.Millisecond)); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (p *phase) failOver(ctx context.Context, n int) error {
 	p.result.failover = append(p.result.failover, took)
 	p.mu.Unlock()
 	p.printf("%s: fault %d, the leader %s is %s, another replica serves after %s", p.name, n+1, leader.name, kind, took)
-	if err := p.heal(ctx, leader, kind, at+lasts); err != nil {
+	if err := p.heal(ctx, leader, kind, at+duration); err != nil {
 		return err
 	}
 	_, err = p.waitAnyServing(ctx, []string{leader.url})
@@ -132,9 +132,9 @@ func (p *phase) leader(ctx context.Context) (*replica, error) {
 	return nil, fmt.Errorf("no leader for %s", retryTimeout)
 }
 
-func (p *phase) others(than *replica) (urls []string) {
+func (p *phase) others(except *replica) (urls []string) {
 	for _, r := range p.replicas {
-		if r != than {
+		if r != except {
 			urls = append(urls, r.url)
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	kubeNamespace = "chaos"
 	// loadProxies is the number of proxies that the crawlers lease.
 	loadProxies = 48
-	// probeProxy is used only to measure recovery times.
+	// probeProxy is leased only to detect that a replica is serving.
 	probeProxy = "probe"
 
 	attrPool   = "pool"

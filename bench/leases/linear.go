@@ -166,7 +166,7 @@ func outcome(i input, r reply) (output, *violation) {
 		}
 	case opList:
 		if r.is(http.StatusOK) {
-			return listedOf(i.proxy, r)
+			return listOutput(i.proxy, r)
 		}
 	}
 	for _, a := range plainResponses {
@@ -190,7 +190,7 @@ var plainResponses = []struct {
 	{opRenew, http.StatusNotFound, "unknown_lease", false},
 }
 
-func listedOf(proxy string, r reply) (o output, v *violation) {
+func listOutput(proxy string, r reply) (o output, v *violation) {
 	var all listResponse
 	if err := r.decode(&all); err != nil {
 		return o, violated(otherViolation, "listing leases returned %s", r)

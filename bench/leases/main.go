@@ -26,7 +26,7 @@ func main() {
 	os.Exit(command(ctx, os.Args[1:], os.Stdout))
 }
 
-// command returns the exit code. The last line that it prints is the result.
+// command runs the program and returns its exit code. The last line that it prints is the result.
 func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos-lease", flag.ExitOnError)
@@ -64,7 +64,8 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	return 0
 }
 
-// runInTempDir runs in a temporary directory, which it retains for debugging if the run fails.
+// runInTempDir calls runAll with a temporary directory, which it retains for debugging if the run fails. A run
+// also fails if it exceeded a recovery limit.
 func runInTempDir(ctx context.Context, o options) (*result, error) {
 	got := &result{}
 	var err error

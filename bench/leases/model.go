@@ -37,7 +37,8 @@ type output struct {
 // holder is the state of a proxy with a capacity of one: the ID of its lease, or empty.
 type holder string
 
-// unknownHolder is the state after an acquire whose response was lost.
+// unknownHolder is the state of a proxy whose lease ID is unknown, because the response that granted the lease
+// was lost.
 const unknownHolder holder = "?"
 
 // fleetModel is the sequential specification of proxies with a capacity of one, whose leases never expire. Each

@@ -120,7 +120,8 @@ func (p *phase) underLoad(ctx context.Context, faults int, inject func(context.C
 	return nil
 }
 
-// audit waits until every client has verified its acknowledged state, and then checks the shared ledger.
+// audit has each crawler verify its leases and sessions, and the auditor verify the cooldowns. When all have
+// finished, it checks the shared ledger.
 func (p *phase) audit(ctx context.Context) error {
 	var waiting sync.WaitGroup
 	for _, c := range p.crawlers {
@@ -164,7 +165,8 @@ func (p *phase) waitServing(ctx context.Context, url string) (time.Duration, err
 	}
 }
 
-// waitAnyServing is like waitServing, for the first of several replicas to respond.
+// waitAnyServing is like waitServing, but returns as soon as one of several replicas serves. It gives up after
+// a minute.
 func (p *phase) waitAnyServing(ctx context.Context, urls []string) (time.Duration, error) {
 	const timeout = time.Minute
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no replica serves within %s of the fault", timeout))

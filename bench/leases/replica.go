@@ -27,7 +27,7 @@ type replica struct {
 	onExit func(error)
 
 	mu      sync.Mutex
-	process *os.Process // nil when not running
+	process *os.Process // nil before start and after kill
 	done    chan struct{}
 	killed  bool
 }
@@ -73,7 +73,7 @@ func (r *replica) run(cmd *exec.Cmd, started chan<- error) {
 	}
 }
 
-// signal sends a signal to the process, if it is running.
+// signal sends a signal to the process. It does nothing before start or after kill.
 func (r *replica) signal(s syscall.Signal) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

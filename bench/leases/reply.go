@@ -67,7 +67,8 @@ func unanswered(s span, err error) reply {
 	return reply{span: span{s.sent, never}, err: err}
 }
 
-// known reports whether the request got a definite response.
+// known reports whether the request got a definite response: a success, or a 4xx with an error code. A 5xx is
+// never definite, not even no_leader.
 func (r reply) known() bool { return r.err == nil }
 
 // inDoubt reports whether an attempt may have taken effect without being acknowledged.

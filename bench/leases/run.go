@@ -155,7 +155,7 @@ func (r *run) fail(v *violation) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.counts[v.verdict]++
-	if r.result.counts[v.verdict] == 1 { // print only the first: one violation often causes others
+	if r.result.counts[v.verdict] == 1 { // print only the first of each kind: one violation often causes others
 		r.printf("VIOLATION, seed %d: %s", r.seed, v)
 	}
 	return v

@@ -30,14 +30,14 @@ func newStallMonitor(now func() time.Duration, dir string) *stallMonitor {
 }
 
 // run writes periodically until ctx is done.
-func (p *stallMonitor) run(ctx context.Context) error {
-	f, err := os.Create(p.path)
+func (m *stallMonitor) run(ctx context.Context) error {
+	f, err := os.Create(m.path)
 	if err != nil {
 		return fmt.Errorf("measure host stalls: %w", err)
 	}
 	defer func() { _ = f.Close() }() // the file's content is irrelevant
 	for {
-		begun := p.now()
+		begun := m.now()
 		if sleep(ctx, stallProbeEvery) != nil {
 			return nil
 		}
@@ -47,25 +47,25 @@ func (p *stallMonitor) run(ctx context.Context) error {
 		if err := f.Sync(); err != nil {
 			return fmt.Errorf("measure host stalls: %w", err)
 		}
-		p.observe(span{begun + stallProbeEvery, p.now()})
+		m.observe(span{begun + stallProbeEvery, m.now()})
 	}
 }
 
 // observe records a stall if a write took longer than stallThreshold. Only the excess counts.
-func (p *stallMonitor) observe(write span) {
+func (m *stallMonitor) observe(write span) {
 	if write.got-write.sent <= stallThreshold {
 		return
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.stalls = append(p.stalls, span{write.sent + stallThreshold, write.got})
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.stalls = append(m.stalls, span{write.sent + stallThreshold, write.got})
 }
 
 // stalled returns the total duration of the stalls within s.
-func (p *stallMonitor) stalled(s span) (sum time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, stall := range p.stalls {
+func (m *stallMonitor) stalled(s span) (sum time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, stall := range m.stalls {
 		sum += max(0, min(stall.got, s.got)-max(stall.sent, s.sent))
 	}
 	return sum
