@@ -12,11 +12,11 @@ import (
 type phase int
 
 const (
-	// unsure means that the tunnel has carried no request, or that the server's only reply may not be the
-	// response.
-	unsure phase = iota
-	awaiting
-	answered
+	// phaseUnsure means that the tunnel has carried no request, or that the server's data so far may not be a
+	// complete response.
+	phaseUnsure phase = iota
+	phaseAwaiting
+	phaseAnswered
 )
 
 // Sizes and types of TLS records.
@@ -29,7 +29,8 @@ const (
 	// finishedSHA256 and finishedSHA384 are the sizes of a TLS 1.3 Finished record.
 	finishedSHA256 = 53
 	finishedSHA384 = 69
-	// maxFinished12 bounds the last handshake record of TLS 1.2. A ServerHello of TLS 1.3 is larger.
+	// maxFinished12 is an upper bound on the size of a TLS 1.2 Finished record. A TLS 1.3 ServerHello is
+	// larger, so the size of the server's last handshake record tells the versions apart.
 	maxFinished12 = 80
 	maxTicket     = 2 << 10
 	// maxSettings bounds the record with which an HTTP/2 server opens a connection.
@@ -43,7 +44,7 @@ const (
 // acknowledge data after the response.
 type activity struct {
 	clock clock.PassiveClock
-	// pinned tunnels never count as idle.
+	// pinned is true for a tunnel that must never count as idle, such as a WebSocket.
 	pinned bool
 
 	mu    sync.Mutex
@@ -54,24 +55,27 @@ type activity struct {
 	pause   time.Duration
 
 	started, tls, tls13, offersH2 bool
-	up, down                      records
-	// encrypted is true once the client has sent an encrypted record, and requested once it has sent a request.
+	up, down                      recordScanner
+	// encrypted is true once the client has sent an applicationData record. requested is true once the client
+	// has sent a request.
 	encrypted, requested bool
 	ticketsDone, greeted bool
 	// hello is true if the server's last handshake record is a ServerHello, as in TLS 1.3.
 	hello bool
-	// previous is the size of the server's last record, while that may belong to the handshake.
-	previous int
+	// previousSize is the size of the server's previous encrypted handshake record or possible session ticket,
+	// or 0.
+	previousSize int
 }
 
-// Quiet implements slots.Tunnel.
+// Quiet implements slots.Tunnel. It subtracts three times the longest pause in the current response, so that a
+// slow stream does not look idle.
 func (a *activity) Quiet(now time.Time) (quiet time.Duration, sure bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.pinned || a.phase == awaiting || a.writing > 0 || a.down.left > 0 {
+	if a.pinned || a.phase == phaseAwaiting || a.writing > 0 || a.down.left > 0 {
 		return -1, false
 	}
-	return now.Sub(a.last) - 3*a.pause, a.phase == answered
+	return now.Sub(a.last) - 3*a.pause, a.phase == phaseAnswered
 }
 
 // Writing implements tunnel.Monitor.
@@ -91,7 +95,7 @@ func (a *activity) Writing(toTarget bool, data []byte) {
 	case toTarget:
 		a.request()
 	default:
-		a.reply(answered)
+		a.reply(phaseAnswered)
 	}
 }
 
@@ -103,24 +107,24 @@ func (a *activity) Written() {
 	a.last = a.clock.Now()
 }
 
-func (a *activity) request() { a.phase, a.requested, a.pause = awaiting, true, 0 }
+func (a *activity) request() { a.phase, a.requested, a.pause = phaseAwaiting, true, 0 }
 
 func (a *activity) reply(next phase) {
-	if a.phase == answered {
+	if a.phase == phaseAnswered {
 		a.pause = max(a.pause, a.clock.Since(a.last))
 	}
 	if a.phase = next; !a.requested {
-		a.phase = unsure
+		a.phase = phaseUnsure
 	}
 }
 
 func (a *activity) clientRecord(kind byte, size int) {
 	switch {
 	case kind == tlsHandshake:
-		a.phase = awaiting
+		a.phase = phaseAwaiting
 	case kind != applicationData:
-	case a.tls13 && !a.encrypted: // Finished
-		a.encrypted, a.previous = true, 0
+	case a.tls13 && !a.encrypted: // the client's first encrypted record is its Finished message
+		a.encrypted, a.previousSize = true, 0
 	case !a.requested || !a.isControl(size):
 		a.encrypted = true
 		a.request()
@@ -132,8 +136,8 @@ func (a *activity) serverRecord(kind byte, size int) {
 	case kind != applicationData:
 		a.handshake(kind, size)
 	case a.hello && !a.encrypted: // the handshake of TLS 1.3, which may end with tickets
-		a.ticketsDone = a.previous == finishedSHA256 || a.previous == finishedSHA384 || a.ticketsDone && size == a.previous
-		a.tls13, a.previous = true, size
+		a.ticketsDone = a.previousSize == finishedSHA256 || a.previousSize == finishedSHA384 || a.ticketsDone && size == a.previousSize
+		a.tls13, a.previousSize = true, size
 	default:
 		a.serverData(size)
 	}
@@ -146,10 +150,10 @@ func (a *activity) serverData(size int) {
 		a.possibleTicket(size)
 	case size >= fullRecord: // more is likely to follow
 		a.ticketsDone = true
-		a.reply(unsure)
+		a.reply(phaseUnsure)
 	default:
 		a.ticketsDone, a.greeted = true, true
-		a.reply(answered)
+		a.reply(phaseAnswered)
 	}
 }
 
@@ -158,7 +162,7 @@ func (a *activity) handshake(kind byte, size int) {
 		a.hello = size > maxFinished12
 	}
 	if !a.requested {
-		a.phase = unsure
+		a.phase = phaseUnsure
 	}
 }
 
@@ -166,14 +170,14 @@ func (a *activity) handshake(kind byte, size int) {
 // tickets. Two records of the same size are taken to be OpenSSL's tickets. A single one may be a ticket or a
 // short response.
 func (a *activity) possibleTicket(size int) {
-	switch a.ticketsDone = a.previous > 0; {
+	switch a.ticketsDone = a.previousSize > 0; {
 	case !a.ticketsDone:
-		a.previous = size
-		a.reply(unsure)
-	case size != a.previous:
-		a.reply(answered)
+		a.previousSize = size
+		a.reply(phaseUnsure)
+	case size != a.previousSize:
+		a.reply(phaseAnswered)
 	case a.requested:
-		a.phase = awaiting
+		a.phase = phaseAwaiting
 	}
 }
 
@@ -185,7 +189,8 @@ func (a *activity) isGreeting(size int) bool {
 	return greeting
 }
 
-// isControl matches the sizes of HTTP/2 acknowledgements, window updates and pings.
+// isControl reports whether a record has the size of an HTTP/2 acknowledgement, window update or ping. It is
+// always false unless the client offered HTTP/2.
 func (a *activity) isControl(size int) bool {
 	control := func(payload int) bool {
 		return payload == 9 || payload == 13 || payload == 17 || payload == 22 || payload == 26
@@ -196,14 +201,14 @@ func (a *activity) isControl(size int) bool {
 	return a.offersH2 && (control(size-16) || control(size-24))
 }
 
-// records finds the record headers in one direction of a TLS stream.
-type records struct {
+// recordScanner finds the record headers in one direction of a TLS stream.
+type recordScanner struct {
 	header [recordHeader]byte
 	// filled counts the bytes of header received so far, and left the bytes of the record still to come.
 	filled, left int
 }
 
-func (r *records) scan(data []byte, visit func(kind byte, size int)) {
+func (r *recordScanner) scan(data []byte, visit func(kind byte, size int)) {
 	for len(data) > 0 {
 		if r.left > 0 {
 			n := min(r.left, len(data))

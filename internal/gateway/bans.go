@@ -52,7 +52,8 @@ func hasHeader(h *http1.Head, rule reservation.BanRule) bool {
 	})
 }
 
-// decodedStart returns the start of the decoded body, without consuming the body.
+// decodedStart returns the start of the decoded body, without consuming the body. It returns nil for an event
+// stream.
 func decodedStart(r *response) []byte {
 	if strings.HasPrefix(r.head.Get("Content-Type"), "text/event-stream") {
 		return nil
@@ -71,7 +72,8 @@ func decodedStart(r *response) []byte {
 	return text[:min(len(text), maxSearched)]
 }
 
-// decode returns as much as it can decode, since data is usually the start of a longer body.
+// decode decompresses as much of data as it can, because data is usually only the start of a body. It returns
+// data unchanged if the encoding is unknown or the gzip header is invalid.
 func decode(encoding string, data []byte) []byte {
 	var decoder io.Reader
 	var err error

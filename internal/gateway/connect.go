@@ -13,8 +13,8 @@ import (
 
 const (
 	established = "HTTP/1.1 200 Connection established\r\n"
-	// maxAlert is the largest TLS record that is assumed to only close or ping a connection. A parked tunnel
-	// may send such a record without a slot.
+	// maxAlert is the size of the largest write in a TLS tunnel that is assumed to only close or ping the
+	// connection. A parked tunnel (see slots.Hold) may forward such a write without a slot.
 	maxAlert = 39
 )
 
@@ -25,7 +25,8 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		if err := p.checkInterception(ctx); err != nil {
 			return p.refuse(err, nil)
 		}
-		// Drop User-Agent, so that different clients can share upstream connections.
+		// Upstream connections are shared only if their CONNECT headers are equal. Drop User-Agent, so that
+		// different clients can share them.
 		t.header = string(appendFields(nil, &p.request, "Host", "User-Agent"))
 		p.intercept(ctx, t, []byte(established+"\r\n"))
 		return false
@@ -47,7 +48,7 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 	for f.attempts < maxAttempts {
 		a, err := f.next(ctx, false)
 		if err != nil {
-			return nil, f.failure(err)
+			return nil, f.finalError(err)
 		}
 		route := f.route(a)
 		route.Target, route.Header = f.target.authority, f.target.header
@@ -57,7 +58,7 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 			u.result, u.latency = traffic.Tunnel, time.Since(u.started)
 			f.count(a.Slot, &u)
 			f.metrics.of(a.Slot).requests.Inc()
-			f.served(ctx, a)
+			f.recordSuccess(ctx, a)
 			return conn, nil
 		}
 		f.count(a.Slot, &u)
@@ -71,8 +72,8 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 }
 
 // relay sends reply to the client, and then copies bytes in both directions until the tunnel ends. It takes
-// ownership of s and conn. If evictable is true, the broker may take the slot for another request while the
-// tunnel is idle.
+// ownership of s and conn. If evictable is true, the broker may park or close the tunnel while it is idle, to
+// free the slot for another request.
 func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
 	p := f.peer
 	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// maxAttempts is how many proxies a request may try.
+// maxAttempts limits the attempts for one request. Each uses a different proxy, unless the proxy is rotating.
 const maxAttempts = 4
 
 // proxyError is a failure of a proxy, or of the proxy's connection to the target.
@@ -45,8 +45,8 @@ type failover struct {
 	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit makes it use the session's next
 	// exit address.
 	sameProxy, tryExit bool
-	// suspects are the slots that failed in a way that the target may have caused. forbidden are those that got
-	// a 403.
+	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
+	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
 	suspects, forbidden []*slots.Slot
 	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
 	// cause is the reason that the latest attempt was abandoned.
@@ -54,11 +54,14 @@ type failover struct {
 	err          error
 }
 
-// next gets a slot for another attempt. The caller must return the slot with Put. A session is rebound only
-// after another proxy has succeeded (see served), so a request for a broken URL does not move the session.
-func (f *failover) next(ctx context.Context, hurry bool) (attempt, error) {
+// next gets a slot for another attempt. The caller must return the slot with Broker.Put. If noWait is true,
+// next fails with slots.ErrNoOther instead of waiting for a busy proxy.
+//
+// A session is rebound only after another proxy has succeeded (see recordSuccess), so a request for a broken
+// URL does not move the session.
+func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	r := f.slotRequest()
-	r.Hurry = hurry
+	r.Hurry = noWait
 	var a attempt
 	var err error
 	if f.attempts > 0 && !f.sameProxy {
@@ -87,17 +90,17 @@ func (f *failover) slotRequest() slots.Request {
 	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Client: f.peer}
 }
 
-// giveUp excludes the attempt's proxy from further attempts. cause is the reason to report if the session
-// moves.
-func (f *failover) giveUp(a attempt, cause string) {
+// markTried makes further attempts avoid the attempt's proxy, although next may still reuse a rotating one.
+// cause is the reason to report if the session moves.
+func (f *failover) markTried(a attempt, cause string) {
 	f.tried, f.cause = append(f.tried, a.Proxy.UID), cause
 }
 
-// fail records an attempt that yielded no response from the target, and reports whether another
-// proxy could help. Only a failure that does not depend on the target is reported to the API.
+// fail records an attempt that yielded no response from the target, and reports whether another proxy could
+// help. It reports the failure to the API only if the proxy itself is unreachable and is not rotating.
 func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
 	f.metrics.of(a.Slot).failures.Inc()
-	f.giveUp(a, client.MovedUnhealthy)
+	f.markTried(a, client.MovedUnhealthy)
 	f.err = &proxyError{a.Proxy.Name, err}
 	if _, ok := errors.AsType[upstream.CertificateError](err); ok || ctx.Err() != nil {
 		return false
@@ -111,8 +114,9 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 	return true
 }
 
-// failure returns the error to report after next has failed with err.
-func (f *failover) failure(err error) error {
+// finalError returns the error for the client when no further attempt is possible. err is the error from next,
+// or nil if next did not fail.
+func (f *failover) finalError(err error) error {
 	switch {
 	case f.err == nil || errors.Is(err, context.Canceled):
 		return err
@@ -122,9 +126,10 @@ func (f *failover) failure(err error) error {
 	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
 }
 
-// served records that an attempt reached the target, which shows that the proxies of earlier attempts were at
-// fault. If the attempt was a detour, it moves the session to the new proxy.
-func (f *failover) served(ctx context.Context, a attempt) {
+// recordSuccess records that an attempt reached the target. That shows that the earlier failures were not the
+// target's fault, so it blames f.suspects and reports f.forbidden as banned. If the attempt was a detour, it
+// moves the session to the new proxy.
+func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	f.slots.Served(a.Slot, f.target.host, f.suspects)
 	for _, s := range f.forbidden {
 		f.report(ctx, s, client.Report{Result: client.Banned})

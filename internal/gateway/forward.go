@@ -19,12 +19,13 @@ import (
 const (
 	// maxReplay is the largest request body that is buffered for further attempts.
 	maxReplay = 64 << 10
-	// hedgeAfter is how long a repeatable request waits for a response before it also tries another
-	// proxy. A hung proxy and a slow target look the same, so the first attempt continues.
+	// hedgeAfter is how long a repeatable request waits for a response before it also tries another proxy. A
+	// hung proxy and a slow target look the same, so the first attempt continues. The wait is capped at a third
+	// of IdleTimeout, and then doubled for each additional pending attempt.
 	hedgeAfter = 15 * time.Second
-	// pollAlone is how often a request with one pending attempt checks whether its client has disconnected.
-	// With several pending attempts, it waits pollHedged for each in turn.
-	pollAlone  = time.Second
+	// pollSingle is how often a request with one pending attempt checks whether its client has disconnected. A
+	// request with several pending attempts waits up to pollHedged for each in turn.
+	pollSingle = time.Second
 	pollHedged = 25 * time.Millisecond
 )
 
@@ -34,14 +35,15 @@ var idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, h
 // exchange is one HTTP request, with all attempts to obtain its response.
 type exchange struct {
 	failover
-	// body is the buffered request body. A larger one is read from stream, once.
+	// body is the buffered request body. A body that is chunked or larger than maxReplay is read from stream
+	// instead, and can be sent only once.
 	body    []byte
 	stream  *http1.Body
 	upgrade bool
 	// upload receives the result of sending stream. It is nil unless an upload is pending.
 	upload chan error
-	// progress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
-	progress atomic.Int64
+	// lastProgress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
+	lastProgress atomic.Int64
 
 	// needsAttempt is true if another attempt should start.
 	needsAttempt bool
@@ -115,7 +117,7 @@ func (x *exchange) run(ctx context.Context) error {
 			continue
 		}
 		if len(x.pending) == 0 {
-			return x.failure(noSlot)
+			return x.finalError(noSlot)
 		}
 		if err := x.await(ctx); err != nil {
 			return err
@@ -124,9 +126,10 @@ func (x *exchange) run(ctx context.Context) error {
 	return nil
 }
 
-// await returns once an attempt has ended, or it is time to hedge.
+// await returns nil once an attempt has a response or has failed, or it is time to hedge. It returns an error
+// if the request is canceled or exceeds the idle timeout.
 func (x *exchange) await(ctx context.Context) error {
-	poll := pollAlone
+	poll := pollSingle
 	if len(x.pending) > 1 {
 		poll = pollHedged
 	}
@@ -134,13 +137,13 @@ func (x *exchange) await(ctx context.Context) error {
 		switch waited := time.Since(started); {
 		case ctx.Err() != nil || !x.uploading() && x.Gone():
 			return context.Canceled
-		case time.Since(time.Unix(0, x.progress.Load())) > x.options.IdleTimeout:
+		case time.Since(time.Unix(0, x.lastProgress.Load())) > x.options.IdleTimeout:
 			for _, hung := range x.pending {
 				hung.result = traffic.Failed
 			}
 			return errIdle
 		case x.repeatable() && x.attempts < maxAttempts && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
-			x.giveUp(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
+			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
 			x.needsAttempt = true
 			return nil
 		}
@@ -148,7 +151,8 @@ func (x *exchange) await(ctx context.Context) error {
 	return nil
 }
 
-// poll waits for each pending attempt in turn, and reports whether one has ended.
+// poll waits up to timeout for each pending attempt in turn. It handles the first one that has a response or
+// has failed, and reports whether there was one.
 func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
 	for i, r := range x.pending {
 		arrived, err := x.receive(r, timeout)

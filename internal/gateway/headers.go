@@ -14,9 +14,9 @@ const (
 	headerError = "Fairlead-Error"
 )
 
-// dropped lists the header fields that are not forwarded, indexed by the length of the name. They are
+// droppedFields lists the header fields that are not forwarded, indexed by the length of the name. They are
 // hop-by-hop, would reveal the client's address, or would impersonate the gateway.
-var dropped = func() (byLength [32][]string) {
+var droppedFields = func() (byLength [32][]string) {
 	for _, name := range []string{
 		"Connection", "Keep-Alive", "TE", "Transfer-Encoding", "Upgrade", "Expect",
 		"Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
@@ -30,8 +30,8 @@ var dropped = func() (byLength [32][]string) {
 
 // endToEnd reports whether a field of h is passed on.
 func endToEnd(h *http1.Head, f http1.Field) bool {
-	if len(f.Name) < len(dropped) {
-		for _, name := range dropped[len(f.Name)] {
+	if len(f.Name) < len(droppedFields) {
+		for _, name := range droppedFields[len(f.Name)] {
 			if f.Is(name) {
 				return false
 			}

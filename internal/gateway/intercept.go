@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// checkInterception verifies the login before the tunnel is accepted, since a client cannot be
-// challenged from inside it.
+// checkInterception verifies the client's token, and that the gateway has a CA. Call it before accepting the
+// tunnel, because a client cannot be asked for credentials inside a tunnel.
 func (p *peer) checkInterception(ctx context.Context) error {
 	if err := p.slots.Login(ctx, p.login.token); err != nil {
 		return err
@@ -20,7 +20,7 @@ func (p *peer) checkInterception(ctx context.Context) error {
 	return nil
 }
 
-// intercept accepts a tunnel with reply, and serves the HTTP requests inside it. An idle
+// intercept sends reply to accept a tunnel, and then serves the HTTP requests inside the tunnel. An idle
 // intercepted tunnel holds no slot.
 func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	if _, err := p.conn.Write(reply); err != nil {

@@ -18,7 +18,8 @@ const (
 	// within setAsideWait. Buffering frees its slot for other requests.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
-	// lastProxyCooldown replaces the default cooldown for a rate limit on the last available proxy.
+	// lastProxyCooldown replaces the default cooldown when the last available proxy gets a 429 without
+	// Retry-After. It applies only if the gateway retries rate limits for the request.
 	lastProxyCooldown = 2 * time.Second
 )
 
@@ -26,7 +27,7 @@ var (
 	errProxyLogin = errors.New("the proxy rejected its configured credentials")
 	// proxyErrorHeaders mark an error page of Squid or of a vendor.
 	proxyErrorHeaders = []string{"X-Squid-Error", "X-Luminati-Error", "X-Brd-Error", "X-Proxy-Error"}
-	// proxyStatuses are the ones with which proxies refuse requests.
+	// proxyStatuses are the status codes with which proxies refuse requests.
 	proxyStatuses = []int{http.StatusPaymentRequired, http.StatusForbidden, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 )
 
@@ -43,9 +44,9 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 		x.finish(r)
 	case r.rule > 0:
 		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
-		x.rejected(ctx, r, client.Report{Result: client.Banned}, true)
+		x.handleRejection(ctx, r, client.Report{Result: client.Banned}, true)
 	case status == http.StatusTooManyRequests:
-		x.rateLimited(ctx, r)
+		x.handleRateLimit(ctx, r)
 	case status == http.StatusForbidden && x.login.intercept:
 		x.handleForbidden(r)
 	case !r.tunneled && fromProxy(&r.head):
@@ -60,13 +61,13 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 		x.forbidden = nil
 	}
 	x.final = r
-	x.served(ctx, r.attempt)
+	x.recordSuccess(ctx, r.attempt)
 	if r.Trial && r.head.Status < http.StatusBadRequest {
 		x.report(ctx, r.Slot, client.Report{Result: client.OK})
 	}
 }
 
-func (x *exchange) rateLimited(ctx context.Context, r *response) {
+func (x *exchange) handleRateLimit(ctx context.Context, r *response) {
 	retry := x.login.intercept || len(r.Bans) > 0 || r.Proxy.Rotating
 	wait := client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
 	// Retries can put every proxy of a pool into cooldown at once, for longer than clients wait by default.
@@ -74,21 +75,21 @@ func (x *exchange) rateLimited(ctx context.Context, r *response) {
 	if wait == 0 && retry && x.slots.IsLast(x.slotRequest(), r.Slot) {
 		wait = min(lastProxyCooldown, x.options.Wait/2)
 	}
-	x.rejected(ctx, r, client.Report{Result: client.RateLimited, RetryAfter: wait}, retry)
+	x.handleRejection(ctx, r, client.Report{Result: client.RateLimited, RetryAfter: wait}, retry)
 }
 
-// rejected reports a ban or a rate limit.
-func (x *exchange) rejected(ctx context.Context, r *response, report client.Report, retry bool) {
+// handleRejection reports a ban or a rate limit to the API, and passes r and retry to setAside.
+func (x *exchange) handleRejection(ctx context.Context, r *response, report client.Report, retry bool) {
 	x.report(ctx, r.Slot, report)
-	x.giveUp(r.attempt, client.MovedCooldown)
+	x.markTried(r.attempt, client.MovedCooldown)
 	x.sameProxy, r.poolable = r.Proxy.Rotating, r.poolable && !r.Proxy.Rotating
 	x.setAside(r, retry)
 }
 
-// handleForbidden handles a 403. It counts as a ban only if the request then succeeds from another exit
-// address.
+// handleForbidden handles a 403 for a client that uses the intercept option. The 403 is reported as a ban only
+// if the request then succeeds from another exit address.
 func (x *exchange) handleForbidden(r *response) {
-	x.giveUp(r.attempt, client.MovedCooldown)
+	x.markTried(r.attempt, client.MovedCooldown)
 	x.sameProxy = r.Proxy.Rotating
 	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)

@@ -21,7 +21,7 @@ var (
 		Status: http.StatusBadRequest, Code: "invalid_options",
 		Message: `the user name must be "any" or options such as region=eu,country=de|fr,kind!=mobile,session=cart-1,intercept`,
 	}
-	// escapedBase64 matches the characters of a base64 token that URL parsers escape.
+	// escapedBase64 matches the percent-encoded forms of "=", "/" and "+", which occur in base64 tokens.
 	escapedBase64 = regexp.MustCompile(`(?i)%(3D|2F|2B)`)
 )
 
@@ -71,7 +71,8 @@ func (p *peer) loginOf(user, token string) (*login, error) {
 	return parseLogin(user, token)
 }
 
-// parseLogin reads the options in a user name. All but session and intercept select attributes.
+// parseLogin parses the comma-separated options in a user name. Options other than session and intercept select
+// proxies by attribute.
 func parseLogin(user, token string) (*login, error) {
 	l := &login{token: strings.TrimSpace(token)}
 	if l.token == "" || strings.ContainsFunc(l.token, unicode.IsControl) {

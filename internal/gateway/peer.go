@@ -19,9 +19,9 @@ const (
 	// tlsHandshake is the first byte of a TLS connection, and socks4 is the first byte of a SOCKS4 request.
 	tlsHandshake = 0x16
 	socks4       = 4
-	// lingerFor is how long the rest of an unread request is discarded. Closing at once would reset
-	// the connection, and the client could miss the response.
-	lingerFor = 2 * time.Second
+	// lingerTimeout is how long the gateway discards the rest of an unread request before it closes the
+	// connection. Closing at once would reset the connection, and the client could miss the response.
+	lingerTimeout = 2 * time.Second
 )
 
 // peer is a client's connection.
@@ -34,7 +34,8 @@ type peer struct {
 	// unread is true if the client may still be sending a request.
 	unread bool
 
-	// login is the parsed form of authorization, the latest Proxy-Authorization header.
+	// login is the client's current login. authorization is the latest Proxy-Authorization header, stored so
+	// that a repeated header is not parsed again.
 	login         *login
 	authorization string
 	// intercepted is the target of all requests inside an intercepted tunnel.
@@ -151,7 +152,7 @@ func (p *peer) abort() {
 func (p *peer) close() {
 	p.conn.Detach()
 	if p.unread && p.tcp.CloseWrite() == nil {
-		_ = p.tcp.SetReadDeadline(time.Now().Add(lingerFor))
+		_ = p.tcp.SetReadDeadline(time.Now().Add(lingerTimeout))
 		_, _ = io.Copy(io.Discard, p.tcp)
 	}
 	_ = p.conn.Close()

@@ -44,8 +44,8 @@ func (g *Gateway) refusalOf(err error) *slots.Refusal {
 	return reason
 }
 
-// refuse sends the gateway's own error response, and reports whether the connection can carry
-// another request. f is nil if no proxy was tried.
+// refuse sends the gateway's own error response, and reports whether the connection can carry another request.
+// It sends nothing if err is context.Canceled. f may be nil if no proxy was tried.
 func (p *peer) refuse(err error, f *failover) bool {
 	if errors.Is(err, context.Canceled) {
 		return false

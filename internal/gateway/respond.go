@@ -39,7 +39,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 }
 
 // appendFraming appends the framing field of a response. For a response without a body, such as a 304 or a
-// response to HEAD, it preserves the original Content-Length.
+// response to HEAD, it preserves the original Content-Length. A 204 gets no framing field.
 func (x *exchange) appendFraming(b []byte, h *http1.Head, length int64) []byte {
 	if !h.Bodyless(x.request.Method) {
 		return http1.AppendFraming(b, length)
@@ -50,8 +50,8 @@ func (x *exchange) appendFraming(b []byte, h *http1.Head, length int64) []byte {
 	return b
 }
 
-// lengthFor returns the framing of a response toward the client. Chunks let the client tell a
-// complete body from a broken one.
+// lengthFor returns the body length to announce to the client. A body of unknown length is chunked, so that the
+// client can detect truncation. An HTTP/1.0 client does not support chunks, and gets http1.UntilClose.
 func (x *exchange) lengthFor(h *http1.Head) int64 {
 	switch {
 	case h.Length >= 0:

@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/internal/gateway/upstream"
 )
 
-// uploadGrace is how long to wait for the upload goroutine to report its result once the response is complete.
+// uploadGrace is how long the gateway waits for the upload goroutine's result before it treats the upload as
+// incomplete.
 const uploadGrace = 100 * time.Millisecond
 
 // response is an attempt with its connection, and what has arrived on it.
@@ -34,7 +35,8 @@ type response struct {
 	rule int
 }
 
-// send writes the request for an attempt and adds it to x.pending, unless it fails.
+// send connects, writes the request and adds r to x.pending. If it cannot connect, it finishes r and sets
+// x.needsAttempt if another proxy could help.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
 	route, err := x.connectFor(ctx, r, mayReuse)
@@ -43,7 +45,7 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 		x.finish(r)
 		return
 	}
-	x.progress.CompareAndSwap(0, time.Now().UnixNano())
+	x.lastProgress.CompareAndSwap(0, time.Now().UnixNano())
 	x.scratch = x.appendRequest(x.scratch[:0], &route)
 	if x.stream != nil {
 		x.startUpload(r, x.scratch)
@@ -52,7 +54,8 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 		x.connectionFailed(ctx, r, err)
 		return
 	}
-	// After a failed write, the read finds either an early response or the error.
+	// A failed write on a new connection is ignored here. The next read returns either an early response or the
+	// error.
 	x.metrics.of(r.Slot).sent.Add(float64(len(x.body)))
 	r.sent.Add(int64(len(x.body)))
 	x.pending = append(x.pending, r)
@@ -63,13 +66,14 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (route upstream.Route, err error) {
 	route = x.route(r.attempt)
 	proxyOnly, mustTunnel := route, x.target.secure || route.Scheme == "socks5"
-	if r.tunneled = mustTunnel || x.upgrade; r.tunneled { // most proxies drop an Upgrade header
+	if r.tunneled = mustTunnel || x.upgrade; r.tunneled { // tunnel an upgrade, because most proxies drop the Upgrade header
 		route.Target, route.Header = x.target.address(), x.target.header
 	}
 	if x.target.secure {
 		route.ServerName = x.target.host
 	}
-	// On a rotating proxy, only a new connection has a new address.
+	// A rotating proxy changes its exit address only on a new connection, so its connections are reused only
+	// within a session.
 	r.poolable = !x.upgrade && (!r.Proxy.Rotating || route.Session != "")
 	if r.poolable && mayReuse {
 		r.conn = x.pool.Reuse(r.Proxy.UID, &route, !x.repeatable())
@@ -103,15 +107,15 @@ func (x *exchange) appendRequest(b []byte, route *upstream.Route) []byte {
 
 func (x *exchange) appendRequestFields(b []byte) []byte {
 	h := &x.request
-	hasHost, framed := h.Get("Host") == "", h.Length == http1.Chunked
-	if hasHost {
+	wroteHost, framed := h.Get("Host") == "", h.Length == http1.Chunked
+	if wroteHost {
 		b = http1.AppendField(b, "Host", x.target.authority)
 	}
 	for _, f := range h.Fields {
 		keep := false
 		switch {
 		case f.Is("Host"):
-			if keep, hasHost = !hasHost, true; x.intercepted == nil {
+			if keep, wroteHost = !wroteHost, true; x.intercepted == nil {
 				f.Value = x.target.authority // as RFC 9112 requires of a proxy
 			}
 		case f.Is("Content-Length"):
@@ -161,7 +165,7 @@ func (x *exchange) startUpload(r *response, head []byte) {
 		err := x.stream.Send(w, head, x.request.Length == http1.Chunked, func(n int) {
 			sent.Add(float64(n))
 			r.sent.Add(int64(n))
-			x.progress.Store(time.Now().UnixNano())
+			x.lastProgress.Store(time.Now().UnixNano())
 		})
 		if err != nil && !w.failed { // the client's body broke off, so no response will come
 			_ = tcp.Close()
@@ -203,9 +207,9 @@ func (x *exchange) awaitUpload(timeout time.Duration) {
 }
 
 // stopUpload waits for the upload goroutine to exit, and closes the client's connection if that takes longer
-// than lingerFor. The upstream connection must already be closed.
+// than lingerTimeout. The upstream connection must already be closed.
 func (x *exchange) stopUpload() {
-	if x.awaitUpload(lingerFor); x.upload != nil {
+	if x.awaitUpload(lingerTimeout); x.upload != nil {
 		_ = x.tcp.Close()
 		x.unread = <-x.upload != nil
 	}

@@ -85,7 +85,7 @@ func (p *peer) socksLogin(ctx context.Context) bool {
 	return err == nil && writeErr == nil
 }
 
-// readVersioned skips a version byte and reads the text after it.
+// readVersioned skips a version byte and reads the length-prefixed string after it.
 func (p *peer) readVersioned() (string, error) {
 	if _, err := io.ReadFull(p.conn, make([]byte, 1)); err != nil {
 		return "", err

@@ -13,7 +13,8 @@ var errNotProxied = invalidRequest("this is a forward proxy: request http://host
 
 // target is where a request goes.
 type target struct {
-	// authority is the host and any port as the client wrote them, and host its normalized name.
+	// authority is the host and optional port, as the client wrote them. The host field holds the normalized
+	// name or IP address, without the port.
 	authority, host string
 	// path includes the query.
 	path   string

@@ -181,8 +181,8 @@ func TestSessionTicketsAreNotAResponse(t *testing.T) {
 	send(true, tlsHandshake, 512)
 	send(false, tlsHandshake, 122)
 	send(false, applicationData, 23, 811, 281, 69)
-	equal(t, "after the handshake", send(true, applicationData, 69), unsure)
-	equal(t, "after the request", send(true, applicationData, 130), awaiting)
-	equal(t, "after the tickets", send(false, applicationData, 250, 250), awaiting)
-	equal(t, "after the response", send(false, applicationData, 131), answered)
+	equal(t, "after the handshake", send(true, applicationData, 69), phaseUnsure)
+	equal(t, "after the request", send(true, applicationData, 130), phaseAwaiting)
+	equal(t, "after the tickets", send(false, applicationData, 250, 250), phaseAwaiting)
+	equal(t, "after the response", send(false, applicationData, 131), phaseAnswered)
 }
