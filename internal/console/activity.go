@@ -61,10 +61,10 @@ func activityList(r *request) error {
 		Actions, Kinds        []string
 	}{Actions: timeline.Actions, Kinds: timeline.Kinds}
 	query := r.URL.Query()
-	at := func(offset int) string {
-		moved := maps.Clone(query)
-		moved.Set("offset", strconv.Itoa(offset))
-		return "/activity?" + moved.Encode()
+	pageURL := func(offset int) string {
+		pageQuery := maps.Clone(query)
+		pageQuery.Set("offset", strconv.Itoa(offset))
+		return "/activity?" + pageQuery.Encode()
 	}
 	request := maps.Clone(query)
 	request.Set("limit", strconv.Itoa(activityPerPage))
@@ -74,10 +74,10 @@ func activityList(r *request) error {
 	}
 	offset, _ := strconv.Atoi(query.Get("offset")) // the API has validated it
 	if offset > 0 {
-		data.Newer = at(max(0, offset-activityPerPage))
+		data.Newer = pageURL(max(0, offset-activityPerPage))
 	}
 	if data.More {
-		data.Older = at(offset + activityPerPage)
+		data.Older = pageURL(offset + activityPerPage)
 	}
 	return r.show("activity", "Activity", data, err)
 }

@@ -29,8 +29,8 @@ type alertCache struct {
 	alerts  []alert
 }
 
-// alerts returns the provider, pool and notification alerts, and omits any kind that cannot be read. The caller
-// must have checked the read scope, and must not modify the result.
+// alerts returns up to maxAttention alerts of each kind: provider, pool and notification. It omits a kind that
+// cannot be read. The caller must have checked the read scope, and must not modify the result.
 func (r *request) alerts() []alert {
 	c := &r.console.alertCache
 	c.mu.Lock()

@@ -1,5 +1,6 @@
-// Package console serves the web console. Pages are rendered on the server and call the HTTP API
-// in process with the user's token, so the API's scopes, logging and leader forwarding apply.
+// Package console serves the web console. Pages are rendered on the server and call the HTTP API in process
+// with the user's token, so the API's scopes, logging and leader forwarding apply. Some pages also read
+// Kubernetes directly, and the console checks the read scope for those itself.
 package console
 
 import (
@@ -32,7 +33,8 @@ type Options struct {
 	// API is the handler of the HTTP API. The console calls it in process, and passes it every request that is
 	// not for a console page.
 	API http.Handler
-	// Cluster reads what the API does not serve: conditions, Events, pools and provider health.
+	// Cluster reads ProxyPools, ProviderHealth objects, Events and the status of Proxies from Kubernetes. These
+	// reads bypass the API's authorization.
 	Cluster client.Reader
 	// Namespaces limits the pools that are shown. Empty means all.
 	Namespaces []string

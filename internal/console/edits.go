@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// editor is the data of the edit page.
-type editor struct {
+// editPage is the data of the edit page.
+type editPage struct {
 	client.Definition
 	// Conflict is set if the file changed in git during the edit. It is the diff from the text in git to the
 	// user's text.
@@ -40,7 +40,7 @@ func changeSetting(r *request) error {
 }
 
 func editForm(r *request) error {
-	var e editor
+	var e editPage
 	if err := r.get("/v1"+r.objectPath()+"/definition", &e.Definition); err != nil {
 		return err
 	}
@@ -49,7 +49,7 @@ func editForm(r *request) error {
 
 // saveEdit commits the edited definition. If the commit fails, it shows the form again with the user's text.
 func saveEdit(r *request) error {
-	e := editor{Definition: client.Definition{File: r.PostForm.Get("file"), Version: r.PostForm.Get("version"), YAML: unixLines(r.PostForm.Get("yaml"))}}
+	e := editPage{Definition: client.Definition{File: r.PostForm.Get("file"), Version: r.PostForm.Get("version"), YAML: unixLines(r.PostForm.Get("yaml"))}}
 	err := r.commit(http.MethodPut, r.objectPath(), client.AddonPut{YAML: e.YAML, Version: e.Version}, r.objectPath())
 	if err == nil {
 		return nil

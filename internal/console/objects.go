@@ -29,8 +29,8 @@ func (i inventory) Unhealthy() []client.ObjectHealth {
 	return firstMatching(slices.Clone(i.Objects), func(o client.ObjectHealth) bool { return o.Health != "" && o.Health != "Healthy" })
 }
 
-// inventory returns the add-on's objects with their health. If health cannot be read, it falls back to the
-// object list in the status.
+// inventory returns up to maxObjects of the add-on's objects, with their health. If health cannot be read, it
+// falls back to the object list in the status.
 func (r *request) inventory(a *addon) (i inventory) {
 	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
 	defer cancel()

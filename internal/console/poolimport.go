@@ -104,7 +104,8 @@ func parseAttributes(text string, into map[string]string) error {
 	return nil
 }
 
-// readList returns the uploaded file, or the pasted text, or else the list of the previous submission.
+// readList returns the uploaded file, or the pasted text, or else the list of the previous submission. It
+// compresses a list that is too large for a Secret.
 func (r *request) readList() (list []byte, err error) {
 	pasted := r.Form.Get("list")
 	file, _, fileErr := r.FormFile("file")

@@ -83,7 +83,8 @@ type lease struct {
 	GrantedAt, ExpiresAt    time.Time
 }
 
-// fleet is one page of filtered proxies, with a summary that ignores the filter.
+// fleet is one page of filtered proxies. Summary.Matches counts the proxies that pass the filter form, on all
+// pages. The rest of Summary ignores the filter form.
 type fleet struct {
 	Proxies []proxy
 	Summary struct {
@@ -101,7 +102,8 @@ func (r *request) getFleet(query, page string) (f fleet, err error) {
 	return f, err
 }
 
-// fleet returns the proxies in scope that match the page's filter.
+// fleet returns the requested page of the proxies that pass the filter form. scope holds further query
+// parameters, such as a namespace, and is modified.
 func (r *request) fleet(scope url.Values) (f fleet, err error) {
 	scope.Set("search", r.Form.Get("q"))
 	scope.Set("phase", r.Form.Get("phase"))

@@ -26,11 +26,12 @@ type user struct {
 	Scopes []server.Scope `json:"scopes"`
 }
 
-// Operator reports whether the user has the operator scope. Pages use it only to decide which actions to show;
-// the API enforces the scope.
+// Operator reports whether the user has the operator scope. The console uses it to choose the actions and forms
+// to show. The API enforces the scope on every change.
 func (u user) Operator() bool { return slices.Contains(u.Scopes, server.ScopeOperator) }
 
-// Reader reports whether the user may see more than the list of proxies.
+// Reader reports whether the user has the read or operator scope. Other users see only the proxies and their
+// own leases.
 func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeRead) }
 
 // loginRoutes adds the pages that need no session.
@@ -123,7 +124,7 @@ func (r *request) setCookie(token string, maxAge int) {
 // overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.
 func (r *request) overTLS() bool {
 	origin := r.Header.Get("Origin")
-	if strings.HasPrefix(r.URL.Path, "/login/") { // browsers send no Origin header when they follow a link or redirect
+	if strings.HasPrefix(r.URL.Path, "/login/") { // a link or redirect sends no Origin header, so use the configured URL
 		origin = r.console.startURL()
 	}
 	return r.TLS != nil || strings.HasPrefix(origin, "https://")
