@@ -18,7 +18,7 @@ import (
 // example returns the path of an example manifest.
 func (o devOptions) example(name string) string { return filepath.Join(o.StateDir, "examples", name) }
 
-func (o devOptions) addresses(stack *local.Stack) string {
+func (o devOptions) banner(stack *local.Stack) string {
 	ui := stack.UIAddress
 	if ui == "" {
 		ui = "(not started: Temporal is external)"
@@ -49,11 +49,12 @@ func (o devOptions) addresses(stack *local.Stack) string {
   Press Ctrl-C to stop. Proxies keep running, and the next start adopts them.
 `, stack.RESTConfig.Host, quote(absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, dialAddress(o.HTTPAddress),
 		relative(o.tokenFile()), o.clientEnv(), dialAddress(o.components.GatewayAddress()), relative(o.components.GatewayCA()), echo, quote(absolute(stack.Kubeconfig)), o.kubectlPath(),
-		argument(o.example("proxy-process.yaml")), argument(o.tokenFile()), dialAddress(o.HTTPAddress),
-		argument(o.example("addon-chart.yaml")), argument(o.example("addon-folder.yaml")))
+		shellPath(o.example("proxy-process.yaml")), shellPath(o.tokenFile()), dialAddress(o.HTTPAddress),
+		shellPath(o.example("addon-chart.yaml")), shellPath(o.example("addon-folder.yaml")))
 }
 
-// kubectlPath returns a line that adds the stack's kubectl to PATH, if PATH has none.
+// kubectlPath returns "" if kubectl is on PATH. Otherwise it returns a shell line that adds the stack's kubectl
+// to PATH, or a reminder to install kubectl if the stack has none.
 func (o devOptions) kubectlPath() string {
 	if _, err := exec.LookPath("kubectl"); err == nil {
 		return ""
@@ -78,8 +79,8 @@ func (o devOptions) clientEnv() string {
 	return lines
 }
 
-// argument formats a path for a command that is run in the working directory.
-func argument(path string) string { return quote(relative(path)) }
+// shellPath formats a path for a command that is run in the working directory.
+func shellPath(path string) string { return quote(relative(path)) }
 
 var shellSafe = regexp.MustCompile(`^[\w./-]+$`)
 

@@ -24,8 +24,8 @@ import (
 const (
 	// stopTimeout is how long the local stack may take to stop.
 	stopTimeout = 30 * time.Second
-	// failedGrace is how long Fairlead's components may take to stop after a server exits.
-	failedGrace = 2 * time.Second
+	// serverExitGrace is how long Fairlead's components may take to stop after a server exits.
+	serverExitGrace = 2 * time.Second
 )
 
 // devOptions are the flags of `fairlead dev`.
@@ -153,7 +153,7 @@ func (o devOptions) serve(ctx context.Context, stack *local.Stack, report *progr
 	select {
 	case err := <-ended:
 		return errors.Join(stack.Err(), err)
-	case <-time.After(failedGrace): // a request is blocked on the dead server
+	case <-time.After(serverExitGrace): // a request is blocked on the dead server
 		return stack.Err()
 	}
 }
@@ -171,7 +171,7 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, repor
 		TokensFile:        filepath.Join(o.StateDir, "tokens.yaml"),
 		APIURL:            "http://" + dialAddress(o.HTTPAddress),
 		APITokenFile:      o.tokenFile(),
-		OnReady:           func() { report.printReady(o.consoleBanner() + o.addresses(stack)) },
+		OnReady:           func() { report.printReady(o.consoleBanner() + o.banner(stack)) },
 	}
 	if env.ProvidersFile == "" {
 		env.ProvidersFile = filepath.Join(o.StateDir, "providers.yaml")

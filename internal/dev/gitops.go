@@ -53,7 +53,7 @@ func (o *devOptions) ensureGitSync(ctx context.Context, stack *local.Stack) erro
 	}
 	return c.Create(ctx, &addons.GitSync{
 		ObjectMeta: metav1.ObjectMeta{Name: "local"},
-		// A local repository sends no webhooks.
+		// Poll often, because a local repository sends no webhooks.
 		Spec: addons.GitSyncSpec{Repo: o.example(samples.GitOpsRepository), Interval: &metav1.Duration{Duration: 5 * time.Second}},
 	})
 }

@@ -29,7 +29,7 @@ func (e *Emulator) insertAddress(r *request) any {
 	if e.addresses[a.SelfLink] != nil {
 		return reject(http.StatusConflict, "alreadyExists", describe(a.SelfLink, "already exists"))
 	}
-	return e.operate(r, a.SelfLink, insertion(e.addresses, a.SelfLink, &a, func() *errorDetail {
+	return e.startOperation(r, a.SelfLink, insertion(e.addresses, a.SelfLink, &a, func() *errorDetail {
 		a.Address, a.Status = loopbackAddress(), "RESERVED"
 		return nil
 	}))
@@ -53,9 +53,9 @@ func (e *Emulator) deleteAddress(r *request) any {
 	case a.Status == "IN_USE":
 		return reject(http.StatusBadRequest, "resourceInUseByAnotherResource", describe(link, "is in use"))
 	}
-	return e.operate(r, link, effect{finish: func() *errorDetail {
+	return e.startOperation(r, link, effect{finish: func() *errorDetail {
 		if e.addresses[link] != a {
-			return missing(link)
+			return notFoundDetail(link)
 		}
 		if a.Status == "IN_USE" {
 			return &errorDetail{Code: "RESOURCE_IN_USE_BY_ANOTHER_RESOURCE", Message: describe(link, "is in use")}

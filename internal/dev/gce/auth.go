@@ -14,11 +14,11 @@ import (
 	"github.com/golang-jwt/jwt/v4"
 )
 
-// processKey is shared by all emulators because RSA key generation is slow.
-var processKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
+// sharedKey is shared by all emulators because RSA key generation is slow.
+var sharedKey = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 2048) })
 
 func (e *Emulator) writeKey() (err error) {
-	if e.key, err = processKey(); err != nil {
+	if e.key, err = sharedKey(); err != nil {
 		return err
 	}
 	data, err := json.Marshal(map[string]string{

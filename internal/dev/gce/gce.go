@@ -139,7 +139,8 @@ func (e *Emulator) SetFaults(f func(Call) Fault) { e.locked(func() { e.faults = 
 // Observe reports every exchange to f, under the same rules as SetFaults.
 func (e *Emulator) Observe(f func(Exchange)) { e.locked(func() { e.observer = f }) }
 
-// SetUnreachable fails a zone's requests and omits it from aggregated lists.
+// SetUnreachable starts or ends a zone outage. During an outage, requests to the zone fail with 503. The
+// aggregated instance list omits the zone's VMs and reports the zone as unreachable.
 func (e *Emulator) SetUnreachable(zone string, unreachable bool) {
 	e.locked(func() { e.unreachable[zone] = unreachable })
 }

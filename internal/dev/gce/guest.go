@@ -30,7 +30,7 @@ var (
 // boot assigns the VM's addresses and starts its proxy.
 func (e *Emulator) boot(vm *instance) *errorDetail {
 	if image := vm.Disks[0].InitializeParams.SourceImage; !publicImages.MatchString(image) {
-		return missing(image)
+		return notFoundDetail(image)
 	}
 	nic := &vm.NetworkInterfaces[0]
 	nic.NetworkIP = loopbackAddress()

@@ -97,7 +97,7 @@ func (e *Emulator) insertInstance(r *request) any {
 	if e.instances[vm.SelfLink] != nil {
 		return reject(http.StatusConflict, "alreadyExists", describe(vm.SelfLink, "already exists"))
 	}
-	return e.operate(r, vm.SelfLink, insertion(e.instances, vm.SelfLink, &vm, func() *errorDetail { return e.boot(&vm) }))
+	return e.startOperation(r, vm.SelfLink, insertion(e.instances, vm.SelfLink, &vm, func() *errorDetail { return e.boot(&vm) }))
 }
 
 func (vm *instance) validate(zone string) *apiError {
@@ -153,7 +153,7 @@ func (e *Emulator) deleteInstance(r *request) any {
 	if vm.Status == "STAGING" {
 		return reject(http.StatusBadRequest, "resourceNotReady", describe(link, "is not ready"))
 	}
-	return e.operate(r, link, effect{
+	return e.startOperation(r, link, effect{
 		begin: func() *errorDetail {
 			vm.powerOff()
 			vm.Status = "STOPPING"
@@ -161,7 +161,7 @@ func (e *Emulator) deleteInstance(r *request) any {
 		},
 		finish: func() *errorDetail {
 			if e.instances[link] != vm {
-				return missing(link)
+				return notFoundDetail(link)
 			}
 			if vm.static != nil {
 				vm.static.Status, vm.static.Users = "RESERVED", nil
@@ -177,7 +177,7 @@ func (e *Emulator) stopInstance(r *request) any {
 	if vm == nil {
 		return notFound(r.link("instances"))
 	}
-	return e.operate(r, vm.SelfLink, effect{finish: func() *errorDetail {
+	return e.startOperation(r, vm.SelfLink, effect{finish: func() *errorDetail {
 		vm.powerOff()
 		vm.Status = "TERMINATED"
 		return nil
@@ -202,7 +202,7 @@ func (e *Emulator) setLabels(r *request) any {
 	if body.LabelFingerprint != vm.LabelFingerprint {
 		return reject(http.StatusPreconditionFailed, "conditionNotMet", "The labels have changed.")
 	}
-	return e.operate(r, vm.SelfLink, effect{finish: func() *errorDetail {
+	return e.startOperation(r, vm.SelfLink, effect{finish: func() *errorDetail {
 		vm.Labels, vm.LabelFingerprint = body.Labels, fingerprint()
 		return nil
 	}})

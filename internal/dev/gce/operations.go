@@ -50,8 +50,8 @@ type effect struct {
 	undo func()
 }
 
-// operate starts an operation, which continues whether or not the caller waits.
-func (e *Emulator) operate(r *request, target string, work effect) *operation {
+// startOperation starts an operation, which continues whether or not the caller waits.
+func (e *Emulator) startOperation(r *request, target string, work effect) *operation {
 	_, kind, _ := strings.Cut(r.Method, ".")
 	name := fmt.Sprintf("operation-%08d", len(e.operations))
 	op := &operation{
@@ -161,7 +161,7 @@ func insertion[T any](store map[string]*T, link string, resource *T, finish func
 	}
 }
 
-func missing(link string) *errorDetail {
+func notFoundDetail(link string) *errorDetail {
 	return &errorDetail{Code: "RESOURCE_NOT_FOUND", Message: describe(link, "was not found")}
 }
 

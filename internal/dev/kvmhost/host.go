@@ -23,7 +23,7 @@ import (
 	"time"
 )
 
-// EchoURL replies with the client's address. Only guests can reach it.
+// EchoURL replies with the client's address. It is reachable only from the libvirt host and its guests.
 const EchoURL = "http://10.231.255.1:8085/"
 
 const (
