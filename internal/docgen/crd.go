@@ -34,8 +34,8 @@ func crdPage(text []byte) (kind, page string, err error) {
 	return names.Kind, page + objectSection("", root), nil
 }
 
-// objectSection lists the fields of s, followed by a section for each field that has fields of
-// its own. prefix is the path of s with a trailing dot.
+// objectSection lists the fields of s, followed by a section for each field that has fields of its own. prefix
+// is the path of s with a trailing dot, or "" for the root.
 func objectSection(prefix string, s *schema) string {
 	page := table("Field", "Type", "Description", "Default and validation")
 	var sections string

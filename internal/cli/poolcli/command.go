@@ -157,7 +157,7 @@ func (i *importer) connect() error {
 	if err != nil {
 		return err
 	}
-	config.QPS = -1 // near a deadline, the rate limiter fails with an error that hides the timeout
+	config.QPS = -1 // no rate limiter: near a deadline, its error would hide the timeout
 	i.cluster, err = client.New(config, client.Options{Scheme: scheme})
 	return err
 }

@@ -14,7 +14,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// wait prints progress until the pool has applied this revision and probed its members.
+// wait prints progress until the pool has applied this revision of the list and is Ready. It fails after
+// i.timeout, or as soon as the pool reports failing proxies or an invalid health check.
 func (i *importer) wait(ctx context.Context, revision string) error {
 	last := "the pool has not been reconciled; check that the starter and worker are running"
 	err := wait.PollUntilContextTimeout(ctx, 500*time.Millisecond, i.timeout, true, func(ctx context.Context) (bool, error) {

@@ -19,7 +19,8 @@ import (
 type Inputs struct {
 	// Repository returns the files of a git repository.
 	Repository func(url string) (fs.FS, error)
-	// Clusters are the clusters that have a Secret in Argo CD. The local cluster is implied.
+	// Clusters are the clusters that have a Secret in Argo CD. A clusters generator without a selector also
+	// yields the local cluster, even if it is not listed here.
 	Clusters []Cluster
 }
 
@@ -57,7 +58,7 @@ func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstruct
 		if err != nil {
 			return nil, fmt.Errorf("generator %d: %w", i+1, err)
 		}
-		template := render.Merge(e.Template, ownTemplate(generator))
+		template := render.Merge(e.Template, generatorTemplate(generator))
 		for _, p := range all {
 			app, err := e.application(template, p)
 			if err != nil {
@@ -70,9 +71,9 @@ func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstruct
 	return apps, nil
 }
 
-// ownTemplate returns the non-empty fields of a generator's template, which override the ApplicationSet's
+// generatorTemplate returns the non-empty fields of a generator's template, which override the ApplicationSet's
 // template.
-func ownTemplate(generator map[string]any) map[string]any {
+func generatorTemplate(generator map[string]any) map[string]any {
 	for kind := range generator {
 		if template, found, _ := unstructured.NestedMap(generator, kind, "template"); found {
 			return withoutEmpty(template)
@@ -111,8 +112,8 @@ func (e *expansion) application(template map[string]any, p params) (*unstructure
 	return app, nil
 }
 
-// patch applies templatePatch. No list in an Application's spec has a merge key, so Argo CD's
-// strategic merge equals a JSON merge patch.
+// patch applies templatePatch as a JSON merge patch. Argo CD uses a strategic merge patch, which has the same
+// effect on an Application's spec, because no list in the spec has a merge key.
 func (e *expansion) patch(object map[string]any, p params) (map[string]any, error) {
 	text, err := e.renderText(e.TemplatePatch, p)
 	if err != nil {

@@ -63,10 +63,11 @@ func (e *expansion) generate(raw map[string]any) (all []params, err error) {
 	if err != nil || g.Selector == nil {
 		return all, err
 	}
-	return slices.DeleteFunc(all, func(p params) bool { return !matches(g.Selector, flat(p)) }), nil
+	return slices.DeleteFunc(all, func(p params) bool { return !matches(g.Selector, toLabels(p)) }), nil
 }
 
-// matches evaluates a selector on parameters, whose values need not be valid label values.
+// matches reports whether set satisfies selector. It does not use labels.Selector, because a selector on
+// parameters may contain values that are not valid label values.
 func matches(selector *metav1.LabelSelector, set labels.Set) bool {
 	for key, want := range selector.MatchLabels {
 		if got, found := set[key]; !found || got != want {
@@ -83,7 +84,7 @@ func matches(selector *metav1.LabelSelector, set labels.Set) bool {
 	})
 }
 
-func flat(p params) labels.Set {
+func toLabels(p params) labels.Set {
 	scalars, set := params{}, labels.Set{}
 	flatten(scalars, "", p)
 	for key, value := range scalars {
@@ -193,7 +194,7 @@ func (e *expansion) matrix(g *combination) ([]params, error) {
 func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, error) {
 	strict := *e
 	strict.GoTemplateOptions = []string{"missingkey=error"}
-	bare, deferred := maps.Clone(raw), map[string]any{}
+	withoutValues, deferred := maps.Clone(raw), map[string]any{}
 	for _, kind := range []string{"git", "clusters"} {
 		settings, _ := raw[kind].(map[string]any)
 		values, ok := settings["values"].(map[string]any)
@@ -207,9 +208,9 @@ func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, e
 			}
 		}
 		delete(settings, "values")
-		bare[kind], deferred[kind] = settings, map[string]any{"values": values}
+		withoutValues[kind], deferred[kind] = settings, map[string]any{"values": values}
 	}
-	rendered, err := e.renderMap(bare, p)
+	rendered, err := e.renderMap(withoutValues, p)
 	return render.Merge(rendered, deferred), err
 }
 
@@ -230,7 +231,7 @@ func (e *expansion) merge(g *combination) ([]params, error) {
 		}
 		for _, override := range overrides {
 			for i, base := range all {
-				a, b := flat(base), flat(override)
+				a, b := toLabels(base), toLabels(override)
 				if !slices.ContainsFunc(g.MergeKeys, func(key string) bool { return a[key] != b[key] }) {
 					all[i] = render.Merge(base, override)
 				}
