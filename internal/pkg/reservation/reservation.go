@@ -20,7 +20,7 @@ const (
 	PathFeed    = "/v1/gateway/feed"
 )
 
-// MaxIDs is how many lease IDs one list may hold, so that a request fits the API's body limit.
+// MaxIDs limits the lease IDs in each Renew or Release list, so that a request fits the API's body limit.
 const MaxIDs = 800
 
 // Order requests one reservation.
@@ -72,7 +72,8 @@ type Refusal struct {
 	Error             string `json:"error"`
 	Message           string `json:"message"`
 	RetryAfterSeconds int64  `json:"retryAfterSeconds,omitempty"`
-	// Final means that the selector matches no proxy and no pool, so waiting cannot help.
+	// Final means that waiting cannot help. Either the selector matches no proxy and no pool, or the session is
+	// bound to a proxy that does not match.
 	Final bool `json:"final,omitempty"`
 }
 
@@ -83,8 +84,8 @@ type Sync struct {
 	Move    *Move    `json:"move,omitempty"`
 }
 
-// Move binds a session, for one target, to the proxy of a reservation that served that target
-// after the session's own proxy had failed.
+// Move rebinds a session for one target, after the session's own proxy has failed. ID is the reservation that
+// served Target instead. Its proxy becomes the session's proxy for that target.
 type Move struct {
 	ID      string `json:"id"`
 	Session string `json:"session"`
@@ -93,7 +94,8 @@ type Move struct {
 
 // Synced is the response to a Sync.
 type Synced struct {
-	// Client is the token's name, and Quota its limit of leases, or 0.
+	// Client is the name of the caller's token. Quota is the number of leases that the token may hold, or 0 for
+	// no limit.
 	Client string `json:"client"`
 	Quota  int    `json:"quota,omitempty"`
 	// Lost lists the reservations that could not be renewed.
@@ -150,7 +152,7 @@ type Proxy struct {
 
 // Rejection is a ban or rate limit of one exit address of a rotating proxy.
 type Rejection struct {
-	// ID is random.
+	// ID is random. It lets a gateway recognize a rejection that it has already applied.
 	ID     string `json:"id"`
 	Target string `json:"target"`
 	// Exit is the SessionID of the reported lease.
@@ -172,15 +174,15 @@ const (
 // BanRule recognizes a target's block page. All fields that are set must match.
 type BanRule struct {
 	Status []int `json:"status,omitempty"`
-	// Header is a header name, and Value text in that header.
+	// Header is the name of a response header. Value is text that the header must contain.
 	Header string `json:"header,omitempty"`
 	Value  string `json:"value,omitempty"`
 	// Body is text in the first 64 KiB of the decoded body.
 	Body string `json:"body,omitempty"`
 }
 
-// SessionID returns the value of the placeholder {session} for a lease. A lease without a session
-// has a value of its own.
+// SessionID returns the value of the placeholder {session} for a lease. If the lease has no session, the value
+// is derived from leaseID.
 func SessionID(leaseID, client, session string, exit int) string {
 	if session == "" {
 		return placeholder.SessionID(leaseID)

@@ -44,7 +44,7 @@ func (t Terms) Selector() Selector {
 	return s
 }
 
-// Exact reports whether the selector entry with this name is an exact match.
+// Exact reports whether the Selector key name belongs to an exact term, rather than to an AnyOf or NoneOf term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
 // Matches reports whether a proxy satisfies s. placeholders are the names in its login.
@@ -57,9 +57,11 @@ func Matches(s Selector, attributes map[string]string, placeholders []string) bo
 	return true
 }
 
-// MatchesEntry is Matches for one entry of a selector. A proxy whose login has a placeholder for the attribute
-// matches any value that is valid in a placeholder. It does not match NoneOf unless it also has the attribute,
-// because the vendor might choose an excluded value.
+// MatchesEntry is Matches for one entry of a selector.
+//
+// If the proxy's login has a placeholder for the attribute, the proxy matches an exact or AnyOf term with any
+// value that is valid in a placeholder. For a NoneOf term, such a proxy must also have the attribute itself.
+// Otherwise the vendor might choose an excluded value.
 func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
 	if Exact(name) {
 		have, ok := attributes[name]
@@ -70,14 +72,14 @@ func MatchesEntry(name, value string, attributes map[string]string, placeholders
 
 func matchesList(name, value string, attributes map[string]string, placeholders []string) bool {
 	have, ok := attributes[name[1:]]
-	open := slices.Contains(placeholders, name[1:])
+	hasPlaceholder := slices.Contains(placeholders, name[1:])
 	listed, fillable := false, false
 	for v := range strings.SplitSeq(value, separator) {
 		listed = listed || ok && strings.EqualFold(v, have)
-		fillable = fillable || open && placeholder.Valid(v)
+		fillable = fillable || hasPlaceholder && placeholder.Valid(v)
 	}
 	if name[:1] == noneOfPrefix {
-		return !listed && (ok || !open)
+		return !listed && (ok || !hasPlaceholder)
 	}
 	return listed || fillable
 }

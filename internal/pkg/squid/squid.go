@@ -60,7 +60,7 @@ type Config struct {
 	Port int32
 	// UsersFile is the path of the password file. Empty requires no login.
 	UsersFile string
-	// Container logs to standard output and writes no files.
+	// Container makes Squid log to standard output and standard error, and write no files.
 	Container bool
 }
 
@@ -85,9 +85,10 @@ func Users(c *secrets.Credentials) (string, error) {
 	return c.Username + ":" + string(hash) + "\n", nil
 }
 
-// UserData returns the request's own user data unchanged, or else a script that
-// installs Squid. If the VM may get a public address, the script requires a
-// login or allowed clients; without either, UserData returns ErrPermanent.
+// UserData returns req.UserData unchanged if it is set, and otherwise a script that installs Squid.
+//
+// public means that the VM may get a public address. UserData then returns provider.ErrPermanent if the script
+// would create an open proxy: one without a login, whose allowed clients are empty or include a /0.
 func UserData(req provider.Request, access Access, public bool) ([]byte, error) {
 	if req.UserData != nil {
 		return req.UserData, nil

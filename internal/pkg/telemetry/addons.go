@@ -38,7 +38,8 @@ func NewAddonMetrics(registry prometheus.Registerer) (*AddonMetrics, error) {
 	return m, nil
 }
 
-// OnAdd implements cache.ResourceEventHandler. Earlier syncs are not counted.
+// OnAdd implements cache.ResourceEventHandler. It does not count the syncs that are already in the Addon's
+// history.
 func (m *AddonMetrics) OnAdd(object any, _ bool) { m.OnUpdate(object, object) }
 
 // OnUpdate implements cache.ResourceEventHandler.

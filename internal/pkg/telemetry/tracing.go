@@ -1,4 +1,4 @@
-// Package telemetry sets up logging, OpenTelemetry tracing and the Temporal SDK's metrics.
+// Package telemetry sets up logging, OpenTelemetry tracing, and the metrics of add-ons and of the Temporal SDK.
 package telemetry
 
 import (

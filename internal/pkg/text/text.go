@@ -6,7 +6,8 @@ import "strings"
 // gap replaces the text that Middle removes.
 const gap = " … "
 
-// Head truncates s to limit bytes, and appends note if it removed anything.
+// Head truncates s to limit bytes, and appends note if it removed anything. The note does not count toward
+// limit.
 func Head(s string, limit int, note string) string {
 	if len(s) <= limit {
 		return s

@@ -35,10 +35,10 @@ func Syncs(a *addons.Addon) []api.Activity {
 	return entries
 }
 
-// updated returns the entries to store when an object changes.
-func updated(before, after client.Object, now time.Time) []api.Activity {
+// entriesForUpdate returns the entries to store when an object changes.
+func entriesForUpdate(before, after client.Object, now time.Time) []api.Activity {
 	if before.GetUID() != after.GetUID() { // recreated while the watch was interrupted
-		return deleted(before, now)
+		return entriesForDeletion(before, now)
 	}
 	switch old := before.(type) {
 	case *addons.Addon:
@@ -61,8 +61,8 @@ func updated(before, after client.Object, now time.Time) []api.Activity {
 	return nil
 }
 
-// deleted returns the entries to store when an object is gone.
-func deleted(o client.Object, now time.Time) []api.Activity {
+// entriesForDeletion returns the entries to store when an object is gone.
+func entriesForDeletion(o client.Object, now time.Time) []api.Activity {
 	e := api.Activity{Time: now, Action: api.ActionRemoval, Namespace: o.GetNamespace(), Name: o.GetName(), Who: directUser}
 	switch o := o.(type) {
 	case *addons.Addon:

@@ -24,7 +24,7 @@ var (
 // Filter selects a page of the timeline.
 type Filter struct {
 	action, kind, name, who string
-	words                   []string
+	searchTerms             []string
 	since, until            time.Time
 	limit, offset           int
 }
@@ -77,7 +77,7 @@ func (f *Filter) set(key, value string, now time.Time) (err error) {
 	case "who":
 		f.who = strings.ToLower(value)
 	case "q":
-		f.words = strings.Fields(strings.ToLower(value))
+		f.searchTerms = strings.Fields(strings.ToLower(value))
 	case "since":
 		f.since, err = parseTime(value, now)
 	case "until":
@@ -108,11 +108,11 @@ func (f Filter) matchesText(e *api.Activity) bool {
 	if f.who != "" && !strings.Contains(strings.ToLower(e.Who+"\n"+e.Author), f.who) {
 		return false
 	}
-	if len(f.words) == 0 {
+	if len(f.searchTerms) == 0 {
 		return true
 	}
 	text := strings.ToLower(strings.Join([]string{e.Action, e.Outcome, e.Kind, e.Namespace + "/" + e.Name, e.Pool, e.Who, e.Message, e.Revision, e.Commit, e.Author, e.Subject}, " "))
-	return !slices.ContainsFunc(f.words, func(word string) bool { return !strings.Contains(text, word) })
+	return !slices.ContainsFunc(f.searchTerms, func(word string) bool { return !strings.Contains(text, word) })
 }
 
 func oneOf(values []string, value string) (string, error) {

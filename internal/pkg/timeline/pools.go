@@ -10,8 +10,9 @@ import (
 	"example.com/fairlead/internal/pkg/poolimport"
 )
 
-// AnnotationScaledBy holds "<generation> <replicas> <caller>" on a ProxyPool. The API writes it in the same patch
-// as spec.replicas, so it describes no other change.
+// AnnotationScaledBy holds "<generation> <replicas> <caller>" on a ProxyPool. The API writes it in the same
+// patch as spec.replicas. The generation and replica count identify that patch, so a later change is not
+// attributed to the same caller.
 const AnnotationScaledBy = "crawl.example.com/scaled-by"
 
 // ScaledBy returns the value of AnnotationScaledBy for the patch that scales p.

@@ -19,9 +19,11 @@ import (
 const (
 	flushInterval = 3 * time.Second
 	flushTimeout  = 10 * time.Second
-	// maxSingles is how many similar proxy entries one flush stores individually.
+	// maxSingles is the size of the largest group of similar Proxy entries that a flush stores individually. A
+	// larger group is merged into one entry.
 	maxSingles = 5
-	// maxUnsaved bounds the entries that wait for an unavailable Store.
+	// maxUnsaved limits the entries that are buffered while the Store is unavailable. The oldest are dropped
+	// first.
 	maxUnsaved = 10_000
 	maxWho     = 253
 	maxMessage = 1024
@@ -53,7 +55,7 @@ func (r *Recorder) OnAdd(o any, _ bool) {
 func (r *Recorder) OnUpdate(before, after any) {
 	old, _ := before.(client.Object)
 	if o, ok := after.(client.Object); ok && old != nil {
-		r.add(updated(old, o, r.now()))
+		r.add(entriesForUpdate(old, o, r.now()))
 	}
 }
 
@@ -63,7 +65,7 @@ func (r *Recorder) OnDelete(last any) {
 		last = missed.Obj
 	}
 	if o, ok := last.(client.Object); ok {
-		r.add(deleted(o, r.now()))
+		r.add(entriesForDeletion(o, r.now()))
 	}
 }
 
@@ -117,7 +119,8 @@ func (r *Recorder) add(entries []api.Activity) {
 	}
 }
 
-// summarize merges the entries of many proxies that share an action, a pool and a requester.
+// summarize groups the Proxy entries by action, namespace, pool and requester. It replaces each group of more
+// than maxSingles entries with one entry.
 func summarize(entries []api.Activity) (out []api.Activity) {
 	groupOf := func(e api.Activity) api.Activity {
 		return api.Activity{Action: e.Action, Kind: e.Kind, Namespace: e.Namespace, Pool: e.Pool, Who: e.Who}

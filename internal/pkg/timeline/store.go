@@ -1,7 +1,8 @@
 // Package timeline records and queries what happened to add-ons and proxies.
 //
-// An Addon's recent syncs are already in its status.history, so they are copied to the Store only when they are
-// dropped from there. Other entries come from watching the objects. No reconcile waits for the timeline.
+// An Addon's recent syncs are already in its status.history. They are copied to the Store only when they drop
+// out of that history or the Addon is deleted. Other entries come from watching the objects. No reconcile waits
+// for the timeline.
 package timeline
 
 import (
@@ -36,8 +37,8 @@ const (
 	segments = 32
 	// segmentBytes is the uncompressed size at which a segment is full.
 	segmentBytes = 512 << 10
-	// appendBatch is the number of entries per write. That many still fit in a ConfigMap whose segment is
-	// almost full.
+	// appendBatch limits the entries per write, so that appending to an almost full segment stays within the
+	// size limit of a ConfigMap.
 	appendBatch = 100
 )
 
@@ -69,7 +70,8 @@ func (s *Store) Append(ctx context.Context, entries ...api.Activity) error {
 	return nil
 }
 
-// Entries returns the stored entries in reverse order of writing. Callers must not modify them.
+// Entries returns the stored entries in reverse order of writing. Callers must not modify them. If a segment
+// cannot be read, Entries returns the other segments' entries together with the error.
 func (s *Store) Entries(ctx context.Context) ([]*api.Activity, error) {
 	stored, err := s.list(ctx)
 	var all []*api.Activity

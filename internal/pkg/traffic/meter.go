@@ -2,7 +2,8 @@ package traffic
 
 import "sync"
 
-// These bound a Meter between two calls of Take. Traffic beyond them is not attributed to a site.
+// Limits on what a Meter tracks between two calls of Take. Traffic beyond them is still counted for its proxy,
+// but is not attributed to a site.
 const (
 	// meterHosts is the limit on distinct hosts. Events that are bans or rate limits are exempt.
 	meterHosts   = 2000

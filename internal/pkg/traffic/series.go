@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// window is a reporting period with its length and two bucket sizes, fine and coarse, all in seconds. It starts
-// at a multiple of coarse, so that series of both resolutions have the same sums.
+// window is a reporting period. length is its duration, and fine and coarse are its two bucket sizes, all in
+// seconds. A window starts at a multiple of coarse, so that series of both resolutions have the same sums.
 type window struct {
 	name                 client.Window
 	length, fine, coarse int64
@@ -66,15 +66,16 @@ type entry struct {
 	weight int64
 }
 
-// table retains the heaviest keys with the Space-Saving algorithm: a new key inherits the weight of
-// those evicted before it, so that it can displace keys that have gone quiet.
+// table tracks a bounded number of keys, and prefers those with the highest weight (see counts.weight). It uses
+// the Space-Saving algorithm: a new key starts with the weight of previously evicted keys, so that it can
+// displace keys that no longer have traffic.
 type table[K comparable] struct {
-	// When the table has limit entries, it evicts all but keep of them.
+	// When a new key arrives and the table has limit entries, it first shrinks to keep entries.
 	keep, limit int
 	// fine selects the resolution of the series.
-	fine    bool
-	entries map[K]*entry
-	floor   int64
+	fine          bool
+	entries       map[K]*entry
+	evictedWeight int64
 }
 
 func newTable[K comparable](keep, limit int, fine bool) table[K] {
@@ -88,7 +89,7 @@ func (t *table[K]) add(key K, now time.Time, c *counts) (e *entry, evicted bool)
 		if evicted = len(t.entries) >= t.limit; evicted {
 			t.evict()
 		}
-		e = &entry{weight: t.floor}
+		e = &entry{weight: t.evictedWeight}
 		t.entries[key] = e
 	}
 	e.weight += c.weight()
@@ -109,7 +110,7 @@ func (t *table[K]) evict() {
 	slices.SortFunc(all, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(b.failing, a.failing), cmp.Compare(b.weight, a.weight))
 	})
-	t.floor = all[t.keep].weight
+	t.evictedWeight = all[t.keep].weight
 	for _, r := range all[t.keep:] {
 		delete(t.entries, r.key)
 	}
@@ -118,7 +119,7 @@ func (t *table[K]) evict() {
 // age halves the weights, and deletes the entries that had no traffic in the longest window.
 func (t *table[K]) age(now time.Time) {
 	const longest = len(windows) - 1
-	t.floor /= 2
+	t.evictedWeight /= 2
 	for key, e := range t.entries {
 		if e.weight /= 2; len(e.since(longest, windows[longest].start(now))) == 0 {
 			delete(t.entries, key)

@@ -23,16 +23,16 @@ type Store struct {
 	proxies table[string]
 	sites   table[string]
 	// pairs has entries only for the hosts in sites.
-	pairs   table[Key]
-	batches recent.Map[string, struct{}]
-	aged    time.Time
+	pairs    table[Key]
+	batches  recent.Map[string, struct{}]
+	lastAged time.Time
 }
 
 // NewStore returns an empty Store. poolOf returns the namespace/name of a proxy's pool, or "" if it has none,
 // and whether the proxy is known. An unknown proxy's traffic counts only toward the site and the total.
 func NewStore(now time.Time, poolOf func(proxy string) (pool string, known bool)) *Store {
 	return &Store{
-		created: now, aged: now, poolOf: poolOf, batches: recent.Map[string, struct{}]{Limit: rememberedBatches},
+		created: now, lastAged: now, poolOf: poolOf, batches: recent.Map[string, struct{}]{Limit: rememberedBatches},
 		pools: newTable[string](200, 400, true), proxies: newTable[string](20_000, 24_000, false),
 		sites: newTable[string](500, 1000, true), pairs: newTable[Key](8000, 10_000, false),
 	}
@@ -62,7 +62,7 @@ func (s *Store) Add(e *Event) {
 }
 
 func (s *Store) add(key Key, c *counts, update streak, now time.Time) {
-	if now.Sub(s.aged) >= time.Hour {
+	if now.Sub(s.lastAged) >= time.Hour {
 		s.age(now)
 	}
 	s.total.add(now, true, c)
@@ -86,7 +86,7 @@ func (s *Store) add(key Key, c *counts, update streak, now time.Time) {
 }
 
 func (s *Store) age(now time.Time) {
-	s.aged = now
+	s.lastAged = now
 	s.pools.age(now)
 	s.proxies.age(now)
 	s.sites.age(now)
@@ -118,8 +118,9 @@ func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 	return t
 }
 
-// Sites returns the tracked sites that had traffic, in any order. failing maps each failing host and proxy pair
-// to its FailingSince; the caller derives the counts per site.
+// Sites returns the tracked sites that had traffic in window w, in any order. It does not count each site's
+// failing proxies. The caller derives those counts from failing, which maps each failing pair of host and proxy
+// to the time when its failures began.
 func (s *Store) Sites(w client.Window, now time.Time) (list client.SiteList, failing map[Key]time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -215,7 +216,7 @@ func (p period) subtract(total *sum, e *entry) bool {
 	return len(buckets) > 0
 }
 
-// timeOf converts Unix nanoseconds to whole seconds, and 0 to the zero time.
+// timeOf converts Unix nanoseconds to a time, truncated to whole seconds. It returns the zero time for 0.
 func timeOf(nanos int64) time.Time {
 	if nanos == 0 {
 		return time.Time{}

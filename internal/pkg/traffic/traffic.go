@@ -18,8 +18,8 @@ const (
 	HeaderCounted = "X-Fairlead-Counted"
 )
 
-// banGracePeriod is how long after a ban a successful tunnel does not yet count as evidence that the ban is
-// over.
+// banGracePeriod is the time after a ban or rate limit during which successful tunnels do not count as a
+// recovery.
 const banGracePeriod = time.Minute
 
 // Result is the outcome of one use of a proxy.
@@ -110,7 +110,7 @@ type counts struct {
 	Reported      uint32 `json:"-"`
 	Tunnels       uint32 `json:"tunnels,omitempty"`
 	TunnelsFailed uint32 `json:"tunnelsFailed,omitempty"`
-	// Latency is the sum, in nanoseconds, over Timed events.
+	// Timed counts the events with a known latency. Latency is the sum of their latencies, in nanoseconds.
 	Timed    uint32 `json:"timed,omitempty"`
 	Latency  int64  `json:"latency,omitempty"`
 	Sent     int64  `json:"sent,omitempty"`
@@ -199,8 +199,10 @@ type streak struct {
 }
 
 // merge combines o into s. Updates may arrive in any order, because batches and reports can overtake each
-// other. A successful tunnel ends a streak of failed connections at once, and a streak of bans only after
-// banGracePeriod.
+// other.
+//
+// A successful request ends any streak. A successful tunnel ends a streak of failed connections at once. It
+// ends a streak of bans or rate limits only if the last one is more than banGracePeriod older than the tunnel.
 func (s *streak) merge(o streak) {
 	s.LastSuccess, s.LastTunnel = max(s.LastSuccess, o.LastSuccess), max(s.LastTunnel, o.LastTunnel)
 	if s.FailingSince == 0 && o.FailingSince == 0 {

@@ -13,8 +13,8 @@ type Group struct {
 	wg     sync.WaitGroup
 }
 
-// Go relays t in the background and then calls done. The handler can return meanwhile, which
-// frees the HTTP server's buffers.
+// Go relays t in the background and then calls done. The handler can return meanwhile, which frees the HTTP
+// server's buffers. Once Shutdown has been called, Go closes t and calls done immediately.
 func (g *Group) Go(t *Tunnel, done func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -39,7 +39,7 @@ type Tunnel struct {
 	ended          atomic.Bool  // set when the first direction ends
 }
 
-// Counter is a metric.
+// Counter accumulates a number of bytes. A Prometheus counter implements it.
 type Counter interface{ Add(float64) }
 
 // Monitor is called from the goroutines of both directions.
@@ -47,7 +47,8 @@ type Monitor interface {
 	// Writing and Written enclose each write.
 	Writing(toTarget bool, data []byte)
 	Written()
-	// Abort is called if the tunnel ends other than by EOF, before it is closed.
+	// Abort is called when a direction fails or times out, before that direction closes the tunnel. It is not
+	// called for EOF, or for a read that fails because the tunnel is already closed.
 	Abort()
 }
 
