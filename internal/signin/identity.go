@@ -29,7 +29,7 @@ type person struct {
 type claims map[string]json.RawMessage
 
 // identify redeems an authorization code, and returns the name and groups of the person who signed in.
-func (c *Client) identify(ctx context.Context, p pending, code string) (person, error) {
+func (c *Client) identify(ctx context.Context, p pendingAttempt, code string) (person, error) {
 	provider, err := c.discover(ctx)
 	if err != nil {
 		return person{}, err

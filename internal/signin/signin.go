@@ -45,8 +45,9 @@ type Config struct {
 	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
 	// provider supports it.
 	Scopes []string
-	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. If NameClaim is empty,
-	// the first of email, preferred_username and sub that is present is used.
+	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. An empty NameClaim
+	// selects email, unless the provider marks the address as unverified. If that yields no name,
+	// preferred_username is used, and then sub.
 	NameClaim, GroupsClaim string
 	// Groups maps a group to the API scopes of its members.
 	Groups map[string][]server.Scope
@@ -84,8 +85,8 @@ type Result struct {
 	Next string
 }
 
-// pending is the content of Attempt.Sealed.
-type pending struct{ State, Nonce, Verifier, Next string }
+// pendingAttempt is the content of Attempt.Sealed.
+type pendingAttempt struct{ State, Nonce, Verifier, Next string }
 
 // New returns a Client. It does not contact the provider, so that a provider outage cannot keep the API from
 // starting.
@@ -105,14 +106,14 @@ func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
 	if err != nil {
 		return Attempt{}, err
 	}
-	p := pending{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
+	p := pendingAttempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
 	sealed, err := seal(c.sealer, purposeAttempt, p, AttemptTTL)
 	return Attempt{c.oauth(provider).AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
 }
 
 // Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
 func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (Result, error) {
-	p, ok := unseal[pending](c.sealer, purposeAttempt, sealed)
+	p, ok := unseal[pendingAttempt](c.sealer, purposeAttempt, sealed)
 	if !ok || p.State != query.Get("state") {
 		return Result{}, ErrStale
 	}
@@ -136,7 +137,8 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 	return Result{Name: who.Name, Token: token, TTL: c.config.SessionTTL, Next: p.Next}, err
 }
 
-// Session returns the person that a token belongs to, and their scopes under the current mapping.
+// Session returns the person that a token belongs to, and their scopes under the current Config.Groups. ok is
+// false if the token is invalid or has expired, or if none of the person's groups has a scope.
 func (c *Client) Session(token string) (name string, scopes []server.Scope, ok bool) {
 	who, _ := unseal[person](c.sealer, purposeSession, token)
 	for _, group := range who.Groups {
