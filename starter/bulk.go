@@ -80,7 +80,7 @@ func (b *bulkLane) changed(ctx context.Context, k key) error {
 	return nil
 }
 
-// gone waits for the workflow of a deleted member to finish.
+// gone signals the workflow of a deleted member, and waits up to workflowWait for it to finish.
 func (b *bulkLane) gone(ctx context.Context, k key) error {
 	if err := b.signaller.Gone(ctx, k.proxy()); err != nil {
 		return err
@@ -92,7 +92,7 @@ func (b *bulkLane) gone(ctx context.Context, k key) error {
 	return nil
 }
 
-// await polls until done returns true or timeout passes.
+// await polls until done returns true, timeout passes or ctx is canceled.
 func await(ctx context.Context, timeout time.Duration, done func() bool) {
 	_ = wait.PollUntilContextTimeout(ctx, bulkPoll, timeout, true, func(context.Context) (bool, error) { return done(), nil })
 }

@@ -76,12 +76,12 @@ func gitSyncWorkflow(k key) workflowSpec {
 
 // ensureGitSync starts a GitSync's workflow unless it is running. Unlike a signal, this adds no event to the
 // history of a running workflow.
-func (s *Signaller) ensureGitSync(ctx context.Context, k workflowSpec) error {
+func (s *Signaller) ensureGitSync(ctx context.Context, spec workflowSpec) error {
 	_, err := s.Temporal.ExecuteWorkflow(ctx, temporalclient.StartWorkflowOptions{
-		ID: k.id, TaskQueue: k.queue,
+		ID: spec.id, TaskQueue: spec.queue,
 		WorkflowIDConflictPolicy: enumspb.WORKFLOW_ID_CONFLICT_POLICY_USE_EXISTING,
-		Memo:                     map[string]any{wire.MemoTitle: k.title},
-		TypedSearchAttributes:    temporal.NewSearchAttributes(k.attributes...),
-	}, k.workflow, k.input)
+		Memo:                     map[string]any{wire.MemoTitle: spec.title},
+		TypedSearchAttributes:    temporal.NewSearchAttributes(spec.attributes...),
+	}, spec.workflow, spec.input)
 	return err
 }

@@ -34,7 +34,7 @@ func SecretMetadata() *metav1.PartialObjectMetadata {
 	return m
 }
 
-// CacheByObject restricts the manager's cache to labelled Secrets.
+// CacheByObject restricts the Secrets in the manager's cache to those with the label crawl.LabelCloudInit.
 func CacheByObject() map[client.Object]cache.ByObject {
 	return map[client.Object]cache.ByObject{
 		SecretMetadata(): {Label: labels.SelectorFromSet(labels.Set{crawl.LabelCloudInit: "true"})},
@@ -94,7 +94,7 @@ func proxyInputs(ctx context.Context, cache client.Reader, p *crawl.Proxy) (stri
 	return p.Inputs(versions), nil
 }
 
-// secretsOf enqueues the Proxies of kind k that refer to a changed Secret.
+// secretsOf returns a source that enqueues the Proxies that refer to a changed Secret, if k selects them.
 func secretsOf(mgr manager.Manager, k kind[*crawl.Proxy]) source.TypedSource[key] {
 	referrers := func(ctx context.Context, s *metav1.PartialObjectMetadata) (keys []key) {
 		var list crawl.ProxyList

@@ -36,14 +36,14 @@ func (s *Signaller) ListAddonsRunning(ctx context.Context) (map[string]bool, err
 	return s.listRunning(ctx, wire.WorkflowAddon)
 }
 
-func (s *Signaller) running(ctx context.Context, k workflowSpec) (bool, error) {
-	run, err := s.Temporal.DescribeWorkflow(ctx, k.id, "")
+func (s *Signaller) running(ctx context.Context, spec workflowSpec) (bool, error) {
+	run, err := s.Temporal.DescribeWorkflow(ctx, spec.id, "")
 	var notFound *serviceerror.NotFound
 	if errors.As(err, &notFound) {
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("describe the workflow of %s: %w", k.title, err)
+		return false, fmt.Errorf("describe the workflow of %s: %w", spec.title, err)
 	}
 	switch run.Status {
 	case enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED, enumspb.WORKFLOW_EXECUTION_STATUS_FAILED,

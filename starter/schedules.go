@@ -38,11 +38,11 @@ type Providers interface {
 	Changed() <-chan struct{}
 }
 
-// Schedules maintains the Temporal Schedules of the provider and add-on sweeps. It runs only in
-// the elected replica.
+// Schedules maintains the Temporal Schedules of the provider, object and add-on sweeps. It runs only in the
+// elected replica.
 type Schedules struct {
 	Temporal temporalclient.Client
-	// Providers is nil to disable the Proxy sweeps.
+	// Providers supplies the providers to sweep. Nil disables the provider sweeps and the object sweep.
 	Providers Providers
 	// Every is the time between two sweeps of one provider.
 	Every time.Duration
@@ -50,7 +50,8 @@ type Schedules struct {
 	AddonsEvery time.Duration
 	Log         *slog.Logger
 
-	// known holds the IDs of the Schedules that this process has reconciled, because Temporal's list can lag.
+	// known holds the IDs of the Schedules that this process has reconciled. deleteOthers adds them to
+	// Temporal's list of Schedules, which can omit a new one.
 	known map[string]bool
 }
 

@@ -52,7 +52,8 @@ func (s *Signaller) AddonChanged(ctx context.Context, ref wire.AddonRef) error {
 	return s.signalWithStart(ctx, addonWorkflow(ref), wire.SignalChanged, nil)
 }
 
-// AddonMoved notifies the workflow of ref that its source has changed since the last failure.
+// AddonMoved notifies the workflow of ref that the add-on's source or values have changed, so that a failed
+// add-on retries at once.
 func (s *Signaller) AddonMoved(ctx context.Context, ref wire.AddonRef) error {
 	return s.signalWithStart(ctx, addonWorkflow(ref), wire.SignalMoved, nil)
 }
@@ -95,27 +96,27 @@ func addonWorkflow(ref wire.AddonRef) workflowSpec {
 	}
 }
 
-func (s *Signaller) signalWithStart(ctx context.Context, k workflowSpec, signal string, arg any) error {
-	_, err := s.Temporal.SignalWithStartWorkflow(ctx, k.id, signal, arg, temporalclient.StartWorkflowOptions{
-		TaskQueue:                k.queue,
+func (s *Signaller) signalWithStart(ctx context.Context, spec workflowSpec, signal string, arg any) error {
+	_, err := s.Temporal.SignalWithStartWorkflow(ctx, spec.id, signal, arg, temporalclient.StartWorkflowOptions{
+		TaskQueue:                spec.queue,
 		WorkflowIDReusePolicy:    enumspb.WORKFLOW_ID_REUSE_POLICY_ALLOW_DUPLICATE,
 		WorkflowIDConflictPolicy: enumspb.WORKFLOW_ID_CONFLICT_POLICY_USE_EXISTING,
-		Memo:                     map[string]any{wire.MemoTitle: k.title},
-		Priority:                 k.priority,
-		StaticSummary:            k.title,
-		TypedSearchAttributes:    temporal.NewSearchAttributes(k.attributes...),
-	}, k.workflow, k.input)
+		Memo:                     map[string]any{wire.MemoTitle: spec.title},
+		Priority:                 spec.priority,
+		StaticSummary:            spec.title,
+		TypedSearchAttributes:    temporal.NewSearchAttributes(spec.attributes...),
+	}, spec.workflow, spec.input)
 	if err != nil {
-		return fmt.Errorf("signal %s to the workflow of %s: %w", signal, k.title, err)
+		return fmt.Errorf("signal %s to the workflow of %s: %w", signal, spec.title, err)
 	}
 	return nil
 }
 
-func (s *Signaller) signalIfRunning(ctx context.Context, k workflowSpec, signal string) error {
-	err := s.Temporal.SignalWorkflow(ctx, k.id, "", signal, nil)
+func (s *Signaller) signalIfRunning(ctx context.Context, spec workflowSpec, signal string) error {
+	err := s.Temporal.SignalWorkflow(ctx, spec.id, "", signal, nil)
 	var notFound *serviceerror.NotFound
 	if err != nil && !errors.As(err, &notFound) {
-		return fmt.Errorf("signal %s to the workflow of %s: %w", signal, k.title, err)
+		return fmt.Errorf("signal %s to the workflow of %s: %w", signal, spec.title, err)
 	}
 	return nil
 }

@@ -1,5 +1,5 @@
-// Package starter watches Kubernetes objects and signals their workflows, and maintains the
-// Temporal Schedules of the sweeps. A signal is only a trigger: the workflow reads the object.
+// Package starter watches Kubernetes objects and signals their workflows, and maintains the Temporal Schedules
+// of the sweeps. The signal for a changed object is only a trigger: the workflow reads the object itself.
 package starter
 
 import (

@@ -47,8 +47,8 @@ type kind[O object] struct {
 	observed func(O) string
 	// resend is how long to wait for the status to reflect a signal before sending it again.
 	resend time.Duration
-	// changed signals the workflow and starts it if needed. gone is called for a deleted object, and only
-	// signals a workflow that is running.
+	// changed signals the workflow and starts it if needed. gone is called for an object that is deleted or
+	// Released, and only signals a workflow that is running.
 	changed, gone func(context.Context, key) error
 	// selects, if set, limits the watch to some objects. workers, if set, overrides the default number of
 	// concurrent reconciles.
@@ -100,8 +100,8 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 		w.forget(k)
 		return reconcile.Result{}, nil
 	}
-	if rest := w.resendDelay(k, inputs); rest > 0 {
-		return reconcile.Result{RequeueAfter: rest}, nil
+	if delay := w.resendDelay(k, inputs); delay > 0 {
+		return reconcile.Result{RequeueAfter: delay}, nil
 	}
 	if err := w.signal(ctx, k); err != nil {
 		return reconcile.Result{}, err
