@@ -33,8 +33,8 @@ const (
 	longestPause   = 15 * time.Second
 )
 
-// Dial connects and registers missing search attributes. It retries until ctx is canceled or the
-// server rejects the client permanently.
+// Dial connects and registers missing search attributes. It retries until ctx is canceled, the server rejects
+// the client permanently, or a search attribute turns out to have a conflicting type.
 func Dial(ctx context.Context, o Options) (client.Client, error) {
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
 		c, err := attempt(ctx, o)

@@ -85,7 +85,7 @@ func cancelled(ctx context.Context, err error) bool {
 }
 
 const (
-	// maxMessage bounds the text of a failure, in bytes.
+	// maxMessage is the length, in bytes, at which Scrub truncates a message.
 	maxMessage = 2048
 	lowercase  = "abcdefghijklmnopqrstuvwxyz "
 )
@@ -95,7 +95,8 @@ var (
 	bearer   = regexp.MustCompile(`(?i)\b(?:bearer|basic) +[A-Za-z0-9._~+/=-]{8,}`)
 )
 
-// Scrub redacts credentials in msg and truncates it.
+// Scrub redacts the user info of URLs and the Bearer and Basic tokens in msg, and truncates it. It does not
+// recognize other secrets.
 func Scrub(msg string) string {
 	msg = userInfo.ReplaceAllString(msg, "${1}***@")
 	msg = bearer.ReplaceAllStringFunc(msg, func(s string) string {

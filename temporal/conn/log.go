@@ -12,19 +12,19 @@ const activityFailed = "Activity error."
 // demotingHandler lowers activityFailed to the info level.
 type demotingHandler struct{ slog.Handler }
 
-func (c demotingHandler) Handle(ctx context.Context, r slog.Record) error {
+func (h demotingHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Message == activityFailed {
-		if r.Level = slog.LevelInfo; !c.Enabled(ctx, r.Level) {
+		if r.Level = slog.LevelInfo; !h.Enabled(ctx, r.Level) {
 			return nil
 		}
 	}
-	return c.Handler.Handle(ctx, r)
+	return h.Handler.Handle(ctx, r)
 }
 
-func (c demotingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return demotingHandler{c.Handler.WithAttrs(attrs)}
+func (h demotingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return demotingHandler{h.Handler.WithAttrs(attrs)}
 }
 
-func (c demotingHandler) WithGroup(name string) slog.Handler {
-	return demotingHandler{c.Handler.WithGroup(name)}
+func (h demotingHandler) WithGroup(name string) slog.Handler {
+	return demotingHandler{h.Handler.WithGroup(name)}
 }

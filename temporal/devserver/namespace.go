@@ -71,8 +71,9 @@ func updateNamespace(ctx context.Context, db sqlplugin.DB, row sqlplugin.Namespa
 	return err
 }
 
-// addAliases assigns each wanted search attribute an unused column of its type. The map goes from column to
-// attribute name. It also reports whether anything was added.
+// addAliases assigns an unused column of the right type to each attribute in want that has none. It returns a
+// copy of have with these additions, and whether there were any. Both have and the copy map a column to an
+// attribute name.
 func addAliases(have map[string]string, want map[string]enumspb.IndexedValueType) (map[string]string, bool, error) {
 	columns := sadefs.GetDBIndexSearchAttributes(nil).CustomSearchAttributes
 	aliases := maps.Clone(have)

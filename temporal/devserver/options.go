@@ -66,7 +66,7 @@ func tuned() map[string]any {
 // complete fills in the defaults that depend on other flags, and validates the options.
 func (o options) complete() (options, error) {
 	if o.IP == "localhost" {
-		o.IP = loopback // an SDK passes on the host name that its caller gave
+		o.IP = loopback // an SDK that starts this server may pass a host name as --ip
 	}
 	if o.UIIP == "" {
 		o.UIIP = o.IP

@@ -43,9 +43,10 @@ func reservePorts(n int) ([]int, error) {
 }
 
 // markPort reserves a port and returns the descriptor that holds the lock, or -1 if the port is already
-// reserved. deploy/local/ports uses the same lock: an abstract unix socket, which leaves no file and is
-// released when its process exits. It uses a raw descriptor because the garbage collector would close an
-// unreferenced net.Listener.
+// reserved. The lock is an abstract unix socket, which leaves no file and is released when its process exits.
+// deploy/local/ports uses the same lock.
+//
+// The descriptor is a raw one because the garbage collector would close an unreferenced net.Listener.
 func markPort(port int) (int, error) {
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {

@@ -41,7 +41,7 @@ func (p *Player) Signal(name string, arg any) {
 	}
 }
 
-// Ended waits for the workflow to complete.
+// Ended waits for the workflow to complete, and fails the test if the workflow returns an error.
 func (p *Player) Ended() {
 	p.T.Helper()
 	if err := p.Client.GetWorkflow(p.T.Context(), p.Name, "").Get(p.T.Context(), nil); err != nil {
@@ -66,8 +66,9 @@ func (p *Player) Idle() {
 // waited for a signal.
 const minEvents = 8
 
-// Keep waits until the workflow is idle, and checks that the history of each run replays. If record is true, it
-// also writes the histories to r.Dir, with version in their file names.
+// Keep waits until the workflow is idle, and checks that the history of each run replays. It skips runs with
+// fewer than minEvents events. If record is true, it also writes the histories to r.Dir, with version in their
+// file names.
 func (p *Player) Keep(r Recordings, version int, record bool) {
 	p.T.Helper()
 	p.Idle()

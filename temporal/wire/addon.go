@@ -7,7 +7,7 @@ import "time"
 const QueueAddons = "fairlead-addons"
 
 // WaitsOf returns the name of the task queue that accompanies queue. Activities that mostly wait run there, so
-// that they do not occupy the worker slots of the other activities.
+// that they do not occupy the worker slots of the other activities. ActivityAddonHeal also runs there.
 func WaitsOf(queue string) string { return queue + "-waits" }
 
 // Workflow types of add-ons.
@@ -24,8 +24,8 @@ const SweepAddonsID = SweepPrefix + "addons"
 // AddonID returns the workflow ID of an Addon.
 func AddonID(ref AddonRef) string { return "addon/" + ref.Name + "/" + ref.UID }
 
-// SignalMoved notifies an Addon workflow that its source has changed since the last failure, so that it retries
-// immediately.
+// SignalMoved notifies an Addon workflow that the add-on's source or values have changed, so that a failed
+// add-on retries at once.
 const SignalMoved = "moved"
 
 // SignalSync requests a sync of an Addon. Its payload is an optional SyncInput.
@@ -174,7 +174,7 @@ type AddonCounts struct {
 type AddonSets struct {
 	// Plan is the plan that is pending or being applied.
 	Plan string `json:"plan,omitempty"`
-	// Render is the last applied render.
+	// Render is the last applied render. During the first sync, it is the render that is being applied.
 	Render string `json:"render,omitempty"`
 	// Inventory lists every object that is, or may be, in the cluster.
 	Inventory string `json:"inventory,omitempty"`
@@ -190,7 +190,7 @@ type AddonHealth struct {
 type AddonSync struct {
 	// ID distinguishes the hook runs of this sync from those of other syncs.
 	ID string `json:"id"`
-	// Lifecycle selects the hooks to run: install, upgrade, rollback, delete, or none.
+	// Lifecycle is one of the Lifecycle constants, and selects the hooks to run. If it is empty, no hooks run.
 	Lifecycle string `json:"lifecycle,omitempty"`
 	// Hash identifies the rendered content. If the content changes, a new sync starts.
 	Hash string `json:"hash,omitempty"`
@@ -220,8 +220,8 @@ const (
 	LifecycleUpgrade  = "upgrade"
 	LifecycleDelete   = "delete"
 	LifecycleRollback = "rollback"
-	// LifecyclePrune only deletes objects whose prune was already approved, but was deferred until a rollout
-	// finished.
+	// LifecyclePrune only deletes objects that an earlier sync retained until its rollout had finished. The
+	// approval of that sync covers the deletion.
 	LifecyclePrune = "prune"
 )
 

@@ -27,8 +27,8 @@ type AddonPreview struct {
 	Inventory string      `json:"inventory,omitempty"`
 	PlanHash  string      `json:"planHash,omitempty"`
 	Counts    AddonCounts `json:"counts"`
-	// Writes is the number of objects that a sync would write or delete. It exceeds Counts if objects match the
-	// source but lack Fairlead's ownership metadata.
+	// Writes is the number of objects that a sync would write or delete. Unlike the changes in Counts, it
+	// includes objects that match the source but lack Fairlead's ownership metadata.
 	Writes int `json:"writes,omitempty"`
 	// Summary names the first few of those objects.
 	Summary string `json:"summary,omitempty"`
@@ -44,7 +44,7 @@ type AddonPreview struct {
 	Waits string `json:"waits,omitempty"`
 	// Rollback is set if the plan restores a stored release instead of the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
-	// Held is true if a rollback undid the content that the source still has. Syncing that content again needs
+	// Held is true if the source still has the content that a rollback undid. Syncing that content again needs
 	// approval.
 	Held bool `json:"held,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
@@ -67,7 +67,7 @@ type AddonHook struct {
 	Kind  string `json:"kind"`
 	// Name is the object's name, truncated to 63 bytes.
 	Name string `json:"name"`
-	// Works is true if the hook is a workload that runs to completion, such as a Job. Such a hook is not
+	// Works is true if the hook runs to completion, which means that it is a Job or a Pod. Such a hook is not
 	// repeated once it has succeeded.
 	Works bool `json:"works,omitempty"`
 }

@@ -23,7 +23,8 @@ const (
 	WorkflowProxy = "Proxy"
 	// WorkflowSweep checks the instances of one provider once.
 	WorkflowSweep = "Sweep"
-	// WorkflowObjectSweep checks once for objects without a workflow.
+	// WorkflowObjectSweep checks once for Proxies without a workflow, and deletes the ProviderHealth of removed
+	// providers.
 	WorkflowObjectSweep = "ObjectSweep"
 )
 

@@ -49,8 +49,8 @@ const (
 // PoolPlanRequest asks for a pool's next steps.
 type PoolPlanRequest struct {
 	Pool PoolRef `json:"pool"`
-	// Known, if set, is the PoolPlan.State of the last plan. The activity then polls until a step is due or the
-	// state changes.
+	// Known, if set, is the PoolPlan.State of the last plan. If the pool needs polling (see PoolPlan.Poll), the
+	// activity then retries until a step is due or the state changes.
 	Known string `json:"known,omitempty"`
 	// Failure is the error from the previous plan's steps, which the activity writes to the status.
 	Failure string `json:"failure,omitempty"`
@@ -58,7 +58,8 @@ type PoolPlanRequest struct {
 
 // PoolPlan is the state of a pool and its next steps.
 type PoolPlan struct {
-	// Gone means that the pool no longer exists.
+	// Gone means that the pool no longer exists, or that its deletion is complete and its finalizer was
+	// removed.
 	Gone bool `json:"gone,omitempty"`
 	// Reason and Message are those of the Ready condition.
 	Reason  string `json:"reason,omitempty"`
@@ -107,7 +108,7 @@ type PoolStepRequest struct {
 // PoolStepResult reports what a step changed, even if a part of it failed.
 type PoolStepResult struct {
 	Count int `json:"count"`
-	// Names are those of the first 250 objects.
+	// Names lists up to 250 of the changed objects.
 	Names  []string `json:"names,omitempty"`
 	Failed int      `json:"failed,omitempty"`
 	// Error is the first failure.

@@ -57,7 +57,7 @@ type Claim struct {
 	CredentialsVersion string `json:"credentialsVersion,omitempty"`
 	// DrainTimeout is how long a replacement waits for the last lease.
 	DrainTimeout time.Duration `json:"drainTimeout,omitempty"`
-	// UnhealthyAfter is how long an instance may be unresponsive; 0 for no limit.
+	// UnhealthyAfter is how long an instance may be unresponsive before it is replaced, or 0 for no limit.
 	UnhealthyAfter time.Duration `json:"unhealthyAfter,omitempty"`
 	// PoolUnproven means that the Proxy is a pool member that has not passed a probe, and that no member with
 	// the same pool revision is healthy either.
@@ -128,8 +128,9 @@ type ProxyStatus struct {
 	InstanceUID string `json:"instanceUID,omitempty"`
 	// Unproven counts the consecutive instances that have not passed a probe.
 	Unproven int32 `json:"unproven,omitempty"`
-	// MessageHash is a HashMessage digest of the Provisioned condition's message. If it is set, the workflow
-	// compares it instead of the message text, so that rewording a message does not break replay.
+	// MessageHash is a HashMessage digest of the Provisioned condition's message. It is empty if there is no
+	// message, or if the message is passed on verbatim. If it is set, the workflow compares it instead of the
+	// message text, so that rewording a message does not break replay.
 	MessageHash string `json:"messageHash,omitempty"`
 }
 
@@ -195,7 +196,8 @@ type Health struct {
 	Inconclusive bool `json:"inconclusive,omitempty"`
 }
 
-// Reasons of the Healthy condition that trigger an action.
+// Reasons of the Healthy condition that trigger an action. ReasonDead leads to a replacement after
+// Claim.UnhealthyAfter, and ReasonLeaksClient to a Warning Event.
 const (
 	ReasonDead        = "Dead"
 	ReasonLeaksClient = "LeaksClientAddress"
@@ -216,12 +218,13 @@ type InstanceInput struct {
 	Proxy     ProxyRef `json:"proxy"`
 	ClusterID string   `json:"clusterID"`
 	Entry     Entry    `json:"entry"`
-	// Quiet marks a call that retries a failure which the status already reports. The activity retries for a
-	// long time before it returns to the workflow.
+	// Quiet means that the status already reports a failure of this call. The activity is then retried for up
+	// to a day. A waiting activity returns at its first attempt that does not fail, so that the workflow can
+	// clear the failure.
 	Quiet bool `json:"quiet,omitempty"`
-	// Patience is how long a waiting activity runs before it may return early. After that time, ActivitySettle
-	// returns if the instance's message differs from Told, the last message that the workflow saw, and
-	// ActivityVanished returns if the instance still exists.
+	// Patience is how long a waiting activity runs before it may return early. ActivityVanished then returns
+	// even if the instance still exists. ActivitySettle then returns if the instance's message differs from
+	// Told, the last message that the workflow saw. Zero disables the early return of ActivitySettle.
 	Patience time.Duration `json:"patience,omitempty"`
 	Told     string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.

@@ -97,7 +97,7 @@ type ObjectSweepResult struct {
 	Objects int `json:"objects"`
 	// Started counts the objects that had no workflow.
 	Started int `json:"started,omitempty"`
-	// Pruned names the providers whose ProviderHealth was deleted because they are no longer in the providers
-	// file.
+	// Pruned names the ProviderHealth objects that were deleted because their providers are no longer in the
+	// providers file.
 	Pruned []string `json:"pruned,omitempty"`
 }
