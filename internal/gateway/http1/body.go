@@ -21,7 +21,8 @@ const (
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// Body reads the decoded body of one message. A body that breaks off yields an error other than io.EOF.
+// Body reads the decoded body of one message. A truncated body yields an error other than io.EOF. The exception
+// is an UntilClose body, for which a normal close always counts as the end.
 type Body struct {
 	// Trailer holds the fields after the last chunk.
 	Trailer []Field

@@ -23,7 +23,7 @@ type Conn struct {
 	until time.Time
 }
 
-// NewConn wraps c. A read or write fails if it makes no progress for idle.
+// NewConn wraps c. Each read or write on c fails if it takes longer than idle.
 func NewConn(c net.Conn, idle time.Duration) *Conn {
 	conn := &Conn{Conn: c, idle: idle}
 	conn.reader, _ = readers.Get().(*bufio.Reader)
@@ -39,21 +39,22 @@ func (s source) Read(p []byte) (int, error) {
 	if deadline.IsZero() {
 		deadline = time.Now().Add(s.idle)
 	}
-	_ = s.SetReadDeadline(deadline) // a closed connection fails the read
+	_ = s.SetReadDeadline(deadline) // if this fails, the connection is closed and the read fails too
 	return s.Conn.Conn.Read(p)
 }
 
 func (c *Conn) Read(p []byte) (int, error) { return c.reader.Read(p) }
 
 func (c *Conn) Write(p []byte) (int, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(c.idle)) // a closed connection fails the write
+	_ = c.SetWriteDeadline(time.Now().Add(c.idle)) // if this fails, the connection is closed and the write fails too
 	return c.Conn.Write(p)
 }
 
 // ReadUntil sets a fixed deadline for all further reads. The zero time restores the idle timeout.
 func (c *Conn) ReadUntil(deadline time.Time) { c.until = deadline }
 
-// Await returns the next byte without consuming it. After a timeout, the connection remains usable.
+// Await waits up to timeout for the next byte, and returns it without consuming it. The connection remains
+// usable after a timeout. Await may clear a deadline that ReadUntil has set.
 func (c *Conn) Await(timeout time.Duration) (byte, error) {
 	if c.reader.Buffered() == 0 {
 		c.until = time.Now().Add(timeout)
@@ -125,8 +126,8 @@ func (c *Conn) ReadResponse(h *Head, method string) error {
 
 // readLines reads up to an empty line. If skipEmpty is true, it ignores leading empty lines.
 func (c *Conn) readLines(skipEmpty bool) (string, error) {
-	var usual [2048]byte
-	text, start := usual[:0], 0
+	var stackBuffer [2048]byte
+	text, start := stackBuffer[:0], 0
 	for total := 0; ; {
 		part, err := c.reader.ReadSlice('\n')
 		if total += len(part); total > MaxHead {

@@ -46,12 +46,12 @@ type Head struct {
 	// Old is true for HTTP/1.0.
 	Old    bool
 	Fields []Field
-	// Length is the length of the body that follows.
+	// Length is the size in bytes of the body that follows, or Chunked or UntilClose.
 	Length int64
 	// Close is true if the connection ends after this message.
 	Close bool
 
-	// connection joins the values of the Connection fields.
+	// connection joins the values of the Connection and Proxy-Connection fields.
 	connection string
 }
 
@@ -65,7 +65,7 @@ func (h *Head) Get(name string) string {
 	return ""
 }
 
-// Lists reports whether the Connection header contains token.
+// Lists reports whether a Connection or Proxy-Connection field contains token.
 func (h *Head) Lists(token string) bool {
 	return h.connection != "" && httpguts.HeaderValuesContainsToken([]string{h.connection}, token)
 }
@@ -127,7 +127,8 @@ func (h *Head) parseResponse(text, method string) error {
 	return err
 }
 
-// Bodyless reports whether a response to method has no body, whatever its fields announce.
+// Bodyless reports whether the response h has no body, whatever its fields announce. method is the request's
+// method.
 func (h *Head) Bodyless(method string) bool {
 	return method == http.MethodHead || h.Status < http.StatusOK || h.Status == http.StatusNoContent || h.Status == http.StatusNotModified ||
 		method == http.MethodConnect && h.Status < http.StatusMultipleChoices
@@ -153,8 +154,9 @@ func (h *Head) parseFields(text string, strict bool) error {
 	return nil
 }
 
-// frame sets Length and Close as RFC 9112 section 6.3 specifies.
-func (h *Head) frame(otherwise int64) (err error) {
+// frame sets Length and Close as RFC 9112 section 6.3 specifies. Length is defaultLength if the message has
+// neither Content-Length nor Transfer-Encoding.
+func (h *Head) frame(defaultLength int64) (err error) {
 	var lengths, encodings string
 	for _, f := range h.Fields {
 		switch {
@@ -169,18 +171,18 @@ func (h *Head) frame(otherwise int64) (err error) {
 	// Close after a message with both Content-Length and Transfer-Encoding, which may be a request smuggling
 	// attempt.
 	h.Close = h.Lists("close") || h.Old && !h.Lists("keep-alive") || lengths != "" && encodings != ""
-	h.Length, err = bodyLength(lengths, encodings, otherwise)
+	h.Length, err = bodyLength(lengths, encodings, defaultLength)
 	return err
 }
 
-func bodyLength(lengths, encodings string, otherwise int64) (int64, error) {
+func bodyLength(lengths, encodings string, defaultLength int64) (int64, error) {
 	switch {
 	case strings.EqualFold(encodings, "chunked"):
 		return Chunked, nil
 	case encodings != "":
 		return 0, fmt.Errorf("%w: unsupported Transfer-Encoding", ErrMalformed)
 	case lengths == "":
-		return otherwise, nil
+		return defaultLength, nil
 	}
 	length := int64(-1)
 	for text := range strings.SplitSeq(lengths, ",") {
@@ -205,12 +207,12 @@ func cutLine(text string) (line, rest string) {
 	return strings.TrimSuffix(line, "\r"), rest
 }
 
-var lineBreakers = strings.NewReplacer("\r", " ", "\x00", " ")
+var terminatorsToSpaces = strings.NewReplacer("\r", " ", "\x00", " ")
 
 // clean trims a value, and replaces the bytes that another parser might take for its end.
 func clean(value string) string {
 	if strings.IndexByte(value, '\r') >= 0 || strings.IndexByte(value, 0) >= 0 {
-		value = lineBreakers.Replace(value)
+		value = terminatorsToSpaces.Replace(value)
 	}
 	for value != "" && (value[0] == ' ' || value[0] == '\t') {
 		value = value[1:]

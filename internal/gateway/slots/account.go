@@ -15,8 +15,9 @@ const (
 	checkEvery = time.Second
 	// forgetAfter is how long an account without slots outlives its last request.
 	forgetAfter = 30 * time.Second
-	// maxOutage is how long a tunnel may continue while its slot cannot be renewed. It can exceed the TTL,
-	// because the API does not count its own downtime toward a lease's TTL.
+	// maxOutage is how long a tunnel may continue while its slot cannot be renewed. The TTL applies instead if
+	// it is longer. Continuing past the TTL is possible because the API does not count its own downtime toward
+	// a lease's TTL.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
 )
@@ -131,8 +132,8 @@ func (b *Broker) maintain(a *account) {
 	}
 }
 
-// sweep releases the account's unused slots and returns those to renew. active is false once the account has
-// been removed.
+// sweep calls sweepSlot on each of the account's slots, and returns those to renew. It removes an account that
+// has no slots and has been unused for forgetAfter. active is false once the account has been removed.
 func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

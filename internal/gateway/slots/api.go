@@ -41,7 +41,8 @@ const (
 )
 
 var (
-	// ErrLogin is the response to a missing or unknown token.
+	// ErrLogin is the response to a missing or unknown token. It is also used if the API refuses a call because
+	// of too many failed logins.
 	ErrLogin = &Refusal{
 		Status: http.StatusProxyAuthRequired, Code: "unauthorized", Final: true,
 		Message: `proxy authentication required: use "any" as the user name and an API token as the password`,
@@ -53,15 +54,15 @@ var (
 	errBusy        = &Refusal{Status: http.StatusServiceUnavailable, Code: codeNoMatch, Message: "no proxy is available: all that match are at capacity"}
 )
 
-// api calls the routes of package reservation.
+// api is the broker's HTTP client for the lease API.
 type api struct {
 	base   string
 	client *http.Client
-	// counting is true if the gateway sends traffic statistics.
-	counting bool
+	// sendsTraffic is true if the gateway sends traffic statistics.
+	sendsTraffic bool
 }
 
-func newAPI(base string, counting bool) (*api, error) {
+func newAPI(base string, sendsTraffic bool) (*api, error) {
 	if u, err := url.Parse(base); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("invalid API URL %q; use a URL such as http://127.0.0.1:8090", base)
 	}
@@ -70,7 +71,7 @@ func newAPI(base string, counting bool) (*api, error) {
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Timeout:       apiTimeout,
-	}, counting}, nil
+	}, sendsTraffic}, nil
 }
 
 func post[Out, In any](ctx context.Context, a *api, token, path string, in In) (Out, error) {
@@ -88,7 +89,7 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 		return out, err
 	}
 	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
-	if a.counting {
+	if a.sendsTraffic {
 		req.Header.Set(traffic.HeaderCounted, "true")
 	}
 	resp, err := a.client.Do(req)

@@ -2,9 +2,11 @@
 //
 // A slot is a lease that carries one request or tunnel at a time, so maxLeases and quotas bound concurrency
 // across all gateway replicas. The broker follows the API's feed of proxies and cooldowns, selects a proxy
-// locally, and reuses an idle slot on it. It sends the API an order (a request for a new slot) only when it
-// needs more capacity, and for every request that counts against a target's budget or is a trial, which tests a
-// proxy after a ban.
+// locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
+// a request for a new slot.
+//
+// Two kinds of request always need their own order: a request that counts against a target's budget, and a
+// trial, which tests a proxy after a ban.
 package slots
 
 import (
@@ -101,8 +103,8 @@ func (b *Broker) Start(ctx context.Context) (stop func()) {
 	}
 }
 
-// refusal converts the error of an API call to a Refusal. Any error other than a refusal by the API marks the
-// start of an outage. It requires b.mu.
+// refusal converts the error of an API call to a Refusal. If err is not already a Refusal, the API is
+// considered to be in an outage for the next outagePause. The caller must hold b.mu.
 func (b *Broker) refusal(err error) *Refusal {
 	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r

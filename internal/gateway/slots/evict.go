@@ -4,12 +4,14 @@ import "time"
 
 // An idle tunnel cannot be distinguished from one that is pausing within a response. But the more tunnels
 // appear idle, the likelier it is that the quietest one really is. A tunnel may therefore be closed once it has
-// been silent for quietShare divided by the number of idle tunnels, clamped between minQuiet and maxQuiet.
+// been silent for quietShare divided by the number of candidate tunnels whose last request was answered. That
+// time is clamped between minQuiet and maxQuiet, and then capped at half of Options.Wait.
 const (
 	quietShare = 10 * time.Second
 	minQuiet   = 250 * time.Millisecond
 	maxQuiet   = 2 * time.Second
-	// unsureQuiet is the silence required before evicting a tunnel that may not have carried a response yet.
+	// unsureQuiet is the silence required before evicting a tunnel that may not have carried a response yet. It
+	// is capped at half of Options.Wait.
 	unsureQuiet = 5 * time.Second
 	// parkQuiet is the silence required before parking a tunnel. It is short, because parking too early only
 	// makes the tunnel wait for a slot.
@@ -28,7 +30,7 @@ func (b *Broker) freeForAPIWaiters(now time.Time) {
 		}
 	}
 	for ; b.slotsToFree > 0; b.slotsToFree-- {
-		victim := b.idlest(func(s *Slot) bool { return s.proxy.wanted }, now)
+		victim := b.evictionCandidate(func(s *Slot) bool { return s.proxy.wanted }, now)
 		if victim == nil {
 			return
 		}
@@ -36,8 +38,9 @@ func (b *Broker) freeForAPIWaiters(now time.Time) {
 	}
 }
 
-// evictFor frees the slot of one idle tunnel that w could use, and reports whether it did. It does nothing
-// while w's order is queued at the API, because freeForAPIWaiters handles that case.
+// evictFor evicts one idle tunnel to free a slot for w, and reports whether it did. If w's account is at its
+// quota, the tunnel is one of that account's. Otherwise it is on a proxy that w could use. evictFor does
+// nothing while w's order is queued at the API, because freeForAPIWaiters handles that case.
 func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	if len(b.tunnels) == 0 || w.order == queued || time.Now().Before(w.evictAfter) {
 		return false
@@ -49,7 +52,7 @@ func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	case !w.needsCapacity() || b.outage():
 		return false
 	}
-	victim := b.idlest(needs, now)
+	victim := b.evictionCandidate(needs, now)
 	if victim != nil {
 		w.evictAfter = time.Now().Add(retryPause)
 		b.evict(victim, now)
@@ -67,8 +70,9 @@ func (b *Broker) evict(s *Slot, now time.Time) {
 	}
 }
 
-// idlest returns the matching slot whose tunnel has been idle longest, or nil if none is idle.
-func (b *Broker) idlest(matches func(*Slot) bool, now time.Time) *Slot {
+// evictionCandidate returns a matching slot whose tunnel has been silent long enough to be evicted, or nil. It
+// prefers the quietest tunnel that can be parked to the quietest one that must be closed.
+func (b *Broker) evictionCandidate(matches func(*Slot) bool, now time.Time) *Slot {
 	var best [2]struct { // the best candidate to close, and the best to park
 		slot  *Slot
 		quiet time.Duration

@@ -93,7 +93,9 @@ func (b *Broker) update(state reservation.Proxy) {
 	b.closeTunnels(p)
 }
 
-// reject stops using the exit address of a rotating proxy that a target has rejected.
+// reject applies a target's rejection of one exit address of the rotating proxy p. It retires the session slots
+// that use this address for the target. After a ban, it also aborts the tunnels from this address to the
+// target.
 func (b *Broker) reject(p *proxy, r reservation.Rejection) {
 	for s := range p.slots {
 		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {
@@ -109,8 +111,9 @@ func (s *Slot) exit(session string) string {
 	return reservation.SessionID(s.ID, s.Client, session, s.Exit)
 }
 
-// markDoubtful stops the reuse of the slots on p, and makes the next renewal check whether those in use are
-// still valid. The feed alone cannot show that a slot is lost, because a grant may be newer than a feed update.
+// markDoubtful stops the reuse of the slots on p. The next sweep renews those that are in use, to find out
+// whether they are still valid. The feed alone cannot show that a slot is lost, because a grant may be newer
+// than a feed update.
 func (b *Broker) markDoubtful(p *proxy) {
 	for s := range p.slots {
 		s.retired, s.doubtful = true, true

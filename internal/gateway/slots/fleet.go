@@ -14,7 +14,8 @@ import (
 // maxRings limits the number of selectors whose matching proxies (see fleet.ring) are cached.
 const maxRings = 128
 
-// fleet is the broker's copy of the API's state, with what the gateway has observed itself.
+// fleet is the broker's copy of the proxies and target policies from the API's feed. It also holds local state:
+// the round-robin positions and the proxies to avoid.
 type fleet struct {
 	// known is true after the first snapshot.
 	known    bool
@@ -53,7 +54,7 @@ type proxy struct {
 	// remaining capacity.
 	fullUntil time.Time
 	// avoidUntil is the time until which the proxy is a last resort for all hosts. avoidHostsUntil is the
-	// latest of its times in fleet.avoided.
+	// latest time in this proxy's entries in fleet.avoided; after it, that map need not be consulted.
 	avoidUntil, avoidHostsUntil time.Time
 	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
 	strikes int

@@ -44,7 +44,8 @@ type Request struct {
 	Host string
 	// Exclude lists the UIDs of proxies that were tried. It cannot be combined with Session.
 	Exclude []string
-	// Hurry fails with ErrNoOther instead of waiting for capacity.
+	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if an
+	// order was sent.
 	Hurry bool
 	// Client, if set, is polled for a disconnect while the request waits.
 	Client interface{ Gone() bool }
@@ -166,7 +167,7 @@ func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 
 // advance serves w from an idle slot, or takes the next step toward a slot.
 func (b *Broker) advance(w *waiter, now time.Time) {
-	if w.finished || !w.takesAny(now) {
+	if w.finished || !w.acceptsAnySlot(now) {
 		return
 	}
 	mayOrder := w.mayOrder()
@@ -183,7 +184,7 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 }
 
 // handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is
-// true if some proxy could serve the request if it had capacity.
+// true if some proxy suits the request, apart from its capacity.
 func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	if w.order == notOrdered && (w.Hurry && usable || b.isOutOfProxies(w)) {
 		b.deliver(w, nil, ErrNoOther)
@@ -201,9 +202,9 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	}
 }
 
-// takesAny reports whether w accepts any suitable slot. It is false while w expects a prompt grant on the next
+// acceptsAnySlot reports whether w accepts any suitable slot. It is false while w expects a prompt grant on the next
 // proxy in its rotation.
-func (w *waiter) takesAny(now time.Time) bool {
+func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }
 

@@ -11,8 +11,9 @@ import (
 
 // Tunnel is a connection that the broker may close. Its methods must not block.
 type Tunnel interface {
-	// Quiet returns how long the tunnel has been idle, or a negative duration while it waits for
-	// a response. sure is true if its last request has evidently been answered.
+	// Quiet returns how long the tunnel has been idle. The duration is negative if the tunnel must not be
+	// evicted, for example while it waits for a response. sure is true if its last request has evidently been
+	// answered.
 	Quiet(now time.Time) (quiet time.Duration, sure bool)
 	// Close ends an idle tunnel, and Abort one that may be in use.
 	Close()

@@ -19,8 +19,11 @@ const (
 	queued
 )
 
-// order requests a slot for w, preferably on p, which may be nil. An order is never canceled,
-// since its grant could be lost. If w no longer needs the slot, another request gets it.
+// order requests a slot for w in the background, preferably on p, which may be nil. If wait is true, the order
+// queues at the API for capacity; it is not sent if maxQueued such orders are already queued.
+//
+// The order is not canceled when w finishes, since its grant could be lost. The slot is then offered to other
+// requests.
 func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 	a := w.account
 	if b.stopping || wait && a.queued[w.Host] >= maxQueued {
@@ -46,7 +49,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 		b.countOrder(w, p, -1)
 		w.order = notOrdered
 		if err != nil {
-			b.refused(w, b.refusal(err), wait)
+			b.handleRefusal(w, b.refusal(err), wait)
 			return
 		}
 		if p != nil && p.UID != grant.Proxy.UID {
@@ -72,8 +75,9 @@ func (b *Broker) countOrder(w *waiter, p *proxy, n int) {
 	}
 }
 
-// refused handles a refused order. It fails w if waiting cannot help, and otherwise schedules w's next step.
-func (b *Broker) refused(w *waiter, r *Refusal, waited bool) {
+// handleRefusal handles a failed order. It fails w if waiting cannot help or w.Hurry is set. Otherwise it
+// schedules w's next step.
+func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
 	}

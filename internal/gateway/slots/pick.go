@@ -8,8 +8,9 @@ import (
 	"example.com/fairlead/internal/pkg/selector"
 )
 
-// pick finds the next proxy in the rotation of w that has an idle slot or, if mayOrder is true,
-// the capacity for a new one. usable reports whether any proxy could serve w, given capacity.
+// pick finds the next proxy in w's rotation that has an idle slot for w, and returns both. If mayOrder is true,
+// it also stops at a proxy on which a new slot can be ordered; s is then nil. usable reports whether any proxy
+// suits w, apart from its capacity.
 func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *proxy, usable bool) {
 	if w.Session != "" || w.only != "" {
 		if p = b.boundProxy(w); p == nil {
@@ -38,8 +39,8 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 	return b.fleet.proxies[w.only]
 }
 
-// consider checks one proxy for pick, and has the same results: an idle slot, or else p if a new slot can be
-// ordered on it, and whether p is usable at all.
+// consider is like pick for the single proxy p. A full proxy that has an idle slot can still take an order,
+// because freeCapacity releases that slot first.
 func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*Slot, *proxy, bool) {
 	if !b.suits(w, p, now) {
 		return nil, nil, false
@@ -59,7 +60,7 @@ func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*S
 }
 
 // freeCapacity releases idle slots so that an order can succeed: one on p if p is full, and one of the
-// account's if it is at its quota. p may be nil.
+// account's if the account is at its quota. p may be nil. If p is full, it must have an idle slot.
 func (b *Broker) freeCapacity(a *account, p *proxy) {
 	if p != nil && !p.hasCapacity() {
 		b.release(p.idle[0])
@@ -73,7 +74,7 @@ func (b *Broker) freeCapacity(a *account, p *proxy) {
 
 // accepts reports whether w can take over a slot that has just become free.
 func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
-	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.takesAny(now)
+	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.acceptsAnySlot(now)
 }
 
 // isOutOfProxies reports whether w's exclusions, or its restriction to one proxy, leave no proxy that could
@@ -102,7 +103,8 @@ func (w *waiter) selects(p *proxy) bool {
 	return selector.Matches(w.Selection.selector, p.Attributes, p.Placeholders)
 }
 
-// owns reports whether s belongs to the token and session of w.
+// owns reports whether s belongs to w's token and session. A session's slot must also have w's selector and
+// host.
 func (w *waiter) owns(s *Slot) bool {
 	if s.binding == nil {
 		return s.account == w.account && w.Session == ""

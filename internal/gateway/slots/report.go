@@ -17,7 +17,8 @@ const (
 	suspectFor = 30 * time.Second
 	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
 	maxStrikes = 3
-	// unreachableFor matches the time for which the API hides an unreachable proxy.
+	// unreachableFor is how long a proxy is a last resort after it was reported as unreachable. The API
+	// withholds the proxy from the reporting client for the same time.
 	unreachableFor = 15 * time.Second
 	maxRetryAfter  = 24 * time.Hour
 	// reportTimeout is short, because a client is waiting.
@@ -33,7 +34,7 @@ type reportBody struct {
 // Report sends a report on s to the API. It waits for the response, so that the report is in effect for the
 // client's next request.
 func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
-	if !b.anticipate(s, r) {
+	if !b.applyLocally(s, r) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -45,8 +46,10 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	b.unbind(s.binding)
 }
 
-// anticipate applies a report locally. It returns false if the API would ignore the report.
-func (b *Broker) anticipate(s *Slot, r client.Report) bool {
+// applyLocally applies a report to the broker's own state, and reports whether it should also be sent to the
+// API. A ban or rate limit on a rotating proxy is sent only for a session's slot, because other requests get a
+// new exit address anyway.
+func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch now := b.options.Clock.Now(); {

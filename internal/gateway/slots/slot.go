@@ -10,11 +10,11 @@ import (
 const (
 	// keepIdle is how long an unused slot holds its capacity if no one else wants it.
 	keepIdle = 2 * time.Second
-	// maxAge is how long a slot may be reused. It also bounds the delay before changed proxy credentials take
-	// effect.
+	// maxAge is how long after its grant a slot may be reused, except during an API outage. It also bounds the
+	// delay before changed proxy credentials take effect.
 	maxAge = 30 * time.Second
-	// briefAge replaces maxAge for sessions, which another replica may move, and for tokens with
-	// a quota, which another replica may need.
+	// briefAge replaces maxAge for a session's slot, because another replica may move the session. It also
+	// applies to a token with a quota, because another replica may need that quota.
 	briefAge = time.Second
 	// contendedAge replaces maxAge while requests wait for the proxy at the API.
 	contendedAge = 250 * time.Millisecond
@@ -69,7 +69,7 @@ func (b *Broker) Put(s *Slot) {
 
 // The methods below require b.mu.
 
-// adopt turns a grant for w into a slot, which is busy.
+// adopt turns a grant for w into a busy slot. ordered is when the order was sent; the TTL is counted from then.
 func (b *Broker) adopt(w *waiter, g reservation.Grant, ordered time.Time) *Slot {
 	a, p := w.account, b.fleet.find(g.Proxy)
 	s := &Slot{

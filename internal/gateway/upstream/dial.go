@@ -60,7 +60,7 @@ type CertificateError struct{ error }
 // RefusedError is a proxy's refusal of a CONNECT request.
 type RefusedError struct {
 	Head *http1.Head
-	// Explanation is the start of the body, if that is plain text.
+	// Explanation is the start of the body. It is empty if the body is HTML.
 	Explanation string
 }
 
@@ -72,8 +72,9 @@ func (e *RefusedError) Error() string {
 	return text
 }
 
-// open connects to the proxy and performs the handshakes of a route.
-func (p *Pool) open(ctx context.Context, c *Conn) error {
+// handshake performs the handshakes that c's route requires on its new TCP connection: TLS with the proxy,
+// CONNECT or SOCKS, and TLS with the target.
+func (p *Pool) handshake(ctx context.Context, c *Conn) error {
 	r, deadline := &c.route, time.Now().Add(min(handshakeTimeout, p.options.IdleTimeout))
 	if r.Scheme == "https" {
 		if err := p.startTLS(ctx, c, p.proxyTLS(r), time.Now().Add(dialTimeout)); err != nil {
@@ -129,7 +130,7 @@ func (p *Pool) startTLS(ctx context.Context, c *Conn, config *tls.Config, deadli
 	return secure.HandshakeContext(ctx)
 }
 
-// proxyTLS trusts the system's roots and the CA of the proxy.
+// proxyTLS returns the TLS configuration for an https proxy. It trusts the system's roots and r.CA.
 func (p *Pool) proxyTLS(r *Route) *tls.Config {
 	host, _, _ := net.SplitHostPort(r.Address)
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host}

@@ -30,8 +30,8 @@ type Options struct {
 	TargetRoots *x509.CertPool
 }
 
-// Pool tracks the connections to each proxy. It closes idle ones so that their total stays within
-// the proxy's maxLeases, because vendors limit open connections. It is safe for concurrent use.
+// Pool tracks the connections to each proxy. Vendors limit open connections, so before Dial would exceed a
+// proxy's maxLeases, it closes idle connections to that proxy. Pool is safe for concurrent use.
 type Pool struct {
 	options Options
 
@@ -67,7 +67,7 @@ func NewPool(o Options) *Pool {
 
 // Dial opens a new connection.
 func (p *Pool) Dial(ctx context.Context, proxy *reservation.Proxy, r Route) (*Conn, error) {
-	for surplus := p.surplus(proxy); surplus != nil; surplus = p.surplus(proxy) {
+	for surplus := p.takeSurplus(proxy); surplus != nil; surplus = p.takeSurplus(proxy) {
 		p.Discard(surplus)
 	}
 	tcp, err := dial(ctx, r.Address)
@@ -82,7 +82,7 @@ func (p *Pool) Dial(ctx context.Context, proxy *reservation.Proxy, r Route) (*Co
 	p.proxies[c.uid].open[c] = struct{}{}
 	p.mu.Unlock()
 	if err = ctx.Err(); err == nil {
-		err = p.open(ctx, c)
+		err = p.handshake(ctx, c)
 	}
 	if err != nil {
 		p.Discard(c)
@@ -91,8 +91,9 @@ func (p *Pool) Dial(ctx context.Context, proxy *reservation.Proxy, r Route) (*Co
 	return c, nil
 }
 
-// surplus takes the oldest idle connection of a proxy that is at its limit, or returns nil.
-func (p *Pool) surplus(proxy *reservation.Proxy) *Conn {
+// takeSurplus removes and returns the oldest idle connection of a proxy that has at least maxLeases open
+// connections. It returns nil if there is no such connection.
+func (p *Pool) takeSurplus(proxy *reservation.Proxy) *Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if all := p.proxies[proxy.UID]; all != nil && len(all.open) >= proxy.MaxLeases && len(all.idle) > 0 {
@@ -101,9 +102,9 @@ func (p *Pool) surplus(proxy *reservation.Proxy) *Conn {
 	return nil
 }
 
-// Reuse returns an idle connection with route r, or nil. If check is true, it first verifies that the peer has
-// not closed the connection. Otherwise it may skip that check, and the caller must be able to repeat its
-// request.
+// Reuse returns an idle connection with route r to the proxy with this UID, or nil. It discards connections
+// that the peer has closed. If check is false, Reuse skips that test for a connection that has been idle for
+// less than a second, so the caller must be able to repeat its request.
 func (p *Pool) Reuse(uid string, r *Route, check bool) *Conn {
 	for {
 		c := p.takeIdle(uid, r)
@@ -140,7 +141,7 @@ func (c *Conn) silent() bool {
 	if err != nil {
 		return false
 	}
-	_ = raw.Control(func(fd uintptr) { // a closed connection leaves err nil
+	_ = raw.Control(func(fd uintptr) { // if c is already closed, this function is not called and the result is false
 		_, _, err = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK) // #nosec G115 -- a descriptor
 	})
 	return errors.Is(err, syscall.EAGAIN)
@@ -161,7 +162,7 @@ func (p *Pool) Put(c *Conn) {
 	}
 }
 
-// Discard closes a connection that no goroutine reads.
+// Discard closes c and frees its read buffer. No goroutine may still be reading from c.
 func (p *Pool) Discard(c *Conn) {
 	_ = c.TCP.Close()
 	c.Detach()
