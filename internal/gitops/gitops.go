@@ -12,10 +12,12 @@ type Editor interface {
 	Definition(ctx context.Context, name string) (Definition, error)
 	// Revisions returns recent versions of a definition, newest first.
 	Revisions(ctx context.Context, name string) ([]Revision, error)
-	// Put creates a definition if r.Version is empty, and replaces it otherwise.
+	// Put creates a definition if r.Version is empty, and replaces it otherwise. If r.Version is empty and the
+	// definition already exists with a different text, the error is a *ConflictError.
 	Put(ctx context.Context, r Request, text string) (Commit, error)
 	Patch(ctx context.Context, r Request, flags Flags) (Commit, error)
-	// Rollback restores the text that the definition had at a commit, which may be abbreviated.
+	// Rollback restores the text that the definition had at one of the commits that Revisions returns. The
+	// commit ID may be abbreviated to seven or more digits.
 	Rollback(ctx context.Context, r Request, commit string) (Commit, error)
 	Remove(ctx context.Context, r Request, uninstall bool) (Commit, error)
 }
@@ -42,7 +44,7 @@ type Request struct {
 	DryRun bool
 }
 
-// Flags are the settings that Patch changes. Nil leaves one as it is.
+// Flags are the settings that Patch changes. A nil field leaves its setting unchanged.
 type Flags struct {
 	Suspend           *bool `json:"suspend"`
 	AllowAdoptChanges *bool `json:"allowAdoptChanges"`

@@ -65,7 +65,7 @@ type member struct {
 type release struct {
 	addon   *addons.Addon
 	members []member
-	// rendered holds the recent renders. All objects except Secrets are reduced to their metadata.
+	// rendered holds the recent renders, as returned by Inspector.outline.
 	rendered []manifest.Set
 }
 

@@ -59,8 +59,8 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 	return sets, nil
 }
 
-// outline returns a stored render with all objects except Secrets reduced to their metadata. It returns an
-// empty set if the render is missing from the store or damaged.
+// outline returns a stored render in which all objects except Secrets and hooks are reduced to their metadata.
+// It returns an empty set if the render is missing from the store or damaged.
 func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest string) (manifest.Set, error) {
 	key := addon + "/" + digest
 	hit, _ := i.renders.Get(key)

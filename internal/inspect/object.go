@@ -24,14 +24,14 @@ import (
 
 const (
 	maxEvents = 50
-	// maxListed is the maximum number of items in each list request.
+	// maxListed is the maximum number of items in each list request. Further pages are not read.
 	maxListed = 5000
 	// maxGeneratedPrefix is the length to which Kubernetes truncates generateName.
 	maxGeneratedPrefix = 58
 )
 
-// controllers are the list kinds of the workloads that can lie on the ownership chain from an object to its
-// pods. Owners come before the kinds that they own.
+// controllers are the workload kinds that can lie between an object and its pods in a chain of owner
+// references. Owners come before the kinds that they own, so one pass finds the whole chain.
 var controllers = []schema.GroupVersionKind{
 	{Group: "apps", Version: "v1", Kind: "DeploymentList"}, {Group: "apps", Version: "v1", Kind: "StatefulSetList"},
 	{Group: "apps", Version: "v1", Kind: "DaemonSetList"}, {Group: "batch", Version: "v1", Kind: "JobList"},
@@ -40,7 +40,8 @@ var controllers = []schema.GroupVersionKind{
 
 // ownerTree is an object and everything that it owns, directly or indirectly, through owner references.
 type ownerTree struct {
-	// names maps the UIDs of the object, its controllers and its pods to their names.
+	// names maps UIDs to names, for the object itself and for the workloads and pods that it owns. It is nil if
+	// the object cannot own pods.
 	names map[types.UID]string
 	pods  []corev1.Pod
 }
@@ -161,7 +162,7 @@ func (i *Inspector) events(ctx context.Context, m member, tree ownerTree) ([]api
 	var list corev1.EventList
 	err := i.Cluster.List(ctx, &list, options...)
 	events := []api.Event{}
-	for n := range slices.Backward(list.Items) { // newest first, because the names of an object's Events sort by time
+	for n := range slices.Backward(list.Items) { // names sort by creation time, so this puts the newer of two Events with equal timestamps first
 		if e := &list.Items[n]; len(tree.names) == 0 || tree.includes(e.InvolvedObject) {
 			events = append(events, describeEvent(e))
 		}

@@ -27,7 +27,7 @@ const (
 	providerDown   = "provider-down"
 )
 
-// titles has each type's title while it is active, and once it is resolved.
+// titles holds two titles for each alert type: the first for an active alert, the second for a resolved one.
 var titles = map[string][2]string{
 	approvalNeeded: {"Approval needed", "Approval no longer needed"},
 	syncFailed:     {"Sync failed", "Sync recovered"},
@@ -37,10 +37,11 @@ var titles = map[string][2]string{
 	providerDown:   {"Provider down", "Provider recovered"},
 }
 
-// failingMembersGrace lets a pool replace an unhealthy member without a notification.
+// failingMembersGrace is the time that a pool has to replace an unhealthy member before a notification is sent.
+// It applies only while the pool still has a ready member.
 const failingMembersGrace = 2 * time.Minute
 
-// subject is the object of an alert.
+// subject identifies the Kubernetes object that an alert is about.
 type subject struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace,omitempty"`
@@ -127,8 +128,8 @@ func providerFindings(h *crawl.ProviderHealth) []finding {
 	return []finding{{alert: providerDown, active: h.Status.Ready == metav1.ConditionFalse, message: message}}
 }
 
-// page returns the subject's path in the console.
-func (s subject) page(f finding) string {
+// consolePath returns the path of the subject's page in the console.
+func (s subject) consolePath(f finding) string {
 	switch s.Kind {
 	case "Addon":
 		if f.alert == approvalNeeded && f.active {

@@ -49,8 +49,8 @@ type Monitor struct {
 	stored *corev1.ConfigMap
 	// activeSince records when each alert that is in its grace period became active.
 	activeSince map[alertKey]time.Time
-	// last holds the ID of each subject's newest notification. The subject's next notification is delivered
-	// after it.
+	// last holds the ID of each subject's newest notification, which its next notification waits for. After a
+	// restart, it is restored only from the active alerts.
 	last map[subject]string
 }
 
@@ -148,7 +148,7 @@ func (m *Monitor) announce(ctx context.Context, c change) error {
 	n := wire.Notification{
 		ID:   fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, m.stored.UID, m.state.Sequence, key, c.active, c.episode))),
 		Type: c.alert, Resolved: !c.active, Time: m.Now().UTC().Truncate(time.Second), Kind: c.Kind, Namespace: c.Namespace, Name: c.Name,
-		Message: text.Middle(c.message, maxMessage), URL: strings.TrimRight(m.ConsoleURL, "/") + c.page(c.finding),
+		Message: text.Middle(c.message, maxMessage), URL: strings.TrimRight(m.ConsoleURL, "/") + c.consolePath(c.finding),
 	}
 	for _, receiver := range m.Receivers {
 		if err := m.Start(ctx, wire.Delivery{Receiver: receiver, Notification: n, After: m.last[c.subject]}); err != nil {

@@ -15,36 +15,37 @@ import (
 
 // Objects selects what a Monitor checks.
 type Objects struct {
-	// Live reads the kinds whose CRD is optional, because an informer would block on a missing one.
+	// Live is an uncached client. It reads the kinds whose CRD is optional, because an informer would block on
+	// a missing CRD. The Monitor also uses it for the state ConfigMap.
 	Live client.Client
 	// Addons reads Addon objects. It is nil if the installation does not manage add-ons.
 	Addons client.Reader
 	// Proxies enables the alerts of pools and providers.
 	Proxies bool
-	// Namespaces limits the pools. Empty means all.
+	// Namespaces are the namespaces whose pools are checked. Empty means all.
 	Namespaces []string
 }
 
 type observation struct {
-	// findings has a key for every object that exists.
+	// findings has a key for every listed object, even if the object yields no finding.
 	findings map[subject][]finding
 	// listed has the kinds whose lists are complete.
 	listed map[string]bool
 }
 
 func (o Objects) observe(ctx context.Context) (observation, error) {
-	seen := observation{findings: map[subject][]finding{}, listed: map[string]bool{}}
+	obs := observation{findings: map[subject][]finding{}, listed: map[string]bool{}}
 	var err error
 	if o.Addons != nil {
-		err = errors.Join(seen.list(ctx, o.Addons, "Addon", &addons.AddonList{}), seen.list(ctx, o.Live, "GitSync", &addons.GitSyncList{}))
+		err = errors.Join(obs.list(ctx, o.Addons, "Addon", &addons.AddonList{}), obs.list(ctx, o.Live, "GitSync", &addons.GitSyncList{}))
 	}
 	if o.Proxies {
-		err = errors.Join(err, seen.list(ctx, o.Live, "ProxyPool", &crawl.ProxyPoolList{}, o.Namespaces...), seen.list(ctx, o.Live, "Provider", &crawl.ProviderHealthList{}))
+		err = errors.Join(err, obs.list(ctx, o.Live, "ProxyPool", &crawl.ProxyPoolList{}, o.Namespaces...), obs.list(ctx, o.Live, "Provider", &crawl.ProviderHealthList{}))
 	}
-	return seen, err
+	return obs, err
 }
 
-func (seen observation) list(ctx context.Context, from client.Reader, kind string, list client.ObjectList, namespaces ...string) error {
+func (obs observation) list(ctx context.Context, from client.Reader, kind string, list client.ObjectList, namespaces ...string) error {
 	if len(namespaces) == 0 {
 		namespaces = []string{""}
 	}
@@ -58,14 +59,14 @@ func (seen observation) list(ctx context.Context, from client.Reader, kind strin
 		if err := meta.EachListItem(list, func(item runtime.Object) error {
 			o, err := meta.Accessor(item)
 			if err == nil {
-				seen.findings[subject{kind, o.GetNamespace(), o.GetName()}] = findingsOf(item)
+				obs.findings[subject{kind, o.GetNamespace(), o.GetName()}] = findingsOf(item)
 			}
 			return err
 		}); err != nil {
 			return err
 		}
 	}
-	seen.listed[kind] = true
+	obs.listed[kind] = true
 	return nil
 }
 

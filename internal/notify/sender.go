@@ -42,8 +42,8 @@ type Sender struct {
 	Log    *slog.Logger
 }
 
-// Deliver makes one attempt to send a notification to a receiver. Its errors contain no part of the receiver's
-// URL or response body.
+// Deliver makes one attempt to send a notification to a receiver. Its errors omit the response body, and the
+// host name, path and query of the receiver's URL.
 func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	if err := s.awaitPrevious(ctx, d); err != nil {
 		return err

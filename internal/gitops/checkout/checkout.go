@@ -35,7 +35,7 @@ type Source struct {
 	// Secrets reads credentials from Namespace.
 	Secrets   client.Reader
 	Namespace string
-	// BaseURL is the host of repositories written as owner/name.
+	// BaseURL is the URL prefix for repositories that are written as owner/name.
 	BaseURL string
 
 	once    sync.Once
@@ -52,7 +52,7 @@ type Checkout struct {
 	FolderMissing bool
 	// Files are the definition files, in the order of fs.WalkDir.
 	Files []File
-	// Unread are the definitions in or below the folder that the layout excludes.
+	// Unread lists the definitions that are in or below the folder, but are excluded by the layout.
 	Unread []Unread
 
 	guesses *lru.Cache
@@ -99,8 +99,8 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 }
 
 // Find returns the file that defines the named add-on, or nil. current is the path of the file that the Addon
-// was last synced from. If several files define the add-on, Find prefers current, and then the first valid
-// file. It also returns current if that file is invalid, whatever name it contains.
+// was last synced from. Find returns that file if it still defines the add-on, or if it is invalid. Otherwise
+// it returns the first valid file that defines the add-on, or else the first invalid one.
 func (c *Checkout) Find(name, current string) *File {
 	var found *File
 	for i := range c.Files {
@@ -140,7 +140,8 @@ func (c *Checkout) read() error {
 		if !dataFile.MatchString(e.Name()) {
 			return nil
 		}
-		// Subfolders often hold manifests and values next to the definitions.
+		// Subfolders often hold manifests and values next to the definitions, so a file there counts only if
+		// its content resembles a definition. The same test applies to excluded files.
 		switch name, err := c.definedBy(file, e); {
 		case name == "":
 			return err

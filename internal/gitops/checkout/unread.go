@@ -49,7 +49,8 @@ func (l Layout) Contains(file string) bool {
 	return l.Folder == "." || strings.HasPrefix(file, l.Folder+"/")
 }
 
-// Excludes returns the reason why the layout excludes a file, or "" if the file is read.
+// Excludes returns the reason why the layout excludes a file, or "" if it does not. It checks only the path,
+// not the content.
 func (l Layout) Excludes(file string) string {
 	below := strings.TrimPrefix(file, l.Folder+"/")
 	switch ext := strings.ToLower(path.Ext(file)); {

@@ -22,9 +22,9 @@ import (
 
 const (
 	// maxAttempts bounds the retries when other commits land between the fetch and the push.
-	maxAttempts   = 5
-	maxRevisions  = 20
-	minCommitSize = 7
+	maxAttempts     = 5
+	maxRevisions    = 20
+	minCommitDigits = 7
 )
 
 // Editor implements gitops.Editor.
@@ -97,12 +97,12 @@ func (e *Editor) Rollback(ctx context.Context, r gitops.Request, commit string) 
 	return e.commit(ctx, r, func(t *target) (edit, error) {
 		revisions, err := t.revisions(ctx)
 		for _, rev := range revisions {
-			if len(commit) >= minCommitSize && strings.HasPrefix(rev.Commit, commit) {
+			if len(commit) >= minCommitDigits && strings.HasPrefix(rev.Commit, commit) {
 				return edit{text: []byte(rev.YAML), verb: "roll back", body: "Restore the definition from " + rev.Commit + ".\n"}, nil
 			}
 		}
 		return edit{}, cmp.Or(err, fmt.Errorf("%w: %q is not one of the last %d commits that changed %s (give at least %d digits)",
-			gitops.ErrNotFound, commit, maxRevisions, t.file, minCommitSize))
+			gitops.ErrNotFound, commit, maxRevisions, t.file, minCommitDigits))
 	})
 }
 

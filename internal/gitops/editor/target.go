@@ -24,8 +24,8 @@ import (
 type target struct {
 	name string
 	sync *addons.GitSync
-	// synced is the file that the Addon came from, if there is an Addon.
-	synced string
+	// syncedFile is the file that the Addon came from, if there is an Addon.
+	syncedFile string
 
 	tip  *checkout.Checkout
 	file string
@@ -44,7 +44,7 @@ func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) 
 		return nil, fmt.Errorf("add-on %s is %w: change it with kubectl, or label it %s=true to let a GitSync manage it", r.Name, gitops.ErrNotInGit, addons.LabelGitOps)
 	}
 	t := &target{name: r.Name}
-	t.synced, _ = a.DefinedIn()
+	t.syncedFile, _ = a.DefinedIn()
 	t.sync, err = e.gitSync(ctx, cmp.Or(a.Labels[addons.LabelGitSync], r.GitSync))
 	if errors.Is(err, gitops.ErrNoGitSync) && r.GitSync != "" { // the Addon's label may name a GitSync that was deleted
 		t.sync, err = e.gitSync(ctx, r.GitSync)
@@ -78,7 +78,7 @@ func (t *target) fetch(ctx context.Context, source *checkout.Source) (err error)
 	if t.tip, err = source.Open(ctx, t.sync); err != nil {
 		return fmt.Errorf("%w: %w", gitops.ErrGit, err)
 	}
-	if f := t.tip.Find(t.name, t.synced); f != nil {
+	if f := t.tip.Find(t.name, t.syncedFile); f != nil {
 		t.file, t.text = f.Path, asUTF8(f.Text)
 		return nil
 	}

@@ -81,13 +81,13 @@ func (r *Repo) Push(message string, files map[string]string) string {
 	return r.Git("rev-parse", "HEAD")
 }
 
-// RejectPushes installs a hook that refuses every push with "main is protected".
+// RejectPushes installs a hook that refuses every push with "main is protected". Remote must be a path.
 func (r *Repo) RejectPushes() {
 	r.t.Helper()
 	r.write(filepath.Join(r.Remote, "hooks", "pre-receive"), "#!/bin/sh\necho main is protected >&2\nexit 1\n", 0o700)
 }
 
-// Handler runs git http-backend for the repository at the root path.
+// Handler runs git http-backend, which serves the repository at the URL path "/". Remote must be a path.
 func (r *Repo) Handler() http.Handler {
 	return &cgi.Handler{
 		Path: filepath.Join(r.Git("--exec-path"), "git-http-backend"),
