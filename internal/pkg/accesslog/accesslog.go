@@ -30,7 +30,8 @@ type Entry struct {
 	// Start and End are when the use began and ended. For acquire and renew, End is when the lease will expire.
 	Start Time `json:"start"`
 	End   Time `json:"end"`
-	// Client is the token's name, and Remote the address that it connected from.
+	// Client is the token's name, and Remote the address that the client connected from. Remote is empty if
+	// another API replica forwarded the request.
 	Client  string `json:"client"`
 	Remote  string `json:"remote,omitempty"`
 	Session string `json:"session,omitempty"`
@@ -146,7 +147,7 @@ func (l *Log) reopen() error {
 		l.file = os.Stdout
 		return nil
 	}
-	open, _ := l.file.Stat() // nil before the first call
+	open, _ := l.file.Stat() // open is nil on the first call
 	if named, err := os.Stat(l.path); err == nil && os.SameFile(open, named) {
 		return nil
 	}

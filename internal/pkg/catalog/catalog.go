@@ -61,7 +61,7 @@ type Field struct {
 }
 
 // Load returns the entries in file, followed by the built-in entries that file does not override by ID. If file
-// is empty, it returns only the built-in entries.
+// is "", it returns only the built-in entries.
 func Load(file string) ([]Entry, error) {
 	entries, err := parse(builtin)
 	if err != nil || file == "" {

@@ -14,13 +14,15 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Install is a filled-in catalog form. Empty settings take the entry's defaults.
+// Install is a filled-in catalog form. Namespace, ManualSync and the fields of Helm take the entry's defaults
+// if they are unset.
 type Install struct {
 	ID        string `json:"id"`
 	Namespace string `json:"namespace"`
 	Helm      Chart  `json:"helm"`
 	Git       Folder `json:"git"`
-	// Fields maps field keys to values. An empty value leaves the chart's own default.
+	// Fields maps field keys to values. A missing key takes the Field's Default. An empty value sets nothing,
+	// so the chart's own default applies.
 	Fields map[string]Scalar `json:"fields"`
 	// ValuesYAML is merged over the fields.
 	ValuesYAML string `json:"valuesYaml"`
@@ -140,7 +142,7 @@ func parseValues(text string) (*yaml.Node, error) {
 	}
 }
 
-// decimal matches a number without leading zeros, which YAML would read as octal.
+// decimal matches a decimal number. It rejects leading zeros, because YAML would read 010 as octal.
 var decimal = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
 
 func (f Field) node(text string) (*yaml.Node, error) {

@@ -75,8 +75,8 @@ func isPort(text string) bool {
 	return found && err == nil
 }
 
-// asciiName returns the DNS form of a name. It allows underscores and hyphens anywhere, because
-// such hosts exist.
+// asciiName returns a name in lower case and punycode, and reports whether it is valid. A name that is already
+// ASCII may have underscores and hyphens anywhere, because such hosts exist.
 func asciiName(name string) (string, bool) {
 	if !utf8.ValidString(name) {
 		return "", false

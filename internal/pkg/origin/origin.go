@@ -47,7 +47,8 @@ func Of(o metav1.Object) Origin {
 	return recorded
 }
 
-// Set records the origin of o, in memory, and reports whether that changed it.
+// Set records the origin of o in its annotation, and reports whether the recorded origin changed. The caller
+// must write o to the cluster.
 func Set(o metav1.Object, uid types.UID, cluster string) bool {
 	want := Origin{Name: nameOf(o), UID: uid, Cluster: cluster}
 	if Of(o) == want {

@@ -123,7 +123,8 @@ func findPlaceholder(list *proxylist.List) string {
 	return ""
 }
 
-// CheckRotating returns a RefusedError if the list needs a rotating pool and rotating is false.
+// CheckRotating returns a RefusedError if the list needs a rotating pool and rotating is false. Call Read
+// first.
 func (i *Import) CheckRotating(rotating bool) error {
 	if rotating || i.placeholder == "" {
 		return nil

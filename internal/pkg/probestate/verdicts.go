@@ -52,7 +52,8 @@ func ParseVerdicts(secret *corev1.Secret) Verdicts {
 	return v
 }
 
-// Data returns the content of the Secret: the members under the key of their verdict.
+// Data returns the content of the Secret. Each key is a verdict, and its value lists the IDs of the members
+// with that verdict, one per line.
 func (v Verdicts) Data() map[string][]byte {
 	data := map[string][]byte{}
 	for _, id := range slices.Sorted(maps.Keys(v)) {
@@ -74,7 +75,7 @@ func (v Verdicts) Apply(p *crawl.Proxy) *crawl.Proxy {
 	if verdict == "" || !AwaitsVerdict(p) {
 		return p
 	}
-	ahead := *p
+	predicted := *p
 	phase, healthy := crawl.PhaseReady, metav1.Condition{Type: crawl.ConditionHealthy, Status: metav1.ConditionTrue, Reason: verdict}
 	if verdict != Passed {
 		phase, healthy.Status, healthy.Message = crawl.PhaseUnhealthy, metav1.ConditionFalse, "its probes fail with reason "+verdict
@@ -83,9 +84,9 @@ func (v Verdicts) Apply(p *crawl.Proxy) *crawl.Proxy {
 	if ready.Type = crawl.ConditionReady; verdict == Passed {
 		ready.Reason = string(phase)
 	}
-	ahead.Status.Phase, ahead.Status.Conditions = phase, []metav1.Condition{healthy, ready}
-	ahead.Status.IP, ahead.Status.Port = p.Spec.Endpoint.Host, p.Spec.Endpoint.Port
-	return &ahead
+	predicted.Status.Phase, predicted.Status.Conditions = phase, []metav1.Condition{healthy, ready}
+	predicted.Status.IP, predicted.Status.Port = p.Spec.Endpoint.Host, p.Spec.Endpoint.Port
+	return &predicted
 }
 
 func idOf(p *crawl.Proxy) string { return string(p.UID[max(0, len(p.UID)-idLength):]) }

@@ -56,7 +56,8 @@ func findColumn(names, aliases []string) int {
 	return column
 }
 
-// kind classifies a column that is not part of the address or the login.
+// kind determines whether a column's values may become attributes. The columns of the address, scheme and login
+// have the kind ignored.
 type kind int
 
 const (

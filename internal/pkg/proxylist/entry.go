@@ -37,8 +37,8 @@ type item struct {
 	lastPort int32
 }
 
-// NormalizeScheme maps a vendor's spelling of a protocol to http, https or socks5. Of several
-// protocols, such as "HTTP, SOCKS5", it chooses http.
+// NormalizeScheme maps a vendor's spelling of a protocol to http, https or socks5. If scheme lists several
+// protocols, such as "HTTP, SOCKS5", it prefers http, then socks5, then https.
 func NormalizeScheme(scheme string) (string, error) {
 	names := strings.FieldsFunc(strings.ToLower(scheme), func(r rune) bool { return strings.ContainsRune(" ,/|+(", r) })
 	has := func(name string) bool { return slices.Contains(names, name) }
@@ -112,8 +112,7 @@ func parseWithProtocolField(text string) (item, error) {
 }
 
 // parseBare parses an entry without a scheme. It tries each field order and picks the one whose host has the
-// highest hostRank. If the tied hosts are single-label names, the more common order wins. Any other tie is
-// errAmbiguous.
+// highest hostRank. A tie is errAmbiguous, except at rank 0, where the more common order wins.
 func parseBare(text string) (item, error) {
 	best, err := parseAddressFirst(text)
 	tied := false
@@ -158,7 +157,8 @@ func splitLogin(text string) (splits []loginSplit) {
 	return splits
 }
 
-// hostRank rates how likely it is that host is a host name or address rather than a user name.
+// hostRank rates how likely it is that host is a host rather than a user name. The rank is 3 for an IP address,
+// 2 for localhost or a name with a known suffix, 1 for another name with a dot, and 0 for a single label.
 func hostRank(host string) int {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return 3

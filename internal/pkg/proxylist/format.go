@@ -51,8 +51,9 @@ func parseFormat(text, defaultScheme string) (*format, error) {
 	return f, nil
 }
 
-// classify treats the fields other than the address, scheme and login as attributes. It returns an error if one
-// of them may be a misspelled password field.
+// classify marks the fields named "-" as ignored, and unrecognized fields as attributes. If the format has a
+// user but no password, an unrecognized or confidential field is an error, because it may be a misspelled
+// password field.
 func (f *format) classify() error {
 	for i, name := range f.names {
 		switch k := f.kinds[i]; {

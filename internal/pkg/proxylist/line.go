@@ -15,13 +15,15 @@ var (
 
 	countryCode     = regexp.MustCompile(`^[A-Z]{2}$`)
 	trailingComment = regexp.MustCompile(`\s+(#|//).*$`)
-	// noteStart matches the first word of a note: a country code as in "DE-H +", the same flags
-	// without a country, a bracket, a mark, a latency or a level of anonymity.
+	// noteStart matches the first word of a note after an entry. That word is a country code with optional
+	// flags ("DE", "DE-H"), flags alone ("-H"), an opening bracket, a mark ("+"), a latency ("120ms") or a
+	// level of anonymity ("elite").
 	noteStart = regexp.MustCompile(`^([A-Z]{2}(-[A-Z!-]+)?|-[NAH][S!-]*|[(\[].*|[-+!*]+|[\d.]+m?s|(?i:elite|anonymous|transparent))$`)
 )
 
-// splitItems returns the entries on a line. Passwords may contain separators, so a line is
-// split only if at least two of its parts are entries, or if it has no password.
+// splitItems returns the entries on a line. Passwords may contain separators, so a line is split only if at
+// least two of its parts are entries. It also strips stray separators around a single entry, if the line does
+// not parse with them.
 func splitItems(line string) []string {
 	for _, separator := range ";, \t" {
 		if !strings.ContainsRune(line, separator) {
@@ -109,8 +111,9 @@ func parseCells(cells []string) (e item, found bool, err error) {
 	return e, found, errExtraFields
 }
 
-// parseWords reads an entry among other words, or returns notFound. Two words may be a login or
-// a note, so they are accepted only in the layout "host port user password".
+// parseWords parses a line of words that starts with an address or a protocol. It returns notFound for any
+// other line. Two extra words could be either a login or a note, so they are read as a login only if the host
+// is a word of its own, as in "host port user password".
 func parseWords(words []string, notFound error) (item, error) {
 	e, rest, found := takeAddress(words)
 	switch {
@@ -129,8 +132,9 @@ func parseWords(words []string, notFound error) (item, error) {
 	return item{}, errExtraFields
 }
 
-// takeAddress finds the most plausible address in one cell or two adjacent ones, and the
-// protocol. It returns the other cells.
+// takeAddress returns the most plausible address in cells, and the remaining cells. The address is one cell, or
+// a host cell followed by a port cell. A cell that names a protocol is also removed, and supplies the scheme if
+// the address has none.
 func takeAddress(cells []string) (best item, rest []string, found bool) {
 	for i, cell := range cells {
 		end := i + 1

@@ -1,5 +1,5 @@
-// Package proxylist parses proxy lists in the formats that vendors issue. Its errors never
-// quote the input, because any part of a malformed line may be a password.
+// Package proxylist parses proxy lists in the formats that vendors issue. Its errors never quote a line or a
+// value, because any part of a malformed line may be a password. They may quote a JSON key.
 package proxylist
 
 import (
@@ -54,11 +54,11 @@ type List struct {
 	// Entries are distinct and sorted, so they do not depend on the order of the lines.
 	Entries    []Entry
 	Duplicates int
-	// Invalid counts the lines that could not be parsed, and Errors describes the first 20.
+	// Invalid counts the lines or entries that could not be parsed, and Errors describes the first 20.
 	Invalid int
 	Errors  []string
-	// Withheld lists the 1-based numbers of the columns that did not become attributes because they may hold a
-	// credential.
+	// Withheld lists the 1-based numbers of up to 20 columns that did not become attributes because they may
+	// hold a credential.
 	Withheld []int
 	// WithheldKeys is like Withheld for a JSON list, and holds quoted keys.
 	WithheldKeys []string
