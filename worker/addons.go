@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/workflows/sweep"
 )
 
-// maxAddonActivities limits concurrent add-on activities. Each dry-runs or writes a whole set of objects, so a
-// thousand at once would overload the API server.
+// maxAddonActivities limits concurrent activities on the main add-on task queue. A preview or apply dry-runs or
+// writes a whole set of objects, so a thousand at once would overload the API server.
 const maxAddonActivities = 16
 
 // AddonOptions configure the add-on workers.
@@ -54,8 +54,8 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 }
 
 // addonWorkerOptions returns worker options under which every heartbeat is sent. By default the SDK throttles
-// heartbeats to 80% of the heartbeat timeout, which delays cancellation. The cost is low, because an add-on
-// runs at most one activity that heartbeats, and none while idle.
+// heartbeats to 80% of the heartbeat timeout, which delays cancellation. The cost is low: an idle add-on sends
+// no heartbeats, and a busy one runs one such activity, or two if it heals during a preview.
 func addonWorkerOptions(o Options, name string) sdkworker.Options {
 	options := workerOptions(o, name)
 	options.MaxHeartbeatThrottleInterval = addon.PulseEvery

@@ -48,7 +48,8 @@ type ProbeOptions struct {
 	DefaultURL string
 	Metrics    probe.Metrics
 	Log        *slog.Logger
-	// Kubernetes, if set, records Events and passes results to the API without Temporal.
+	// Kubernetes, if set, is used to record Events, and to store probe results where the API can read them
+	// while Temporal is unavailable.
 	Kubernetes client.Client
 	// Tracer, if set, records a span per probe.
 	Tracer trace.Tracer
@@ -91,7 +92,8 @@ type probedProxy struct {
 	target *probe.Target
 }
 
-// targets lists the proxies that have an address.
+// targets lists the proxies that have an address and are not being deleted. It also passes the list to
+// syncOverrides.
 func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	var list crawl.ProxyList
 	if err := p.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {

@@ -103,16 +103,18 @@ func (o WakeOptions) wake(ctx context.Context, pass scan) error {
 	return errors.Join(errs...)
 }
 
-// lacksLoginCopy reports whether the Secret with a copy of the credentials of p's instance is missing, as it is
-// after an upgrade from release 0.1.0. A reconcile creates that Secret.
+// lacksLoginCopy reports whether the Secret secrets.LoginCopy(p) is missing. That Secret stores the credentials
+// of p's instance. It is missing after an upgrade from release 0.1.0, and a reconcile creates it.
 func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 	login := secrets.LoginCopy(p)
 	return p.Status.CredentialsVersion != "" && apierrors.IsNotFound(o.Cache.Get(ctx, client.ObjectKeyFromObject(login), login))
 }
 
-// affected reports whether the providers file requires a reconcile of p. That is the case if p's provider was
-// added or removed, was reconfigured after rejecting p, or no longer offers the place (zone or host) of p's
-// instance.
+// affected reports whether p needs a reconcile because:
+//   - its provider was added or removed,
+//   - its provider rejected it and has since been reconfigured,
+//   - its provider no longer offers the place (zone or host) of its instance, or
+//   - its status reports the wrong cluster, and this worker may have the right cluster ID.
 func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bool {
 	c := p.Status.Condition(crawl.ConditionProvisioned)
 	switch {
@@ -132,9 +134,9 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bo
 	case missing:
 		return false
 	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota:
-		// Retry a rejected Proxy if its provider's settings have changed. If the provider no longer offers the
-		// instance's place, they may have changed before this worker started. But the place may also be
-		// temporarily unavailable, so check that only in the first scan.
+		// Retry a rejected Proxy if its provider's settings have changed. A change made before this worker
+		// started shows only as a withdrawn place. Check for that only in the first scan, because a place may
+		// also be missing temporarily.
 		edited := pass.configs[p.Spec.Provider] != pass.previous[p.Spec.Provider]
 		return edited || pass.first && placeWithdrawn(ctx, prov, p)
 	}

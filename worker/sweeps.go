@@ -25,7 +25,8 @@ type SweepOptions struct {
 	Metrics   *sweep.Metrics
 }
 
-// registerSweeps registers the provider and object sweep workflows, and the object sweep's activity, with main.
+// registerSweeps adds the provider sweep workflow, the object sweep workflow and the object sweep activity to
+// the worker of the main task queue.
 func registerSweeps(main sdkworker.Worker, o Options) {
 	if o.Sweeps == nil {
 		return
@@ -36,8 +37,8 @@ func registerSweeps(main sdkworker.Worker, o Options) {
 	register(main, wire.ActivitySweepObjects, objects.Sweep)
 }
 
-// registerSweep registers a provider's sweep activities and returns its health monitor.
-func registerSweep(w sdkworker.Worker, o Options, name string, p provider.Provider) (monitor func(context.Context)) {
+// registerProviderSweep registers a provider's sweep activities and returns its health monitor.
+func registerProviderSweep(w sdkworker.Worker, o Options, name string, p provider.Provider) (monitor func(context.Context)) {
 	if o.Sweeps == nil {
 		return func(context.Context) {}
 	}
@@ -52,8 +53,8 @@ func registerSweep(w sdkworker.Worker, o Options, name string, p provider.Provid
 	return acts.Monitor
 }
 
-// forget deletes the metrics of a provider that is no longer served.
-func (o *SweepOptions) forget(name string) {
+// deleteMetrics deletes the sweep metrics of a provider that was removed or reconfigured.
+func (o *SweepOptions) deleteMetrics(name string) {
 	if o != nil {
 		o.Metrics.Forget(name)
 	}

@@ -33,8 +33,8 @@ const (
 	startRetry  = 10 * time.Second
 	// eventsTimeout is how long a stopping worker waits for queued Events to be written.
 	eventsTimeout = 2 * time.Second
-	// maxHeartbeatDelay limits how long the SDK holds back a heartbeat. With the default, 80% of the heartbeat
-	// timeout, a busy worker would miss the timeout.
+	// maxHeartbeatDelay limits how long the SDK holds back a heartbeat on the task queues in Options.Queues.
+	// With the default, 80% of the heartbeat timeout, a busy worker would miss the timeout.
 	maxHeartbeatDelay = 3 * time.Second
 )
 
@@ -60,7 +60,8 @@ type Options struct {
 	// Queues are additional task queues to serve.
 	Queues []Queue
 	Log    *slog.Logger
-	// OnPolling, if set, is called once, when the workers of all task queues have started.
+	// OnPolling, if set, is called once, after the task queue workers have started. It is called even if a
+	// provider's worker failed to start; that worker is retried in the background.
 	OnPolling func()
 
 	onFatal func(queue string, err error)
@@ -184,8 +185,8 @@ func (q *queues) start(name string, w sdkworker.Worker) error {
 // followProviders starts and stops workers as the providers file changes, until ctx is canceled.
 func (q *queues) followProviders(ctx context.Context) error {
 	changed := q.options.Providers.Changed()
-	again := time.NewTicker(startRetry) // retries workers that failed to start
-	defer again.Stop()
+	retry := time.NewTicker(startRetry) // retries workers that failed to start
+	defer retry.Stop()
 	for {
 		q.reconcile()
 		q.options.OnPolling()
@@ -193,7 +194,7 @@ func (q *queues) followProviders(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-		case <-again.C:
+		case <-retry.C:
 		}
 	}
 }
@@ -202,7 +203,7 @@ func (q *queues) reconcile() {
 	for name, was := range q.running {
 		if now, err := q.options.Providers.Get(name); err != nil || now != was.provider {
 			q.stopping.Go(was.worker.Stop)
-			q.options.Sweeps.forget(name)
+			q.options.Sweeps.deleteMetrics(name)
 			delete(q.running, name)
 		}
 	}
@@ -224,7 +225,7 @@ func (q *queues) reconcile() {
 		register(w, wire.ActivitySettle, acts.Settle)
 		register(w, wire.ActivityDelete, acts.Delete)
 		register(w, wire.ActivityVanished, acts.Vanish)
-		monitor := registerSweep(w, q.options, name, observed)
+		monitor := registerProviderSweep(w, q.options, name, observed)
 		register(w, wire.ActivityDisown, acts.Disown)
 		if err := w.Start(); err != nil {
 			q.options.Log.Error("cannot start the provider's worker; retrying", "provider", name, "error", err)
