@@ -71,12 +71,12 @@ func headline(st wire.AddonStatus) string {
 	return strings.TrimSuffix("status "+st.Phase+": "+truncateSummary(st.Message), ": ")
 }
 
-// maxHeadline bounds a message in the summary of an activity, in runes.
-const maxHeadline = 120
+// maxSummaryMessage bounds a message in the summary of an activity, in runes.
+const maxSummaryMessage = 120
 
 func truncateSummary(message string) string {
-	if runes := []rune(message); len(runes) > maxHeadline {
-		return string(runes[:maxHeadline]) + "…"
+	if runes := []rune(message); len(runes) > maxSummaryMessage {
+		return string(runes[:maxSummaryMessage]) + "…"
 	}
 	return message
 }

@@ -40,7 +40,7 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if err != nil {
 		return r.publishFailed(ctx, err)
 	}
-	r.inbox.drainSyncs(r) // Receive pending sync requests before Stored changes, because they refer to the previous status.
+	r.inbox.drainSyncs(r) // A pending request without a plan hash refers to the previous status, so queue it before Stored changes.
 	r.state.Stored, r.state.Sync, r.superseded = s.Status, cloneSync(s.Status.Sync), false
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil
 	if s.Done {
@@ -68,7 +68,7 @@ func (r *run) complete(ctx workflow.Context) {
 	w := r.state.Work
 	defined := w.Defined
 	switch {
-	case w.Applied == nil && w.Preview.Writes > 0: // these differences were not in the approved plan
+	case w.Applied == nil && w.Preview.Writes > 0: // an earlier reconcile applied the approved plan, and the new preview has found further changes
 		r.reclaimLater = true
 	case w.Preview.Rollback.Revision > 0: // after a rollback, compute the plan that would sync the source again
 		r.reclaimLater = true
@@ -78,8 +78,8 @@ func (r *run) complete(ctx workflow.Context) {
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
-	// Render again after a change of CRDs, but only once per run, to avoid a loop with another writer that
-	// keeps reverting a CRD. The sweep detects that case.
+	// Preview again if the sync changed CRDs or found new warnings (see Work.Defined). Do so only once per run,
+	// to avoid a loop with another writer that keeps reverting a CRD. The sweep detects that case.
 	if defined && !r.replanned {
 		r.replanned, r.reclaimLater = true, true
 	}
@@ -143,7 +143,8 @@ func (r *run) eject(ctx workflow.Context, claim wire.AddonClaim) error {
 const maxReplans = 3
 
 // replan handles a sync that stopped because objects changed after the preview. It discards the plan and its
-// approval, so that the next step is a new preview.
+// approval, so that the next step is a new preview. After maxReplans such previews, it records a failure
+// instead.
 func (r *run) replan(ctx workflow.Context, changes string, claim wire.AddonClaim) {
 	r.state.Work.Stopped++
 	if r.state.Work.Stopped > maxReplans {

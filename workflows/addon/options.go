@@ -68,7 +68,8 @@ func withPreviewOptions(ctx workflow.Context, summary string) workflow.Context {
 }
 
 // withLongOptions configures an activity that writes to the cluster. Transient failures are retried for the
-// whole window. Cancellation waits for the activity, so that two never run at once.
+// whole window. After a cancellation, the workflow waits for the activity to stop, so that it does not overlap
+// the next step.
 func withLongOptions(ctx workflow.Context, summary string, window time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    window,

@@ -36,8 +36,9 @@ func (s *State) failing(now time.Time) bool {
 	return s.Failure != nil && now.Before(s.Failure.Until)
 }
 
-// park publishes the failure and waits for the next retry.
-func (s *State) park(c wire.AddonClaim) Step {
+// parkUntilRetry returns the step that publishes the failure. Once that is published, it returns the step that
+// waits for the next retry.
+func (s *State) parkUntilRetry(c wire.AddonClaim) Step {
 	message := s.Failure.Message
 	switch r := s.Stored.Rollback; {
 	case r.Revision == 0:

@@ -14,7 +14,7 @@ func nextOfDeletion(s State, c wire.AddonClaim, now time.Time) Step {
 	case c.Problem != "":
 		return publishOr(s, s.status(c, wire.AddonError, c.Problem), Step{Kind: Park})
 	case s.failing(now):
-		return s.park(c)
+		return s.parkUntilRetry(c)
 	case c.Eject:
 		return Step{Kind: Eject}
 	}

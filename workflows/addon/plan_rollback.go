@@ -15,7 +15,7 @@ func remediates(c wire.AddonClaim, lifecycle string) bool {
 // nextOfFailure starts an automatic rollback, or waits for the next retry.
 func nextOfFailure(s State, c wire.AddonClaim) Step {
 	if s.Work.Preview == nil || s.stage() < stageRunning || !remediates(c, s.Sync.Lifecycle) {
-		return s.park(c)
+		return s.parkUntilRetry(c)
 	}
 	// The decision is published first, so the rollback survives the loss of the workflow.
 	rollback := wire.AddonRollback{Revision: c.LastHealthy, SourceHash: s.Sync.Hash, Automatic: true, Reason: s.Failure.Message}

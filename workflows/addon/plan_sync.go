@@ -20,7 +20,8 @@ func nextOfSync(s State, c wire.AddonClaim, now time.Time) Step {
 	return s.afterProgress(s.nextSyncStep(c, now), c, wire.AddonSyncing, p.Hooks, p.Summary)
 }
 
-// nextSyncStep returns the next step of a running sync: pre hooks, apply, post hooks, health check.
+// nextSyncStep returns the next step of a running sync. The order is: pre hooks, apply, post hooks. An upgrade
+// that can be rolled back automatically then waits until it is healthy.
 func (s *State) nextSyncStep(c wire.AddonClaim, now time.Time) Step {
 	if s.Work.HookFailed != "" {
 		return s.afterFailedHook()
@@ -38,8 +39,9 @@ func (s *State) nextSyncStep(c wire.AddonClaim, now time.Time) Step {
 	return s.completed(c, now)
 }
 
-// afterProgress returns next, or first a Publish step if a sync with hooks has progress that the status does
-// not show yet. Publishing the progress keeps a restarted workflow from repeating finished hooks.
+// afterProgress normally returns next. If the sync has hooks, and the status does not show its latest progress,
+// it returns a Publish step instead. Publishing the progress keeps a restarted workflow from repeating finished
+// hooks.
 func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks []wire.AddonHook, rest string) Step {
 	hasMore := next.Kind == Hook || next.Kind == Tidy || next.Kind == Apply || next.Kind == Remove
 	if !hasMore || len(hooks) == 0 || sameSync(s.Stored.Sync, s.Sync) {
@@ -78,8 +80,8 @@ func (s *State) progressMessage(hooks []wire.AddonHook, rest string) string {
 	return asRollback(s.Work.Preview, text)
 }
 
-// nextToApply returns the next step until the objects are applied. If there are hooks, the CRDs and the
-// namespace that they need are applied first.
+// nextToApply returns the next step of a sync that has not applied all its objects. Without hooks, one step
+// applies everything. With hooks, the order is: CRDs and the namespace, pre hooks, the remaining objects.
 func (s *State) nextToApply(pre []wire.AddonHook, hasPost bool) Step {
 	if len(pre) == 0 && !hasPost {
 		return s.apply(wire.PartAll)
@@ -130,11 +132,11 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	switch {
 	case done >= len(hooks) && s.Sync.Tidied == event:
 		return Step{}, false
-	case ran < len(hooks) && (done < len(hooks) || ran > 0): // if not, all hooks have run, possibly in an earlier reconcile
+	case ran < len(hooks) && (done < len(hooks) || ran > 0): // a hook remains, unless an earlier reconcile finished them all
 		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.hookRunID(event, ran)}
-		// An empty Run skips the hook: a workload that has run to completion, such as a Job, is not repeated.
-		// Other hook objects are applied again, because a later hook may need them, and the cleanup after that
-		// hook's failure may have deleted them.
+		// A workload that has already succeeded, such as a Job, is not repeated: an empty Run skips it. Other
+		// hook objects, such as a ServiceAccount, are applied again. A later hook may need them, and the
+		// cleanup after a failure may have deleted them.
 		if ran < done && hooks[ran].Works {
 			step.Run = ""
 		}

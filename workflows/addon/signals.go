@@ -13,16 +13,16 @@ import (
 
 // inbox holds the signal channels: object changes, source changes and sync requests.
 type inbox struct {
-	changes        workflow.ReceiveChannel
-	sourceChanges  workflow.ReceiveChannel
-	matchesPreview workflow.ReceiveChannel
+	changes       workflow.ReceiveChannel
+	sourceChanges workflow.ReceiveChannel
+	syncRequests  workflow.ReceiveChannel
 }
 
 func newInbox(ctx workflow.Context) inbox {
 	return inbox{
-		changes:        workflow.GetSignalChannel(ctx, wire.SignalChanged),
-		sourceChanges:  workflow.GetSignalChannel(ctx, wire.SignalMoved),
-		matchesPreview: workflow.GetSignalChannel(ctx, wire.SignalSync),
+		changes:       workflow.GetSignalChannel(ctx, wire.SignalChanged),
+		sourceChanges: workflow.GetSignalChannel(ctx, wire.SignalMoved),
+		syncRequests:  workflow.GetSignalChannel(ctx, wire.SignalSync),
 	}
 }
 
@@ -41,21 +41,21 @@ func (in inbox) drain(r *run) {
 func (in inbox) drainSyncs(r *run) {
 	for {
 		var req wire.SyncInput
-		if !in.matchesPreview.ReceiveAsync(&req) {
+		if !in.syncRequests.ReceiveAsync(&req) {
 			return
 		}
 		r.queueSyncRequest(req)
 	}
 }
 
-// add registers a handler for each signal with s. A payload that cannot be decoded is dropped.
+// add registers a handler for each signal with s. A sync request that cannot be decoded is dropped.
 func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	s.AddReceive(in.changes, func(c workflow.ReceiveChannel, _ bool) { r.receiveChange(c) })
 	s.AddReceive(in.sourceChanges, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
 		r.onSourceChanged()
 	})
-	s.AddReceive(in.matchesPreview, func(c workflow.ReceiveChannel, _ bool) {
+	s.AddReceive(in.syncRequests, func(c workflow.ReceiveChannel, _ bool) {
 		var req wire.SyncInput
 		if c.ReceiveAsync(&req) {
 			r.queueSyncRequest(req)
@@ -79,8 +79,11 @@ const maxRequestField = 253
 // maxPendingRequests limits the sync requests that wait to be written to the Addon.
 const maxPendingRequests = 10
 
-// queueSyncRequest queues a sync request. A request without a plan hash is bound now to the plan in the status:
-// by the time it is written to the Addon, the status may show a plan that the requester has not seen.
+// queueSyncRequest queues a sync request. If the request has no plan hash, it gets the one that the status
+// shows now. By the time the request is written to the Addon, the status may show a plan that the requester has
+// not seen.
+//
+// The request is silently dropped if a field is too long, the status has no plan for it, or the queue is full.
 func (r *run) queueSyncRequest(req wire.SyncInput) {
 	r.dirty = true
 	if len(req.Plan) > maxRequestField || len(req.Who) > maxRequestField {

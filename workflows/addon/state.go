@@ -34,15 +34,16 @@ type Input struct {
 	Drifted []string `json:"drifted,omitempty"`
 }
 
-// State is carried from run to run. The essential parts are also in the Addon's status, so terminating the
-// workflow only resets the retry backoff.
+// State is carried from run to run. The essential parts are also in the Addon's status, so the workflow can be
+// terminated safely. That resets the retry backoff and ends the health poll.
 type State struct {
 	Version int `json:"version"`
 	// Stored is the last status known to be on the Addon.
 	Stored wire.AddonStatus `json:"stored"`
 	// Sync is the progress of the current sync or uninstall.
 	Sync *wire.AddonSync `json:"sync,omitempty"`
-	// LostPlan is the digest of a plan that is missing from the set store and must be computed again.
+	// LostPlan is the digest of a plan whose apply failed with wire.FailureLost, for example because the plan
+	// is missing from the set store. The plan must be computed again.
 	LostPlan string `json:"lostPlan,omitempty"`
 	// Work holds the results of the current reconcile.
 	Work Work `json:"work,omitzero"`
@@ -68,8 +69,8 @@ type Work struct {
 	Tidied bool     `json:"tidied,omitempty"`
 	// HookFailed is the error of the last hook in Runs, if it failed.
 	HookFailed string `json:"hookFailed,omitempty"`
-	// Defined means that the sync changed CRDs or found new warnings, so a new preview may give a different
-	// result.
+	// Defined means that the sync changed CRDs, found new warnings or skipped a failed object, so a new preview
+	// may give a different result.
 	Defined bool `json:"defined,omitempty"`
 	// Applied is the result of applying the plan.
 	Applied *wire.AddonApplied `json:"applied,omitempty"`

@@ -25,7 +25,8 @@ func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatu
 	return status
 }
 
-// planned returns the status with the results of the preview.
+// planned returns the status with the results of the preview. While an approved plan is being executed, the
+// status keeps showing that plan instead of the previewed one.
 func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	p := s.Work.Preview
 	status := s.status(c, phase, message)

@@ -12,7 +12,8 @@ import (
 // checks them.
 const settleTimeout = time.Hour
 
-// sleep waits for a signal, the next retry, or a change in the health of the applied objects.
+// sleep waits for a signal, the next retry, or a change in the health of the applied objects. It also returns
+// when the history is full.
 func (r *run) sleep(ctx workflow.Context) error {
 	if r.hasWork() {
 		return nil
@@ -69,8 +70,8 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 }
 
 // healthPollDeadline returns when to stop polling the health of the applied objects, or zero for no poll.
-// Health is polled after a sync until the objects are healthy. It is also polled while the add-on waits for a
-// retry, because a failed attempt does not update the health.
+// Health is polled after a sync until the objects are healthy. It is also polled while a sync waits for a
+// retry, because a failed attempt does not update the health. It is not polled after a failed uninstall.
 func (r *run) healthPollDeadline() time.Time {
 	st, failure := r.state.Stored, r.state.Failure
 	switch {
@@ -86,9 +87,9 @@ func (r *run) healthPollDeadline() time.Time {
 	return time.Time{}
 }
 
-// runLong runs a long activity while it keeps receiving signals. It cancels the activity if a signal arrives
-// and the desired state has changed, so that a deletion, suspension or edit does not have to wait. Other
-// signals are handled afterwards.
+// runLong runs a long activity while it keeps receiving signals. After a signal, it cancels the activity if
+// claimOutdated returns true, so that a deletion, suspension or edit does not have to wait. Other changes are
+// reconciled afterwards.
 func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workflow.Context, name string, in, out any) error {
 	wait, cancel := workflow.WithCancel(options)
 	defer cancel()
@@ -120,7 +121,9 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 	return future.Get(ctx, out)
 }
 
-// claimOutdated reads the Addon again and reports whether its desired state differs from claim.
+// claimOutdated reads the Addon again. It reports whether, since claim, the spec was edited, a rollback was
+// requested, or the Addon's deletion, uninstall, eject or suspension state changed. A change to the contents of
+// the source or of referenced values does not count.
 func (r *run) claimOutdated(ctx workflow.Context, claim wire.AddonClaim) bool {
 	var latest wire.AddonClaim
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "check "+r.addon.String()+" for changes"), wire.ActivityAddonClaim, r.addon).Get(ctx, &latest)

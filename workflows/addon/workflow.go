@@ -14,8 +14,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// reclaimDelay is the wait before the Addon is read again after an activity failure that is unrelated to the
-// add-on.
+// reclaimDelay is how long reclaim waits before the Addon is read again.
 const reclaimDelay = 10 * time.Second
 
 // Workflow manages one Addon until its finalizer is removed. Each run waits for a signal, reconciles, and
@@ -227,8 +226,8 @@ func (r *run) handleFailure(ctx workflow.Context, err error, claim wire.AddonCla
 	return r.reclaim(ctx, err)
 }
 
-// reclaim schedules a new claim after a failure that is unrelated to the add-on. It returns an error only if
-// the workflow is cancelled.
+// reclaim schedules a new claim if err is not nil. It is for failures that do not count as a failed sync, such
+// as an error reading the Addon or writing its status. It returns an error only if the workflow is cancelled.
 func (r *run) reclaim(ctx workflow.Context, err error) error {
 	if err == nil {
 		return nil

@@ -81,7 +81,7 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 	for ctx.Err() == nil && !workflow.GetInfo(ctx).GetContinueAsNewSuggested() {
 		plan, err := r.plan(ctx)
 		r.request.Known = ""
-		if err != nil { // a signal has interrupted the poll
+		if err != nil { // a signal has interrupted the poll, or the workflow was cancelled
 			continue
 		}
 		r.state = plan.Reason + ": " + plan.Message

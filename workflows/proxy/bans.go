@@ -26,7 +26,9 @@ type Suspicion struct {
 	Targets string `json:"targets,omitempty"`
 }
 
-// recordLeaseSignal records a lease signal from the API, and reports whether it requires a reconcile.
+// recordLeaseSignal records a lease signal, and reports whether it requires a reconcile. The signal carries no
+// data. During a drain it means that the last lease may have ended, and otherwise that the address may be
+// banned.
 func (s *State) recordLeaseSignal() bool {
 	switch {
 	case s.Stored.Phase == wire.PhaseDraining:

@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// claimWindow is how long an activity on the Proxy object is retried before the workflow reads the Proxy
+	// objectWindow is how long an activity on the Proxy object is retried before the workflow reads the Proxy
 	// again.
-	claimWindow = 24 * time.Hour
+	objectWindow = 24 * time.Hour
 	// retryDelay prevents a busy loop on a failure that recurs immediately.
 	retryDelay = 10 * time.Second
 	// rejectedDelay is the wait after the API server permanently rejects a status.
@@ -23,12 +23,11 @@ const (
 	prepareAttempt = 2 * time.Hour
 	// scheduleToStart is how long a call may wait for a worker that serves the provider.
 	scheduleToStart = 90 * time.Second
-	// Bounds on waitInterval. Once the interval has passed, Settle may return to report the instance's
-	// progress, and Vanish returns so that the Delete is repeated.
+	// The initial and maximum values of waitInterval, for Settle and for Vanish.
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
-	// firstAttempts limits the attempts of a call that is not Quiet (see Step.Quiet). With backoff, they take
-	// about a minute.
+	// firstAttempts limits the attempts of a call that is not Quiet (see Step.Quiet). The default backoff
+	// between them adds up to 31 seconds. Settle and Vanish poll by retrying, so they have no such limit.
 	firstAttempts = 6
 )
 
@@ -73,8 +72,9 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 	return r.applyResult(ctx, s, seen, err)
 }
 
-// waitInterval returns how long Settle or Vanish waits before it may return early. It doubles with each
-// unsuccessful wait.
+// waitInterval returns how long Settle or Vanish waits before it may return early. Settle then returns if the
+// instance's message has changed, so that the status shows it. Vanish returns so that the Delete is repeated.
+// The interval doubles with each unsuccessful wait.
 func waitInterval(k StepKind, waits int) time.Duration {
 	switch k {
 	case Settle:
@@ -119,7 +119,7 @@ func (r *run) applyResult(ctx workflow.Context, s Step, seen wire.Instance, err 
 	case Prepare:
 		rec.Prepared, rec.PreparedWith = true, r.providerConfig
 	case Create:
-		r.state.created(rec, seen, workflow.Now(ctx))
+		r.state.recordCreate(rec, seen, workflow.Now(ctx))
 		r.createEnded(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
 	case Get, Settle:
 		rec.observe(seen)
@@ -133,7 +133,7 @@ func (r *run) applyResult(ctx workflow.Context, s Step, seen wire.Instance, err 
 		rec.Deleting, rec.Purged = true, !s.Retain
 		rec.Unresponsive = rec.Unresponsive || s.Unresponsive
 	case Vanish:
-		r.state.vanished(rec, seen, workflow.Now(ctx))
+		r.state.recordVanish(rec, seen, workflow.Now(ctx))
 	case Disown:
 		rec.Disowned = true
 	}
@@ -159,7 +159,7 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 	return r.recordFailure(ctx, s, r.state.classifyFailure(s, err))
 }
 
-// recordFailure records a provider failure in the state, so that Next reports it and retries the call.
+// recordFailure records a provider failure in the state, so that Next reports it and decides whether to retry.
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.providerConfig
 	if (s.Kind == Prepare || s.Kind == Create) && !r.state.v4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {

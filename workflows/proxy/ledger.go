@@ -17,7 +17,8 @@ type Record struct {
 	// LostUntil is the latest time at which a lost Create attempt, one whose result the workflow will not
 	// receive, may still be running. The result of a later attempt does not shorten it.
 	LostUntil time.Time `json:"lostUntil,omitzero"`
-	// Waits counts the Settle and Vanish steps that ended before the awaited state.
+	// Waits counts the Get and Settle steps in a row that found the instance Provisioning or Unknown, and the
+	// Vanish steps that did not confirm its deletion.
 	Waits int `json:"waits,omitempty"`
 	// Seen is the provider's last report. Its State is empty before the first one.
 	Seen wire.Instance `json:"seen"`
@@ -25,7 +26,7 @@ type Record struct {
 	Deleting bool `json:"deleting,omitempty"`
 	// Disowned means that the provider was asked to remove Fairlead's ownership metadata.
 	Disowned bool `json:"disowned,omitempty"`
-	// Marked means that removing the metadata failed.
+	// Marked means that removing the ownership metadata failed, so the instance may still have it.
 	Marked bool `json:"marked,omitempty"`
 	// Prepared means that Prepare has succeeded. PreparedWith is the hash of the provider's settings at that
 	// time.
@@ -84,7 +85,8 @@ func (r *Record) observe(i wire.Instance) {
 	}
 }
 
-// providerMissing reports whether r's provider is missing from the providers file.
+// providerMissing reports whether r's provider is missing from the providers file. The claim has that
+// information only while the Proxy is being deleted; otherwise the result is false.
 func (s *State) providerMissing(r *Record, want wire.Claim) bool {
 	return slices.Contains(want.Unserved, r.Provider)
 }
@@ -117,7 +119,8 @@ func (s *State) find(e wire.Entry) *Record {
 	return nil
 }
 
-// drop removes e from the ledger. An unexpected loss counts against the creation budget.
+// drop removes e from the ledger. If the instance had stopped, vanished or become unresponsive, it counts
+// against the creation budget.
 func (s *State) drop(e wire.Entry, now time.Time) {
 	if r := s.find(e); r != nil && !r.Vacant && (r.Unresponsive || r.Seen.State == wire.StateStopped || r.Seen.State == wire.StateGone) {
 		s.recordLoss(now)
@@ -125,8 +128,8 @@ func (s *State) drop(e wire.Entry, now time.Time) {
 	s.Ledger = slices.DeleteFunc(s.Ledger, func(r Record) bool { return r.Same(e) })
 }
 
-// vanished applies the result of waiting for r's deletion.
-func (s *State) vanished(r *Record, seen wire.Instance, now time.Time) {
+// recordVanish applies the result of a Vanish step, which waits for r's deletion.
+func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 	switch {
 	case seen.State == wire.StateGone:
 		entry, retained := r.Entry, seen.Retains && !r.Purged && !s.v4()
@@ -144,7 +147,8 @@ func (s *State) vanished(r *Record, seen wire.Instance, now time.Time) {
 	}
 }
 
-// enter adds or renews e in the in-memory ledger. The entry must be published before its Create may run.
+// enter adds or renews e in the in-memory ledger. Adding an entry discards the previous instance's probe
+// result, drain and suspected ban. The entry must be published before its Create may run.
 func (s *State) enter(e wire.Entry, want wire.Claim) {
 	if r := s.find(e); r != nil {
 		r.Entry, r.Fresh = e, !e.AttemptUntil.IsZero()

@@ -14,7 +14,7 @@ import (
 func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
-		ScheduleToCloseTimeout: claimWindow,
+		ScheduleToCloseTimeout: objectWindow,
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: 200 * time.Millisecond, BackoffCoefficient: 2, MaximumInterval: 30 * time.Second},
 		Summary:                summary,
 	})
@@ -51,8 +51,9 @@ func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Dura
 	})
 }
 
-// withCallOptions configures a provider call. A first call fails within minutes, so that the status can report
-// the error. The call is then repeated with Step.Quiet set, and retries for up to a day.
+// withCallOptions configures a provider call. A first call gives up after a few failed attempts, so that the
+// status can report the error. The call is then repeated with Step.Quiet set, and retries for up to a day.
+// Prepare, Settle and Vanish may take up to a day even on the first call. Disown is not repeated.
 func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 	o := workflow.ActivityOptions{
 		TaskQueue:              wire.ProviderQueue(s.Entry.Provider),

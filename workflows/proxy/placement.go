@@ -26,9 +26,9 @@ type rejection struct {
 	RetryAt time.Time `json:"retryAt"`
 }
 
-// recordRejection handles a failed Prepare or Create that an activity retry cannot fix, because the retry needs
-// a new insert operation or another place. It reports whether it recorded a rejection, which schedules that
-// retry.
+// recordRejection records a rejection if a failed Prepare or Create needs a new insert operation or another
+// place. An activity retry can provide neither, so decideRejected schedules the next attempt. recordRejection
+// returns false for any other failure.
 func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	r := s.find(step.Entry)
 	delay := min(firstInsertRetry<<min(max(r.InsertNumber, 0), 6), placeRetry)
@@ -99,8 +99,9 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 	return v, true
 }
 
-// decideNew adds the next instance to the ledger. vacant is the record of a deleted instance whose retained
-// resources the new instance inherits, or nil.
+// decideNew adds the next instance to the ledger, or waits if the creation budget is used up. vacant is the
+// record of a deleted instance, or nil. The new instance takes that record's place and inherits its retained
+// resources.
 func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision {
 	if until := s.budgetUntil(now); until.After(now) {
 		return decideBudget(s, until)

@@ -7,8 +7,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// How long a Create may be retried: createWindow for a first call, and quietWindow for a call with Step.Quiet
-// set.
+// How long a provider call may take, including its retries. createWindow applies to a first Create, Get or
+// Delete. quietWindow applies to a call with Step.Quiet set, and to every Prepare, Settle and Vanish.
 const (
 	createWindow = 3 * time.Minute
 	quietWindow  = 24 * time.Hour
@@ -110,7 +110,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
 	case v.step.Kind == Delete && s.providerMissing(r, want): // only before Delete: if a Delete was accepted, some worker serves the provider
 		v.reason = wire.ReasonUnavailable
-		v.msg = s.message(msgUnserved, r.Name, r.Provider)
+		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true
 	}
 	return v

@@ -15,7 +15,7 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 		return decision{wire.PhaseFailed, wire.ReasonPermanent, s.Trouble.message(), Step{Kind: Park}}
 	}
 	if r := s.otherRecord(cur); r != nil {
-		return withProviderError(s, retire(s, want, r, now, cause{msg: s.message(msgMoved, r.Name, location(r.Entry))}))
+		return withProviderError(s, retire(s, want, r, now, cause{msg: s.message(msgPlacementChanged, r.Name, location(r.Entry))}))
 	}
 	if cur == nil || cur.Vacant {
 		return decideNew(s, want, cur, now)
@@ -135,8 +135,8 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	}
 }
 
-// removalStep returns the next step to delete an instance and confirm that it is gone. Only one Delete is in
-// flight at a time.
+// removalStep returns the next step to remove an instance: Delete, and then Vanish once the provider has
+// accepted the deletion. An Unused entry has no instance, so its only step is Forget.
 func removalStep(s State, r *Record) Step {
 	if r.Unused {
 		return step(s, Forget, r)

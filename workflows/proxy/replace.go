@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The creation budget limits how often unexpectedly lost instances are recreated. If instances are lost more
-// often than that, the cause is persistent and recreating them does not help.
+// The creation budget delays the next instance after more than maxRecreations were lost unexpectedly within
+// recreationWindow. So many losses have a persistent cause, which recreating the instance does not fix.
 const (
 	maxRecreations   = 5
 	recreationWindow = time.Hour
@@ -27,7 +27,7 @@ type cause struct {
 func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (why cause, due bool) {
 	switch {
 	case cur.Hash != want.Hash:
-		return cause{msg: s.message(msgChanged)}, true
+		return cause{msg: s.message(msgSpecChanged)}, true
 	case want.Replace != "" && want.Replace != s.ReplaceSeen:
 		return s.requestedCause(want), true
 	case cur.Seen.State == wire.StateStopped && cur.Waits == 0:
@@ -123,6 +123,6 @@ func (s *State) budgetUntil(now time.Time) time.Time {
 }
 
 func decideBudget(s State, until time.Time) decision {
-	msg := s.message(msgBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
+	msg := s.message(msgCreationBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
 	return decision{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: Rest, Until: until}}
 }

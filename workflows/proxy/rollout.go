@@ -68,9 +68,10 @@ func (s *State) trackDead(now time.Time) {
 	}
 }
 
-// unresponsive reports whether replacement.unhealthyAfter has expired for cur. It returns false while a Get is
-// pending, because the Get may show that the host is down. Such an instance must be restarted when the host
-// returns, and must not count against maxUnavailable until then.
+// unresponsive reports whether replacement.unhealthyAfter has expired for cur. Until a replacement has started,
+// it returns false while a Get is pending, because the Get may show that the instance's host is down. In that
+// case the instance is restarted when the host returns, and must not count against maxUnavailable in the
+// meantime.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
 	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing

@@ -9,14 +9,15 @@ import (
 const (
 	// minAddressTimeout is the least time that an instance gets to obtain an address.
 	minAddressTimeout = 10 * time.Minute
-	// maxUnproven is the number of consecutive instances that never pass a probe after which replacement stops.
-	// It allows one replacement, because a boot can fail by chance. A second failure points to the
+	// maxUnproven stops the replacement of unresponsive instances once this many in a row have never passed a
+	// probe. It allows one replacement, because a boot can fail by chance. A second failure points to the
 	// configuration, such as a firewall rule.
 	maxUnproven = 2
 )
 
-// replacementFutile reports whether a new instance would probably fail like the current one. It returns false
-// in the Replacing phase, so that a replacement that has started is finished.
+// replacementFutile reports whether a new instance would probably fail like the current one. That is the case
+// after maxUnproven instances have never passed a probe, or after one if no pool member with the same revision
+// is healthy. It returns false in the Replacing phase, so that a replacement that has started is finished.
 func (s *State) replacementFutile(want wire.Claim) bool {
 	return s.v6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
@@ -44,8 +45,8 @@ func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.
 	return v
 }
 
-// created applies the result of a successful Create.
-func (s *State) created(r *Record, seen wire.Instance, now time.Time) {
+// recordCreate applies the result of a successful Create.
+func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 	r.Fresh, s.Rejections = false, nil
 	if !s.DeadSince.IsZero() { // A restarted instance needs time to boot.
 		s.DeadSince = now

@@ -24,7 +24,7 @@ type Input struct {
 }
 
 // State is carried from run to run. The essential parts can be recovered from the Proxy and the provider, so
-// terminating the workflow loses nothing.
+// terminating the workflow leaks no instance.
 type State struct {
 	// Version is the plan version of this run.
 	Version   int    `json:"version"`
@@ -113,8 +113,8 @@ func (s *State) paused(want wire.Claim) bool {
 // Proxy's status, so that no instance known to either is lost.
 func (s *State) merge(c wire.Claim, now time.Time) {
 	s.ClusterID = cmp.Or(c.Origin, s.ClusterID, c.ClusterID)
-	// Ignore an object in another cluster, unless it records its origin. In that case the object is known to be
-	// this workflow's, and its ledger must be retained.
+	// Ignore a claim from another cluster, unless the Proxy records the cluster that owns its instances
+	// (Origin). Such a Proxy is known to be this workflow's, so its ledger must be retained.
 	if c.Gone || c.ClusterID != s.ClusterID && c.Origin == "" {
 		return
 	}
@@ -153,7 +153,8 @@ func (s *State) noteEndpoint(e wire.Endpoint) {
 func (s *State) noteEdits(c wire.Claim) {
 	edited := c.Inputs != s.Stored.ObservedInputs
 	if edited {
-		// The edit may have removed the cause of these failures.
+		// The edit may have removed the cause of these failures. Unproven stays at 1 if the current instance
+		// has not passed a probe.
 		s.Recreations, s.Unproven = nil, min(s.Unproven, 1)
 	}
 	if edited || s.Trouble != nil && s.Trouble.Config != c.ProviderConfig {
@@ -229,7 +230,8 @@ func (s *State) healthOf(incarnation int64) *wire.Health {
 	return s.Health
 }
 
-// recordHealth stores a probe result. It ignores one that is not for the newest instance, and returns false.
+// recordHealth stores a probe result, and requests a Get if the probe failed conclusively. If the result is not
+// for the newest instance, recordHealth ignores it and returns false.
 func (s *State) recordHealth(h wire.Health) bool {
 	var incarnation int64
 	if n := newest(s.entries()); n != nil {

@@ -51,7 +51,9 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 	return status
 }
 
-// endpoint returns the endpoint of an External proxy, or nil for a managed one.
+// endpoint returns the External endpoint to show in the status, or nil to show a managed instance instead.
+// After a change to External mode, the old instance is still shown while it drains. A paused Proxy keeps the
+// address that is already published.
 func (s *State) endpoint(want wire.Claim, v decision, cur *Record) *wire.Endpoint {
 	switch {
 	case v.phase == wire.PhaseDraining, s.paused(want) && cur != nil:
@@ -118,10 +120,11 @@ func healthy(h *wire.Health) wire.Condition {
 	return c
 }
 
-// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. If Provisioned
-// has a reason other than Created or ExternalEndpoint, such as a wait, Ready repeats that reason. The exception
-// is a ban, over which a probe that has not passed takes precedence. A draining proxy is not Ready, because it
-// accepts no new leases.
+// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. Ready is true
+// if both are true, unless the proxy is draining and so accepts no new leases.
+//
+// Ready copies Provisioned's reason if that is anything other than Created or ExternalEndpoint. The exception
+// is a banned proxy that is still in service: unless Healthy is true, Ready copies Healthy's reason.
 func (s *State) ready(phase string, prov, health wire.Condition) wire.Condition {
 	notable := prov.Reason != wire.ReasonCreated && prov.Reason != wire.ReasonExternal
 	bans := prov.Reason == wire.ReasonBanned || prov.Reason == wire.ReasonSameAddress
@@ -168,8 +171,9 @@ func condition(cs []wire.Condition, t string) *wire.Condition {
 	return nil
 }
 
-// equal compares two statuses, ignoring Sequence and the wording of messages. Times are compared as instants,
-// because they come back from the API server in a different time zone.
+// equal compares two statuses. It ignores Sequence, the conditions' transition times, and the messages that
+// withoutWording clears. Other times are compared as instants, because they come back from the API server in a
+// different time zone.
 func equal(a, b wire.ProxyStatus) bool {
 	a.Conditions, b.Conditions = withoutWording(a), withoutWording(b)
 	if !slices.EqualFunc(a.Ledger, b.Ledger, sameEntry) || !slices.EqualFunc(a.Recreations, b.Recreations, time.Time.Equal) || !slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) || !a.ProbedAt.Equal(b.ProbedAt) {
@@ -181,8 +185,8 @@ func equal(a, b wire.ProxyStatus) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// withoutWording returns the conditions of s. If MessageHash is set, it clears the messages that the hash is
-// compared in place of.
+// withoutWording returns a copy of the conditions of s. If MessageHash is set, it clears the messages of
+// Provisioned and Ready, so that equal compares the hash instead.
 func withoutWording(s wire.ProxyStatus) []wire.Condition {
 	conditions := slices.Clone(s.Conditions)
 	for i := range conditions {

@@ -27,11 +27,12 @@ const (
 	Create StepKind = "Create"
 	// Get reads the instance's state once.
 	Get StepKind = "Get"
-	// Settle waits until the instance is running, stopped or gone.
+	// Settle waits until the instance is neither Provisioning nor Unknown. It may end earlier; see waitInterval
+	// and Step.Until.
 	Settle StepKind = "Settle"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
-	// Vanish waits until the provider confirms that the instance is gone.
+	// Vanish waits until the provider confirms that the instance is gone. It may end earlier; see waitInterval.
 	Vanish StepKind = "Vanish"
 	// Drain waits for the instance's last lease to end, at most until Step.Until.
 	Drain StepKind = "Drain"

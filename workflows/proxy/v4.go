@@ -18,8 +18,9 @@ func (s *State) v4() bool { return s.Version <= oldestVersion }
 // worked, and gives up a banned static address.
 func (s *State) v6() bool { return s.Version >= 6 }
 
-// upgrade moves a run that was idle during a Fairlead upgrade to the current plan version when it wakes.
-// Otherwise its first reconcile would ignore the limits that newer versions added.
+// upgrade moves a run to the current plan version when the run wakes from idle. A run may have been idle since
+// before a Fairlead upgrade, and its first reconcile would otherwise ignore the limits that newer versions
+// added.
 func (r *run) upgrade(ctx workflow.Context) {
 	for r.upgradable && r.state.Version < Version {
 		if workflow.GetVersion(ctx, "plan-"+strconv.Itoa(r.state.Version+1), workflow.DefaultVersion, 1) != 1 {
@@ -33,31 +34,31 @@ func (r *run) upgrade(ctx workflow.Context) {
 // wordingV4 holds the messages of plan version 4. It must not be edited, because that version compares message
 // text to decide whether to publish.
 var wordingV4 = map[messageID]string{
-	msgWrongCluster:   "this object was managed in cluster %[1]s, this is %[2]s; if that one is no more, fairlead worker --cluster-id=%[1]s takes its proxies over",
-	msgDeleting:       "deleting %s",
-	msgUnserved:       "%s cannot be deleted: the providers file does not have %s; put it back, or abandon the instance by annotation " + wire.AnnotationSkipCleanup,
-	msgPaused:         "paused by annotation " + wire.AnnotationPaused,
-	msgExternal:       "%s goes: the proxy is External now",
-	msgMoved:          "%s at %s goes: the proxy lives elsewhere now",
-	msgChanged:        "the spec or a Secret changed",
-	msgDeletingOld:    "the former instance is being deleted",
-	msgCreateInFlight: "an attempt to create it may still run until %s UTC",
-	msgStillExists:    "the instance is still there: %s",
-	msgCreating:       "creating %s at %s",
-	msgStopped:        "the instance stopped: %s",
-	msgVanished:       "the instance vanished",
-	msgChecking:       "looking at %s",
-	msgAbandoning:     "abandoning by annotation " + wire.AnnotationSkipCleanup,
-	msgBudget:         "%s instances were lost within an hour; the next is made at %s UTC, or at once after an edit or a new value of annotation " + wire.AnnotationReplace,
-	msgMaxAge:         "older than replacement.maxAge",
-	msgRequested:      "asked for by annotation " + wire.AnnotationReplace,
-	msgBanReports:     "banned: %s reports within %s",
-	msgBanned:         "%s was %s",
-	msgBannedAgain:    "the provider gave %s again, %s",
-	msgSameAddress:    "the provider gives the same address again: %s, %s; it was replaced %s times, a new value of annotation " + wire.AnnotationReplace + " tries again",
-	msgExternalBanned: "%s was %s, at %s UTC; only who runs it can give it another address",
-	msgNoWorker:       "no worker serves provider %s: is it in the providers file?",
-	msgTimeout:        "%s of %s at %s did not answer in time",
+	msgWrongCluster:     "this object was managed in cluster %[1]s, this is %[2]s; if that one is no more, fairlead worker --cluster-id=%[1]s takes its proxies over",
+	msgDeleting:         "deleting %s",
+	msgProviderMissing:  "%s cannot be deleted: the providers file does not have %s; put it back, or abandon the instance by annotation " + wire.AnnotationSkipCleanup,
+	msgPaused:           "paused by annotation " + wire.AnnotationPaused,
+	msgExternal:         "%s goes: the proxy is External now",
+	msgPlacementChanged: "%s at %s goes: the proxy lives elsewhere now",
+	msgSpecChanged:      "the spec or a Secret changed",
+	msgDeletingOld:      "the former instance is being deleted",
+	msgCreateInFlight:   "an attempt to create it may still run until %s UTC",
+	msgStillExists:      "the instance is still there: %s",
+	msgCreating:         "creating %s at %s",
+	msgStopped:          "the instance stopped: %s",
+	msgVanished:         "the instance vanished",
+	msgChecking:         "looking at %s",
+	msgAbandoning:       "abandoning by annotation " + wire.AnnotationSkipCleanup,
+	msgCreationBudget:   "%s instances were lost within an hour; the next is made at %s UTC, or at once after an edit or a new value of annotation " + wire.AnnotationReplace,
+	msgMaxAge:           "older than replacement.maxAge",
+	msgRequested:        "asked for by annotation " + wire.AnnotationReplace,
+	msgBanReports:       "banned: %s reports within %s",
+	msgBanned:           "%s was %s",
+	msgBannedAgain:      "the provider gave %s again, %s",
+	msgSameAddress:      "the provider gives the same address again: %s, %s; it was replaced %s times, a new value of annotation " + wire.AnnotationReplace + " tries again",
+	msgExternalBanned:   "%s was %s, at %s UTC; only who runs it can give it another address",
+	msgNoWorker:         "no worker serves provider %s: is it in the providers file?",
+	msgTimeout:          "%s of %s at %s did not answer in time",
 }
 
 // publishedCauseV4 recovers the cause of a replacement from the stored message.

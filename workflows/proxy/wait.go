@@ -32,7 +32,8 @@ func (r *run) drain(ctx workflow.Context, s Step) error {
 	return r.sleepUntil(ctx, s.Until, "wait for the drain timeout")
 }
 
-// bansWindow is how long an unresponsive API is queried for ban reports.
+// bansWindow limits how long the query for ban reports is retried, for example while the API is unavailable or
+// still has the proxy's previous address.
 const bansWindow = 5 * time.Minute
 
 // countBans queries the API for the address's ban reports. A signal interrupts the query, which resumes after

@@ -66,7 +66,8 @@ type run struct {
 	claimedBy string
 	// superseded is true if an activity has failed with wire.FailureSuperseded since the last published status.
 	superseded bool
-	// upgradable is true if the run started idle and has not reconciled yet.
+	// upgradable is true if the run started idle, with an input version of at least oldestVersion, and has not
+	// reconciled yet.
 	upgradable bool
 }
 
@@ -226,8 +227,8 @@ func (r *run) release(ctx workflow.Context) error {
 	return r.reclaim(ctx, err)
 }
 
-// reclaim schedules a new claim after an activity on the Proxy object has exhausted its retries or was
-// superseded. It returns an error only if the workflow is cancelled.
+// reclaim schedules a new claim if err is not nil. It handles any failed activity on the Proxy object, and a
+// superseded provider call. It returns an error only if the workflow is cancelled.
 func (r *run) reclaim(ctx workflow.Context, err error) error {
 	if err == nil {
 		return nil

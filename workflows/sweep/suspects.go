@@ -10,32 +10,34 @@ import (
 type confirmation struct {
 	// orphans counts the suspects that both sweeps found.
 	orphans int
-	// kill lists the orphans to delete now.
-	kill []wire.Suspect
+	// toDelete lists the orphans to delete now.
+	toDelete []wire.Suspect
 	// suspects are passed to the next sweep.
 	suspects []wire.Suspect
 }
 
-// confirmSuspects treats the previous suspects that the current sweep found again as orphans, and selects as
-// many for deletion as the kill budget allows. A selected orphan is not passed on as a suspect, so it must be
-// confirmed again before another attempt. This keeps undeletable orphans from using up the budget of every
-// sweep.
+// confirmSuspects treats an instance as an orphan if both sweeps suspect it, and selects up to
+// current.KillBudget orphans for deletion. A partial sweep confirms nothing and passes the previous suspects
+// on.
+//
+// A selected orphan is not passed on as a suspect, so it must be confirmed again before another attempt. This
+// keeps undeletable orphans from using up the budget of every sweep.
 func confirmSuspects(previous []wire.Suspect, current wire.Sweep) confirmation {
 	if current.Partial {
 		return confirmation{suspects: wire.BoundSuspects(previous)}
 	}
-	var v confirmation
+	var confirmed confirmation
 	for _, s := range wire.BoundSuspects(current.Suspects) {
 		if !slices.Contains(previous, s) {
-			v.suspects = append(v.suspects, s)
+			confirmed.suspects = append(confirmed.suspects, s)
 			continue
 		}
-		v.orphans++
-		if len(v.kill) < current.KillBudget {
-			v.kill = append(v.kill, s)
+		confirmed.orphans++
+		if len(confirmed.toDelete) < current.KillBudget {
+			confirmed.toDelete = append(confirmed.toDelete, s)
 		} else {
-			v.suspects = append(v.suspects, s)
+			confirmed.suspects = append(confirmed.suspects, s)
 		}
 	}
-	return v
+	return confirmed
 }

@@ -39,10 +39,10 @@ func Provider(ctx workflow.Context, in wire.SweepInput) (wire.SweepResult, error
 	if err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweep, in).Get(ctx, &current); err != nil {
 		return wire.SweepResult{}, err
 	}
-	v := confirmSuspects(previous, current)
-	result := wire.SweepResult{Sweep: current, Orphans: v.orphans}
-	result.Suspects = v.suspects
-	for _, s := range v.kill {
+	confirmed := confirmSuspects(previous, current)
+	result := wire.SweepResult{Sweep: current, Orphans: confirmed.orphans}
+	result.Suspects = confirmed.suspects
+	for _, s := range confirmed.toDelete {
 		outcome, err := deleteOrphan(ctx, in.Provider, s)
 		if err != nil {
 			return result, err
@@ -81,7 +81,8 @@ func deleteOrphan(ctx workflow.Context, provider string, s wire.Suspect) (string
 	return "deleted", nil
 }
 
-// Objects starts the workflows of objects that have none.
+// Objects starts a workflow for each Proxy that has none, and deletes the ProviderHealth objects of removed
+// providers.
 func Objects(ctx workflow.Context) (wire.ObjectSweepResult, error) {
 	var result wire.ObjectSweepResult
 	activityCtx := withOptions(ctx, wire.QueueMain, sweepTimeout, "find objects without a workflow")
@@ -89,7 +90,8 @@ func Objects(ctx workflow.Context) (wire.ObjectSweepResult, error) {
 	return result, err
 }
 
-// Addons checks all add-ons once, and signals those whose status is out of date.
+// Addons checks all add-ons once. It starts missing workflows, and signals the add-ons whose status is out of
+// date.
 func Addons(ctx workflow.Context) (wire.AddonSweepResult, error) {
 	var result wire.AddonSweepResult
 	activityCtx := withOptions(ctx, wire.QueueAddons, addonsTimeout, "check all add-ons")
