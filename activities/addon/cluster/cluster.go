@@ -55,7 +55,8 @@ func open(config *rest.Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	discoveryClient, err := discovery.NewDiscoveryClientForConfigAndClient(config, httpClient)
+	// Discovery gets its own HTTP client, with client-go's default timeout. httpClient has none, because it serves watches.
+	discoveryClient, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
 		return nil, err
 	}
