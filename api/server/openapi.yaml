@@ -617,7 +617,7 @@ components:
         error: {type: string, description: Machine-readable error code., examples: [unknown_lease]}
         message: {type: string, description: The cause and the remedy.}
         requestID: {type: string}
-        retryAfterSeconds: {type: integer, minimum: 1, description: Same as the Retry-After header.}
+        retryAfterSeconds: {type: integer, minimum: 1, description: Same as the Retry-After header. Some 503 responses set only the header.}
     OtherProblem:
       description: Any error other than no_match.
       allOf:
@@ -670,7 +670,7 @@ components:
           required: [cooldowns, bans]
           properties:
             cooldowns: {type: array, items: {$ref: "#/components/schemas/Cooldown"}, description: Sorted by end time.}
-            bans: {type: integer, description: Bans reported for this address within spec.replacement.bans.window; 0 if no limit is set.}
+            bans: {type: integer, description: Bans reported for this address within spec.replacement.bans.window. It stops at the limit; 0 if no limit is set.}
     Cooldown:
       type: object
       required: [target, result, until, strikes, trial]

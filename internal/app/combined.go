@@ -56,9 +56,12 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	return c
 }
 
-// Check validates the namespace, --only and gateway flags, so that a mistake in them is reported before any
-// server starts. The other flags are validated by Run.
-func (c *Combined) Check() error { return errors.Join(c.settings.manager.check(), c.gateway.check()) }
+// Check validates the flags, so that a mistake is reported before any state is deleted or any server starts. It
+// does not read the files that they name.
+func (c *Combined) Check() error {
+	s := &c.settings
+	return errors.Join(s.manager.check(), s.sweeps.check(), s.notify.check(), s.api.check(), c.gateway.check())
+}
 
 // Run runs the components until ctx is canceled.
 func (c *Combined) Run(ctx context.Context, env Environment) error {

@@ -3,9 +3,7 @@ package app
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 
@@ -49,8 +47,8 @@ func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 // withConsole serves the console in front of api.
 func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	s := r.console
-	if u, err := url.Parse(s.TemporalUI); s.TemporalUI != "" && (err != nil || u.Host == "") {
-		return nil, fmt.Errorf("--temporal-ui-url %q must be an http:// or https:// URL", s.TemporalUI)
+	if err := checkHTTPURL("temporal-ui-url", s.TemporalUI); err != nil {
+		return nil, err
 	}
 	if _, err := catalog.Load(s.CatalogFile); err != nil {
 		// A typo in the catalog must not stop leasing.
