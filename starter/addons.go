@@ -42,7 +42,8 @@ func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) e
 
 func addonKind(s *Signaller) kind[*addons.Addon] {
 	return kind[*addons.Addon]{
-		resend:    10 * time.Minute, // a backlog of a thousand add-ons takes minutes
+		// Do not repeat signals while the worker clears a backlog. A thousand add-ons take minutes.
+		resend:    10 * time.Minute,
 		name:      "Addon",
 		newObject: func() *addons.Addon { return &addons.Addon{} },
 		inputs:    addonInputs,

@@ -127,8 +127,8 @@ func (r *Repo) references(ctx context.Context) (names map[string]string, head pl
 	if all, err := s.refs.AllReferences(); err == nil && all[plumbing.HEAD] != nil {
 		head = all[plumbing.HEAD].Target()
 	}
-	// Cache this listing. Otherwise an Addon that is reconciled because of this commit could resolve its
-	// revision from an older one.
+	// Cache the listing. Otherwise an Addon that is reconciled because the caller saw a new commit could still
+	// resolve its revision from an older cached listing.
 	names = namesOf(s.refs)
 	r.reader.cacheListing(r.reader.cacheKey(r.location), listing{names, requested})
 	return names, head, nil

@@ -127,7 +127,7 @@ func (e *Engine) class(selector map[string]string, perTarget bool, target string
 		c.used = f.uses
 		return c
 	}
-	for n := 0; n < 2 && len(f.classes)-f.waitedClasses >= maxClasses; n++ { // evict up to two: the count exceeds the limit if many classes lose their waiters at once
+	for n := 0; n < 2 && len(f.classes)-f.classesWithWaiters >= maxClasses; n++ { // evict up to two: the count exceeds the limit if many classes lose their waiters at once
 		f.evictClass()
 	}
 	c := &class{

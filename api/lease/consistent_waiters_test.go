@@ -89,7 +89,7 @@ func (c *checker) lanes() {
 	for _, p := range c.fleet.proxies {
 		check(&p.waiting)
 	}
-	c.equal("classes waited in", waited, c.fleet.waitedClasses)
+	c.equal("classes waited in", waited, c.fleet.classesWithWaiters)
 }
 
 func (c *checker) cannotBeServed(what string, w *waiter, l *waitQueue) {

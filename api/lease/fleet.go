@@ -19,8 +19,8 @@ type fleet struct {
 	// placeholders counts, for each attribute name, the proxies that accept any value of it.
 	placeholders map[string]int
 	classes      map[string]*class
-	// waitedClasses counts the classes that have waiters.
-	waitedClasses int
+	// classesWithWaiters counts the classes that have waiters.
+	classesWithWaiters int
 	// uses is a logical clock for evicting the least recently used class.
 	uses uint64
 	// turns is the counter from which proxy.turn is assigned.
@@ -54,8 +54,8 @@ type proxy struct {
 	exclusive bool
 	// unconfirmed is set while the proxy is known only from the journal.
 	unconfirmed *unconfirmed
-	// setAside is scheduled for as long as Engine.SetAside excludes the proxy, and fires when the exclusion
-	// ends.
+	// setAside is the alarm that ends an exclusion by Engine.SetAside. The proxy is excluded while the alarm is
+	// scheduled.
 	setAside alarm
 	// cooldowns is indexed by target.
 	cooldowns map[string]*cooldown
@@ -94,7 +94,7 @@ func (c Candidate) matches(s map[string]string) bool {
 		switch k {
 		case schemesKey:
 			ok = slices.Contains(strings.Split(v, ","), c.Scheme)
-		case onlyKey:
+		case uidKey:
 			ok = c.UID == v
 		default:
 			ok = selector.MatchesEntry(k, v, c.Attributes, c.Placeholders)
@@ -112,8 +112,8 @@ func newProxy(c Candidate) *proxy {
 	return p
 }
 
-// add inserts p into the fleet's indexes and links it to the matching classes. Call it inside
-// Engine.updateProxy, which updates the counts of those classes.
+// add inserts p into the fleet's indexes and links it to the matching classes. Except while the journal is
+// loading, call it inside Engine.updateProxy, which updates the counts of those classes.
 func (f *fleet) add(p *proxy) {
 	f.proxies[p.UID] = p
 	for _, name := range p.Placeholders {
@@ -133,8 +133,8 @@ func (f *fleet) add(p *proxy) {
 	}
 }
 
-// remove deletes p from the fleet's indexes and unlinks it from its classes. Call it inside Engine.updateProxy,
-// which has already taken p out of the counts of those classes.
+// remove deletes p from the fleet's indexes and unlinks it from its classes. Except while the journal is loading,
+// call it inside Engine.updateProxy, which has already taken p out of the counts of those classes.
 func (f *fleet) remove(p *proxy) {
 	delete(f.proxies, p.UID)
 	for _, name := range p.Placeholders {

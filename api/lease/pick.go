@@ -13,8 +13,8 @@ import (
 // attribute names, so the key cannot collide with one.
 const schemesKey = "\x00schemes"
 
-// onlyKey is the selector entry that holds Request.Only.
-const onlyKey = "\x00only"
+// uidKey is the selector entry that holds Request.Only.
+const uidKey = "\x00only"
 
 // maxRotations limits the size of Engine.rotations. An evicted rotation restarts with the least recently leased
 // proxy.
@@ -36,7 +36,7 @@ func withOnly(selector map[string]string, uid string) map[string]string {
 	if uid == "" {
 		return selector
 	}
-	merged := map[string]string{onlyKey: uid}
+	merged := map[string]string{uidKey: uid}
 	maps.Copy(merged, selector)
 	return merged
 }

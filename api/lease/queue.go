@@ -59,7 +59,7 @@ func (e *Engine) enqueue(w *waiter, now instant) {
 
 // tooManySelectors reports whether queuing w would exceed maxWaitedClasses.
 func (e *Engine) tooManySelectors(w *waiter) bool {
-	return w.bound == nil && w.class.waiting.empty() && e.fleet.waitedClasses >= maxWaitedClasses
+	return w.bound == nil && w.class.waiting.empty() && e.fleet.classesWithWaiters >= maxWaitedClasses
 }
 
 // joinQueue adds w to its lane. A request bound to a proxy waits in that proxy's queue, so that it does not
@@ -70,7 +70,7 @@ func (e *Engine) joinQueue(w *waiter) {
 	case w.bound != nil:
 		w.queue = &w.bound.waiting
 	case w.queue.empty():
-		e.fleet.waitedClasses++
+		e.fleet.classesWithWaiters++
 	}
 	w.queue.lanesOf(w).add(w)
 }
@@ -79,7 +79,7 @@ func (e *Engine) joinQueue(w *waiter) {
 func (e *Engine) leaveQueue(w *waiter) {
 	w.queue.lanesOf(w).remove(w)
 	if w.queue == w.class.waiting && w.queue.empty() {
-		e.fleet.waitedClasses--
+		e.fleet.classesWithWaiters--
 	}
 	w.queue = nil
 }

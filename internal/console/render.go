@@ -96,7 +96,7 @@ func (r *request) show(name, title string, data any, problem error) error {
 		return err
 	}
 	p.Live, p.Version = template.HTML(out.String()), fmt.Sprintf("%.8x", sha256.Sum256(out.Bytes())) // #nosec G203 -- output of html/template
-	if r.isPoll() {
+	if r.isHTMX() {
 		if root = "poll"; r.Header.Get("Live-Version") == p.Version {
 			r.w.WriteHeader(http.StatusNoContent)
 			return nil

@@ -62,7 +62,7 @@ func (c *console) handle(h handler) http.HandlerFunc {
 		} else if err = h(r); err == nil {
 			return
 		}
-		if r.isPoll() && httpErrorOf(err).status == http.StatusNotFound {
+		if r.isHTMX() && httpErrorOf(err).status == http.StatusNotFound {
 			w.Header().Set("HX-Refresh", "true") // the object was deleted
 		}
 		if err := r.show("error", http.StatusText(httpErrorOf(err).status), nil, err); err != nil {
@@ -99,7 +99,8 @@ func (r *request) call(method, path string, body, result any) error {
 	r.console.API.ServeHTTP(reply, req)
 	if reply.status >= http.StatusBadRequest {
 		httpErr := &httpError{status: reply.status, Message: http.StatusText(reply.status)}
-		_ = json.Unmarshal(reply.Bytes(), httpErr) // the status text remains if it is not JSON
+		// If the body is not JSON, Message remains the status text.
+		_ = json.Unmarshal(reply.Bytes(), httpErr)
 		return httpErr
 	}
 	if result == nil {
@@ -128,7 +129,7 @@ func (r *request) act(method, subresource string, body any, notice string) error
 }
 
 func (r *request) redirect(path string) error {
-	if r.isPoll() {
+	if r.isHTMX() {
 		r.w.Header().Set("HX-Redirect", path)
 		return nil
 	}
@@ -136,7 +137,7 @@ func (r *request) redirect(path string) error {
 	return nil
 }
 
-func (r *request) isPoll() bool { return r.Header.Get("HX-Request") != "" }
+func (r *request) isHTMX() bool { return r.Header.Get("HX-Request") != "" }
 
 // recorder buffers a response of the API.
 type recorder struct {

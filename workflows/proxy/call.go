@@ -162,7 +162,7 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 // recordFailure records a provider failure in the state, so that Next reports it and decides whether to retry.
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.providerConfig
-	if (s.Kind == Prepare || s.Kind == Create) && !r.state.v4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
+	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
 		// Read the Proxy again before the entry is dropped as unused: if this run is the result of a reset, the
 		// original run may have sent a Create for it.
 		r.dirty = r.dirty || s.Kind == Prepare
@@ -224,7 +224,7 @@ func (s *State) classifyFailure(step Step, err error) Trouble {
 	case errors.As(err, &app):
 		class, msg.text = app.Type(), app.Message()
 	}
-	if s.v4() {
+	if s.planAtMost4() {
 		msg.key = ""
 	}
 	return Trouble{Type: class, Message: msg.text, Key: msg.key}

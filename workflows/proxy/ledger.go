@@ -132,7 +132,7 @@ func (s *State) drop(e wire.Entry, now time.Time) {
 func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 	switch {
 	case seen.State == wire.StateGone:
-		entry, retained := r.Entry, seen.Retains && !r.Purged && !s.v4()
+		entry, retained := r.Entry, seen.Retains && !r.Purged && !s.planAtMost4()
 		s.drop(entry, now)
 		if retained {
 			entry.AttemptUntil = time.Time{}
@@ -160,7 +160,7 @@ func (s *State) enter(e wire.Entry, want wire.Claim) {
 		return r.Vacant && r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
 	})
 	inherits := len(s.Ledger) < before
-	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits && !s.v4()})
+	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits && !s.planAtMost4()})
 	s.DeadSince = time.Time{}
 	s.Health, s.Drain, s.Suspicion, s.ReplaceSeen = nil, nil, nil, want.Replace
 }

@@ -92,7 +92,7 @@ var wording = map[messageID]string{
 // caller overrides the key.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
-	if s.v4() {
+	if s.planAtMost4() {
 		format = wordingV4[id]
 	}
 	values := make([]any, len(args))

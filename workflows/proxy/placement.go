@@ -12,7 +12,8 @@ const (
 	// placeRetry is the delay before a place (a zone or host) that had no capacity is tried again. It limits a
 	// Proxy to 12 insert operations an hour there.
 	placeRetry = 5 * time.Minute
-	// prepareRetry is how long other places are preferred to one where Prepare failed.
+	// prepareRetry is the delay before a place is tried again after Prepare failed there with a transient error.
+	// Other places are tried in the meantime.
 	prepareRetry = time.Minute
 	// firstInsertRetry is the delay after an insert operation fails for a reason other than capacity. It
 	// doubles up to placeRetry.
@@ -26,9 +27,10 @@ type rejection struct {
 	RetryAt time.Time `json:"retryAt"`
 }
 
-// recordRejection records a rejection if a failed Prepare or Create needs a new insert operation or another
-// place. An activity retry can provide neither, so decideRejected schedules the next attempt. recordRejection
-// returns false for any other failure.
+// recordRejection handles a failed Prepare or Create that an activity retry cannot fix, because the next attempt
+// needs a new insert operation or another place. It records a rejection for decideRejected and returns true; for
+// any other failure it returns false. After a failed insert, it always increments InsertNumber and removes
+// FailureInsertPrefix from t.Type.
 func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	r := s.find(step.Entry)
 	delay := min(firstInsertRetry<<min(max(r.InsertNumber, 0), 6), placeRetry)
@@ -71,7 +73,7 @@ func (s *State) bestPlace(want wire.Claim) string {
 // movable reports whether cur may be created elsewhere. An instance that exists,
 // such as a halted one, stays where it is.
 func (s *State) movable(want wire.Claim, cur *Record) bool {
-	return !s.v4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
+	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }
 
 // decideRejected waits for the next retry, or gives up a place that is full or
@@ -99,9 +101,9 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 	return v, true
 }
 
-// decideNew adds the next instance to the ledger, or waits if the creation budget is used up. vacant is the
-// record of a deleted instance, or nil. The new instance takes that record's place and inherits its retained
-// resources.
+// decideNew adds the next instance to the ledger, or waits if the creation budget is used up. vacant is the record
+// of a deleted instance, or nil. If it is set, the new instance is created in vacant.Place and inherits the
+// retained resources.
 func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision {
 	if until := s.budgetUntil(now); until.After(now) {
 		return decideBudget(s, until)
@@ -111,5 +113,5 @@ func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision
 	if vacant != nil {
 		e.Place = vacant.Place
 	}
-	return decision{step: Step{Kind: Enter, Entry: renewed(e, s.Trouble != nil, now)}}
+	return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(e, s.Trouble != nil, now)}}
 }

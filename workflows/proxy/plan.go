@@ -151,8 +151,8 @@ func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	return decideEndpoint(s, want, now)
 }
 
-// renewed returns e with a deadline that allows another Create.
-func renewed(e wire.Entry, quiet bool, now time.Time) wire.Entry {
+// withAttemptDeadline returns e with a deadline that allows another Create.
+func withAttemptDeadline(e wire.Entry, quiet bool, now time.Time) wire.Entry {
 	e.AttemptUntil = now.Add(window(quiet) + wire.AttemptSlack).Truncate(time.Second)
 	return e
 }

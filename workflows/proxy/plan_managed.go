@@ -24,8 +24,8 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 		return withProviderError(s, v)
 	}
 	v := decideCurrent(s, want, cur, now)
-	banned := s.v6() && v.reason == wire.ReasonBanned // Do not retain a banned address for the replacement.
-	v.step.Retain = v.step.Kind == Delete && !s.v4() && !banned
+	banned := s.planAtLeast6() && v.reason == wire.ReasonBanned // Do not retain a banned address for the replacement.
+	v.step.Retain = v.step.Kind == Delete && !s.planAtMost4() && !banned
 	return withProviderError(s, v)
 }
 
@@ -53,13 +53,13 @@ func decideProblem(s State, cur *Record, p *wire.Problem) decision {
 func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	why, due := s.replacementCause(want, cur, now)
 	switch {
-	case cur.Deleting && s.v4():
+	case cur.Deleting && s.planAtMost4():
 		return retire(s, want, cur, now, s.publishedCauseV4())
 	case cur.Deleting:
 		return retire(s, want, cur, now, why)
 	case hashVersion(cur.Hash) != hashVersion(want.Hash):
 		// The hashes are not comparable. Create will find the instance and adopt it.
-		adopted := renewed(cur.Entry, s.Trouble != nil, now)
+		adopted := withAttemptDeadline(cur.Entry, s.Trouble != nil, now)
 		adopted.Hash = want.Hash
 		return decision{step: Step{Kind: Enter, Entry: adopted}}
 	case due:
@@ -95,7 +95,7 @@ func (s *State) attemptUntil(r *Record) time.Time {
 func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
 	v.step.Movable = s.movable(want, cur)
-	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && !s.v4() {
+	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && !s.planAtMost4() {
 		v.step.Kind = Prepare
 	}
 	if last := s.rejectionAt(cur.Place); !last.RetryAt.IsZero() { // Keep showing the error during a retry.
@@ -105,7 +105,7 @@ func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision
 		v.phase = healthPhase(s.healthOf(cur.Incarnation))
 	}
 	if cur.AttemptUntil.Sub(now) < window(v.step.Quiet) {
-		return decision{step: Step{Kind: Enter, Entry: renewed(cur.Entry, v.step.Quiet, now)}}
+		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, v.step.Quiet, now)}}
 	}
 	return v
 }
@@ -120,10 +120,10 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	case wire.StateStopped:
 		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgStopped, cur.Seen.Message), removalStep(s, cur)}
 	case wire.StateHalted:
-		return decision{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
+		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 	case wire.StateGone:
 		if cur.AttemptUntil.After(now) { // A lost Create may still succeed. Repeating it with the same name yields the same instance.
-			return decision{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
+			return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 		}
 		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
 	default:

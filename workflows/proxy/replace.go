@@ -52,7 +52,7 @@ func (s *State) requestedCause(want wire.Claim) cause {
 		return cause{msg: s.message(msgBanned, b.address, b.summary), banned: true}
 	case strings.HasPrefix(want.Replace, wire.MaxAgePrefix):
 		return cause{msg: s.message(msgMaxAge)}
-	case want.ReplaceBy != "" && !s.v4():
+	case want.ReplaceBy != "" && !s.planAtMost4():
 		msg = s.message(msgRequestedBy, want.ReplaceBy)
 	}
 	if _, reason, found := strings.Cut(want.Replace, " "); found {

@@ -22,7 +22,7 @@ type turn struct {
 // fleet unresponsive at once.
 func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	started := s.Stored.Phase == wire.PhaseDraining || s.Stored.Phase == wire.PhaseReplacing || s.Turn == turn{s.Stored.Sequence, true}
-	if s.v4() || !want.Rolling || started || !s.serving(r) {
+	if s.planAtMost4() || !want.Rolling || started || !s.serving(r) {
 		return false
 	}
 	h := s.healthOf(r.Incarnation)
@@ -80,7 +80,7 @@ func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 
 // unhealthyDeadline returns when replacement.unhealthyAfter expires, or zero.
 func (s *State) unhealthyDeadline(want wire.Claim) time.Time {
-	if s.v4() || want.UnhealthyAfter <= 0 || s.DeadSince.IsZero() {
+	if s.planAtMost4() || want.UnhealthyAfter <= 0 || s.DeadSince.IsZero() {
 		return time.Time{}
 	}
 	return s.DeadSince.Add(want.UnhealthyAfter)

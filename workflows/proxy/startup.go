@@ -19,7 +19,7 @@ const (
 // after maxUnproven instances have never passed a probe, or after one if no pool member with the same revision
 // is healthy. It returns false in the Replacing phase, so that a replacement that has started is finished.
 func (s *State) replacementFutile(want wire.Claim) bool {
-	return s.v6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
+	return s.planAtLeast6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
 
 // withDeadline limits the wait in v, so that it ends when the instance has been unresponsive or without an
@@ -38,9 +38,9 @@ func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.
 	case s.replacementFutile(want) && !deadline.After(now):
 		v.reason, v.msg = wire.ReasonNeverHealthy, s.message(msgNeverHealthy)
 	case v.step.Kind == Park:
-		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.v6()}
+		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.planAtLeast6()}
 	default:
-		v.step.Until, v.step.Deadline = deadline, s.v6()
+		v.step.Until, v.step.Deadline = deadline, s.planAtLeast6()
 	}
 	return v
 }
@@ -51,16 +51,16 @@ func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 	if !s.DeadSince.IsZero() { // A restarted instance needs time to boot.
 		s.DeadSince = now
 	}
-	if s.v6() && r.Seen.State == "" && s.Health == nil { // Count only a new instance, not one that was restarted or adopted.
+	if s.planAtLeast6() && r.Seen.State == "" && s.Health == nil { // Count only a new instance, not one that was restarted or adopted.
 		s.Unproven++
 	}
 	r.observe(seen)
 	r.trackBoot(now)
 }
 
-// unprovenFor returns the value of status.unprovenInstances.
-func (s *State) unprovenFor(want wire.Claim) int32 {
-	if !s.v6() || want.External {
+// unprovenCount returns the value of status.unprovenInstances.
+func (s *State) unprovenCount(want wire.Claim) int32 {
+	if !s.planAtLeast6() || want.External {
 		return 0
 	}
 	return s.Unproven
@@ -76,7 +76,7 @@ func (r *Record) trackBoot(now time.Time) {
 
 // addressDeadline returns when r must have an address, or zero if it is not waiting for one.
 func (s *State) addressDeadline(want wire.Claim, r *Record) time.Time {
-	if !s.v6() || r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
+	if !s.planAtLeast6() || r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
 		return time.Time{}
 	}
 	return r.BootingSince.Add(addressTimeout(want))

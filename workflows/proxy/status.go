@@ -20,9 +20,9 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 		ObservedReplace:    s.ReplaceSeen,
 		Ledger:             s.entries(),
 		Recreations:        s.Recreations,
-		Unproven:           s.unprovenFor(want),
+		Unproven:           s.unprovenCount(want),
 	}
-	if !s.v4() {
+	if !s.planAtMost4() {
 		status.MessageHash, status.InstanceUID = v.msg.key, want.InstanceUID
 	}
 	var health *wire.Health

@@ -12,11 +12,11 @@ import (
 // oldestVersion is the plan version of release 0.1.0. A run whose input has a lower version uses this one.
 const oldestVersion = 4
 
-func (s *State) v4() bool { return s.Version <= oldestVersion }
+func (s *State) planAtMost4() bool { return s.Version <= oldestVersion }
 
-// v6 reports whether the run follows plan version 6 or later. Such a run stops replacing instances that never
+// planAtLeast6 reports whether the run follows plan version 6 or later. Such a run stops replacing instances that never
 // worked, and gives up a banned static address.
-func (s *State) v6() bool { return s.Version >= 6 }
+func (s *State) planAtLeast6() bool { return s.Version >= 6 }
 
 // upgrade moves a run to the current plan version when the run wakes from idle. A run may have been idle since
 // before a Fairlead upgrade, and its first reconcile would otherwise ignore the limits that newer versions

@@ -1,5 +1,5 @@
-// Package cluster provides Kubernetes clients and cached API discovery under the add-on
-// service account.
+// Package cluster provides Kubernetes clients and cached API discovery for add-ons. The clients can impersonate
+// the add-on service account.
 package cluster
 
 import (
@@ -33,8 +33,8 @@ type Cluster struct {
 	core      typed.CoreV1Interface
 }
 
-// Open returns clients that impersonate identity, or use config's own identity if that is empty. For a service
-// account (system:serviceaccount:NAMESPACE:NAME), the API server adds the groups; setting them here would
+// Open returns clients that impersonate identity. If identity is empty, they use config's own identity. For a
+// service account (system:serviceaccount:NAMESPACE:NAME), the API server adds the groups; setting them here would
 // require permission to impersonate groups.
 func Open(config *rest.Config, identity string) (*Cluster, error) {
 	config = rest.CopyConfig(config)

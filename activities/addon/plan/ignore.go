@@ -61,9 +61,13 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 	return out
 }
 
-// resolveIndexes replaces each list index in p with the key of the entry that has this index in rendered, such
-// as [name="web"], so that p finds the same entry in a live list with another order. Indexes into lists without
-// merge keys are left alone. It returns false if there is no live value to preserve, as for a new entry.
+// resolveIndexes replaces each list index in p with the key of the entry that has this index in rendered, such as
+// [name="web"], so that p finds the same entry in a live list with another order. Indexes into lists without merge
+// keys are left alone.
+//
+// It returns false if p must not be applied: the entry is missing from the live list, or the index is beyond the
+// rendered list and selects a live entry that is rendered at another index. As an exception, it returns true for a
+// missing entry if s.Applied is set and p ends at that entry, so that its deletion is preserved.
 func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) (pointer, bool) {
 	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
 		return p, true
@@ -81,9 +85,10 @@ func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) 
 			entry, _ = p[:i+1].get(t.live.Object)
 		}
 		p[i] = selectorOf(entry, keys)
-		_, moved := p[:i+1].get(rendered)
-		if _, exists := p[:i+1].get(t.live.Object); !exists || moved != isRendered {
-			return p, !exists && s.Applied && i == len(p)-1 // true if an ignored entry was deleted from the live object
+		_, keyRendered := p[:i+1].get(rendered)
+		if _, exists := p[:i+1].get(t.live.Object); !exists || keyRendered != isRendered {
+			// An ignored entry that was deleted after it was applied must not be restored.
+			return p, !exists && s.Applied && i == len(p)-1
 		}
 		fields = fieldsBelow(fields, entry)
 	}

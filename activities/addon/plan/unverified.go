@@ -13,9 +13,9 @@ import (
 // maxReason bounds the text quoted in a reason, in bytes, so that it fits in an Addon's status.
 const maxReason = 400
 
-// unverifiedReason explains why a failed dry run is inconclusive. It returns "" if the failure is an error in
-// the object.
-func (s *session) unverifiedReason(err error, about manifest.ID, caveat string) string {
+// unverifiedReason explains why a dry run that the API server rejected is inconclusive. If caveat is set, every
+// rejection is inconclusive. It returns "" if the rejection is conclusive, or if err is not an API status error.
+func (s *session) unverifiedReason(err error, subject manifest.ID, caveat string) string {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(err, &status) {
 		return ""
@@ -29,7 +29,7 @@ func (s *session) unverifiedReason(err error, about manifest.ID, caveat string) 
 	case caveat != "":
 		return caveat
 	}
-	if id, ok := s.index.missingReference(message, about); ok {
+	if id, ok := s.index.missingReference(message, subject); ok {
 		return id.String() + " is created by the same plan"
 	}
 	return ""

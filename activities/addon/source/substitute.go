@@ -131,8 +131,8 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	return out, err
 }
 
-// warnOfVariables warns about the first ${NAME} in the folder's objects that will be applied without
-// substitution.
+// warnOfVariables warns about the first ${NAME} in the folder's objects, for an add-on without spec.substitute. It
+// skips CRDs, Secrets and objects that disable substitution.
 func (p *pipeline) warnOfVariables() {
 	for _, o := range p.folder.Objects {
 		if substitutionDisabled(o) || manifest.IsDefinition(o.ID().GroupKind) || isSecret(o) {
@@ -145,7 +145,7 @@ func (p *pipeline) warnOfVariables() {
 	}
 }
 
-// findVariable returns the first match of fluxVariable in value, without its closing brace, or "". It skips
+// findVariable returns "${NAME" for the first match of fluxVariable in value, or "" if there is none. It skips
 // commands and multi-line strings, which are usually shell scripts.
 func findVariable(value any) string {
 	var children []any

@@ -15,7 +15,7 @@ import (
 // Create creates the pod and, if the proxy has a login, its Secret. It returns
 // the pod if it already exists.
 func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
-	suffix, err := p.locate(ctx, req.ID)
+	suffix, err := p.checkPlace(ctx, req.ID)
 	if err == nil {
 		err = p.checkRequest(req)
 	}

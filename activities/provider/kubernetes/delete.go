@@ -13,7 +13,7 @@ import (
 // Delete starts deleting the pod and its Secret. It ignores an object of the same name that neither belongs to
 // this cluster nor was created by the legacy operator.
 func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
-	if _, err := p.locate(ctx, id); err != nil {
+	if _, err := p.checkPlace(ctx, id); err != nil {
 		return err
 	}
 	// The pod owns the Secret, but a slow or missing garbage collector would leave the Secret for the next pod

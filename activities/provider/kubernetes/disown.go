@@ -15,7 +15,7 @@ import (
 // Disown removes the ownership labels from the pod and its Secret, and the pod's
 // controller reference. The annotations are retained to show the former owner.
 func (p *Provider) Disown(ctx context.Context, id provider.ID) error {
-	if _, err := p.locate(ctx, id); err != nil {
+	if _, err := p.checkPlace(ctx, id); err != nil {
 		return err
 	}
 	for _, o := range []client.Object{&corev1.Secret{}, &corev1.Pod{}} {

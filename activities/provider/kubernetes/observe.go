@@ -17,7 +17,7 @@ const pageSize = 500
 // Get returns an instance. It returns ErrNotFound for a pod that this cluster does not own, unless the legacy
 // operator created the pod.
 func (p *Provider) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
-	suffix, err := p.locate(ctx, id)
+	suffix, err := p.checkPlace(ctx, id)
 	if err != nil {
 		return provider.Instance{}, err
 	}

@@ -59,9 +59,9 @@ func (p *Provider) Places(ctx context.Context, namespace string, _ *crawl.ProxyS
 	return []string{cmp.Or(p.settings.Namespace, namespace) + suffix}, nil
 }
 
-// locate validates id and returns the cluster's place suffix. It fails if the instance was created in a
+// checkPlace validates id and returns the cluster's place suffix. It fails if the instance was created in a
 // different cluster, because a lookup in this cluster would wrongly report the instance as deleted.
-func (p *Provider) locate(ctx context.Context, id provider.ID) (suffix string, err error) {
+func (p *Provider) checkPlace(ctx context.Context, id provider.ID) (suffix string, err error) {
 	for _, part := range []struct{ what, value string }{{"name", id.Name}, {"namespace", key(id).Namespace}} {
 		if problems := validation.IsDNS1123Label(part.value); len(problems) > 0 {
 			return "", fmt.Errorf("%s %q of instance %s/%s: %s: %w",

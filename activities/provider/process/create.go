@@ -72,7 +72,7 @@ func (p *Provider) prepareDir(ctx context.Context, dir string, req provider.Requ
 	}
 	r := &record{
 		Owner: req.Owner, Incarnation: req.Incarnation, Hash: req.Hash,
-		Port: req.Spec.ListenPort(), LifeFile: lifePrefix + rand.Text(), CreatedAt: p.now(),
+		Port: req.Spec.ListenPort(), LifeFile: lockFilePrefix + rand.Text(), CreatedAt: p.now(),
 	}
 	if r.Address, err = p.chooseAddress(ctx, req, r.Port); err != nil {
 		return nil, err

@@ -26,7 +26,8 @@ func (p *Provider) DeleteAll(ctx context.Context) error {
 		return nil
 	}
 	stateID, err := readDirIdentity(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // remove requires an identity, so create one. Its value does not matter.
+	// p.remove needs the state directory's identity file, so create it if it is missing. Any value works.
+	if errors.Is(err, os.ErrNotExist) {
 		if err = p.createStateDir(); err == nil {
 			stateID, err = readDirIdentity(p.stateDir)
 		}
@@ -98,7 +99,7 @@ func (p *Provider) remove(ctx context.Context, id provider.ID, ours func(provide
 // stopAll calls stopProcess for each lock file in dir. There is only one, unless the directory was modified
 // externally.
 func stopAll(ctx context.Context, dir string) (release func(), err error) {
-	paths, err := filepath.Glob(filepath.Join(dir, lifePrefix+"*"))
+	paths, err := filepath.Glob(filepath.Join(dir, lockFilePrefix+"*"))
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +126,8 @@ func (p *Provider) removeUnstarted(dir, lifePath string) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = release() }() // the file is gone
+	// release only closes the lock file, which has no data to lose.
+	defer func() { _ = release() }()
 	return p.removeDir(dir)
 }
 
@@ -174,7 +176,8 @@ func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	if err != nil {
 		return lastSignaled, fmt.Errorf("find process %d: %w", s.PID, err)
 	}
-	defer func() { _ = process.Release() }() // The process is not waited for here.
+	// Free the handle, because Wait is never called on it.
+	defer func() { _ = process.Release() }()
 	// Check the lock again, in case the PID was reused before FindProcess. From here on the handle refers to
 	// one process, so a later reuse is harmless.
 	if again, err := life.Look(path); err != nil || again.PID != s.PID {

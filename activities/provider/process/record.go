@@ -18,10 +18,10 @@ import (
 
 // Files in the directory of an instance.
 const (
-	recordFile = "instance.json"
-	authFile   = "credentials"
-	logFile    = "proxy.log"
-	lifePrefix = "life-"
+	recordFile     = "instance.json"
+	authFile       = "credentials"
+	logFile        = "proxy.log"
+	lockFilePrefix = "life-"
 )
 
 // Prefixes of the temporary directories of instances that are being created or removed.
@@ -80,7 +80,7 @@ func readRecord(dir string) (*record, error) {
 	if err := json.Unmarshal(data, &r); err != nil {
 		return nil, fmt.Errorf("%w: %s: %w", errDamaged, path, err)
 	}
-	if !strings.HasPrefix(r.LifeFile, lifePrefix) || r.LifeFile != filepath.Base(r.LifeFile) || !r.Address.IsValid() {
+	if !strings.HasPrefix(r.LifeFile, lockFilePrefix) || r.LifeFile != filepath.Base(r.LifeFile) || !r.Address.IsValid() {
 		return nil, fmt.Errorf("%w: %s is incomplete", errDamaged, path)
 	}
 	return &r, nil

@@ -53,7 +53,7 @@ type syncPolicy struct {
 
 func (im *importer) convertApplication(a *app) {
 	var spec argoSpec
-	a.decode(a.object, &spec, append(harmlessInSource, "info", "revisionHistoryLimit", "syncPolicy.retry", "allowEmpty")...)
+	a.decode(a.object, &spec, append(ignoredSourceFields, "info", "revisionHistoryLimit", "syncPolicy.retry", "allowEmpty")...)
 	if len(spec.Sources) == 0 && spec.Source != nil {
 		spec.Sources = []argoSource{*spec.Source}
 	}

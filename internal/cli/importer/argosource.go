@@ -18,7 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-var harmlessInSource = []string{
+var ignoredSourceFields = []string{
 	"helm.version", "helm.passCredentials", "helm.skipTests", "kustomize.version", "kustomize.forceCommonLabels", "kustomize.forceCommonAnnotations",
 }
 
@@ -149,9 +149,9 @@ func (c *sourceConverter) argoRepository(s argoSource) repository {
 	return r
 }
 
-// argoCredentials returns the Secret that Argo CD uses for a repository: the repository's own Secret, or else
-// the credential template with the longest matching URL prefix. The ref is zero if there is none, and always
-// with -f.
+// argoCredentials returns the Secret that Argo CD uses for a repository: the repository's own Secret, or else the
+// credential template with the longest matching URL prefix. Secrets without a password or private key are skipped.
+// It returns the zero ref if no Secret matches, or if the importer reads files (-f) instead of a cluster.
 func (c *sourceConverter) argoCredentials(url string) (best ref) {
 	if c.live == nil {
 		return ref{}
@@ -269,6 +269,6 @@ func merged(a *app, source argoSource, overrides object) (out argoSource) {
 	_ = json.Unmarshal(text, &fields)
 	patch, _ := overrides.Object["spec"].(map[string]any)
 	overrides.Object["spec"] = render.Merge(fields, patch)
-	a.decode(overrides, &out, harmlessInSource...)
+	a.decode(overrides, &out, ignoredSourceFields...)
 	return out
 }

@@ -157,7 +157,9 @@ func (i *importer) connect() error {
 	if err != nil {
 		return err
 	}
-	config.QPS = -1 // no rate limiter: near a deadline, its error would hide the timeout
+	// Disable client-side rate limiting: near the deadline, the limiter fails with its own error instead of a
+	// timeout.
+	config.QPS = -1
 	i.cluster, err = client.New(config, client.Options{Scheme: scheme})
 	return err
 }

@@ -10,9 +10,9 @@ import (
 	"example.com/fairlead/internal/pkg/placeholder"
 )
 
-// A Selector maps attribute names to required values. AnyOf and NoneOf terms are stored under the attribute
-// name prefixed with a control character, which the API rejects in real attribute names. A single map thus
-// describes a whole selection, and can serve as a cache key.
+// A Selector maps attribute names to required values. AnyOf and NoneOf terms are stored under the attribute name
+// prefixed with a control character, which the API rejects in real attribute names. A single map thus describes a
+// whole selection, so a cache key can be derived from the map alone.
 type Selector = map[string]string
 
 const (
@@ -47,7 +47,8 @@ func (t Terms) Selector() Selector {
 // Exact reports whether the Selector key name belongs to an exact term, rather than to an AnyOf or NoneOf term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
-// Matches reports whether a proxy satisfies s. placeholders are the names in its login.
+// Matches reports whether a proxy satisfies s. placeholders names the attributes that are filled into the proxy's
+// credentials, such as country for {country}.
 func Matches(s Selector, attributes map[string]string, placeholders []string) bool {
 	for name, value := range s {
 		if !MatchesEntry(name, value, attributes, placeholders) {
@@ -59,9 +60,9 @@ func Matches(s Selector, attributes map[string]string, placeholders []string) bo
 
 // MatchesEntry is Matches for one entry of a selector.
 //
-// If the proxy's login has a placeholder for the attribute, the proxy matches an exact or AnyOf term with any
-// value that is valid in a placeholder. For a NoneOf term, such a proxy must also have the attribute itself.
-// Otherwise the vendor might choose an excluded value.
+// A proxy with a placeholder for the attribute matches an exact or AnyOf term if a requested value passes
+// placeholder.Valid. It matches a NoneOf term only if attributes holds a value that is not excluded; without one,
+// the vendor might choose an excluded value.
 func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
 	if Exact(name) {
 		have, ok := attributes[name]
