@@ -255,8 +255,8 @@ spec:
                     type: string
                   caSecretRef:
                     description: |-
-                      caSecretRef names a Secret whose key ca.crt holds the CA certificates for HTTPS
-                      probe targets.
+                      caSecretRef names a Secret whose key ca.crt holds the CA certificates that verify HTTPS probe URLs and
+                      HTTPS proxies. The Secret must have the label crawl.example.com/cloud-init: "true".
                     properties:
                       name:
                         description: name is the name of the Secret.
@@ -333,8 +333,8 @@ spec:
                         duration(self) > duration('0s')
                   startupGracePeriod:
                     description: |-
-                      startupGracePeriod is how long a new instance may ignore probes before failures
-                      count. Defaults to 5m for virtual machines, and otherwise to 0s.
+                      startupGracePeriod is how long unanswered probes do not count as failures after a new instance gets its
+                      address. It ends early when a probe passes. Defaults to 5m for virtual machines, and otherwise to 0s.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -352,8 +352,8 @@ spec:
                     type: integer
                   timeout:
                     default: 10s
-                    description: timeout is the time limit of one probe, such as 10s.
-                      It must be between 100ms and 5m.
+                    description: timeout is the time limit for fetching each URL,
+                      such as 10s. It must be between 100ms and 5m.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -601,8 +601,9 @@ spec:
                     type: object
                   drainTimeout:
                     default: 5m
-                    description: drainTimeout is the maximum time that a replacement
-                      waits for active leases to end.
+                    description: |-
+                      drainTimeout is the maximum time to wait for active leases to end before an instance is replaced or a
+                      pool removes a member.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -796,8 +797,8 @@ spec:
                 type: integer
               messageHash:
                 description: |-
-                  messageHash identifies the content of the condition messages, independent of
-                  their wording.
+                  messageHash identifies the content of the Provisioned condition's message, independent of its wording. It
+                  is empty if there is no message, or if the message is an error that was passed on verbatim.
                 type: string
               observedGeneration:
                 description: observedGeneration is the metadata.generation that was
@@ -806,8 +807,8 @@ spec:
                 type: integer
               observedInputs:
                 description: |-
-                  observedInputs is a hash of the generation, deletion state, Fairlead annotations and
-                  Secret versions that were last reconciled.
+                  observedInputs is a hash of the generation, deletion state, crawl.example.com annotations and Secret
+                  versions that were last reconciled.
                 type: string
               observedReplace:
                 description: |-
@@ -838,8 +839,8 @@ spec:
                 type: string
               recreations:
                 description: |-
-                  recreations are the most recent times at which the instance stopped, disappeared or
-                  hung. After five in one hour, recreation is delayed.
+                  recreations are the most recent times at which the instance stopped, disappeared or hung. After more than
+                  five in one hour, recreation is delayed.
                 items:
                   format: date-time
                   type: string
@@ -859,8 +860,9 @@ spec:
                 type: string
               unprovenInstances:
                 description: |-
-                  unprovenInstances counts the consecutive instances, including the current one, that
-                  have not passed a probe. Automatic replacement stops at two.
+                  unprovenInstances counts the consecutive instances, including the current one, that have not passed a
+                  probe. Automatic replacement stops at two. It stops at one in a pool that has no healthy member of the
+                  same revision.
                 format: int32
                 type: integer
             type: object

@@ -105,7 +105,8 @@ spec:
                   format:
                     description: |-
                       format names the fields of each entry in order, such as user:password:host:port or
-                      host,port,user,password,country. A hyphen skips a field. By default, it is detected.
+                      host,port,user,password,country. A hyphen in place of a name skips that field. By default, the format is
+                      detected.
                     maxLength: 1024
                     type: string
                   refreshInterval:
@@ -167,8 +168,8 @@ spec:
                 - type: integer
                 - type: string
                 description: |-
-                  maxUnavailable is how far a rolling update may take the Ready proxies below replicas: a
-                  number, or a percentage that is rounded down. Defaults to 25%. At least 1 if maxSurge is 0.
+                  maxUnavailable is how many of the desired replicas may be unavailable during a rolling update: a number,
+                  or a percentage that is rounded down. Defaults to 25%. At least 1 if maxSurge is 0.
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: must be a non-negative number or a percentage such as 25%
@@ -183,8 +184,8 @@ spec:
               template:
                 default: {}
                 description: |-
-                  template describes the members. A change to the provider, port, login, user data or
-                  provider settings replaces Managed members in a rolling update. Other changes apply in place.
+                  template describes the members. A change to provider, port, authSecretRef, cloudInit, kubernetes, gcp or
+                  kvm replaces Managed members in a rolling update. Other changes apply in place.
                 properties:
                   spec:
                     default: {}
@@ -345,8 +346,8 @@ spec:
                             type: string
                           caSecretRef:
                             description: |-
-                              caSecretRef names a Secret whose key ca.crt holds the CA certificates for HTTPS
-                              probe targets.
+                              caSecretRef names a Secret whose key ca.crt holds the CA certificates that verify HTTPS probe URLs and
+                              HTTPS proxies. The Secret must have the label crawl.example.com/cloud-init: "true".
                             properties:
                               name:
                                 description: name is the name of the Secret.
@@ -425,8 +426,8 @@ spec:
                                 && duration(self) > duration('0s')
                           startupGracePeriod:
                             description: |-
-                              startupGracePeriod is how long a new instance may ignore probes before failures
-                              count. Defaults to 5m for virtual machines, and otherwise to 0s.
+                              startupGracePeriod is how long unanswered probes do not count as failures after a new instance gets its
+                              address. It ends early when a probe passes. Defaults to 5m for virtual machines, and otherwise to 0s.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:
@@ -445,8 +446,8 @@ spec:
                             type: integer
                           timeout:
                             default: 10s
-                            description: timeout is the time limit of one probe, such
-                              as 10s. It must be between 100ms and 5m.
+                            description: timeout is the time limit for fetching each
+                              URL, such as 10s. It must be between 100ms and 5m.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:
@@ -701,8 +702,9 @@ spec:
                             type: object
                           drainTimeout:
                             default: 5m
-                            description: drainTimeout is the maximum time that a replacement
-                              waits for active leases to end.
+                            description: |-
+                              drainTimeout is the maximum time to wait for active leases to end before an instance is replaced or a
+                              pool removes a member.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:

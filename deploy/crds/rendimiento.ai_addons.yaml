@@ -127,8 +127,9 @@ spec:
                 - secretRef
                 type: object
               dependsOn:
-                description: dependsOn names add-ons that must be Synced and healthy
-                  before this one syncs.
+                description: |-
+                  dependsOn names add-ons that must be Synced and healthy before this one syncs. A rollback or a deletion
+                  does not wait for them.
                 items:
                   description: Dependency refers to another add-on.
                   properties:
@@ -270,8 +271,8 @@ spec:
                 x-kubernetes-list-type: atomic
               kustomize:
                 description: |-
-                  kustomize overrides fields of the folder's kustomization. For a folder without one it
-                  generates one, as Flux does.
+                  kustomize overrides fields of the git folder's kustomization. If the folder has no kustomization, one is
+                  generated, as in Flux.
                 properties:
                   commonAnnotations:
                     additionalProperties:
@@ -285,8 +286,8 @@ spec:
                       selectors.
                     type: object
                   commonMetadata:
-                    description: commonMetadata is set on the objects only, as in
-                      Flux.
+                    description: commonMetadata is set on the objects only, not on
+                      their templates or selectors, as in Flux.
                     properties:
                       annotations:
                         additionalProperties:
@@ -439,8 +440,9 @@ spec:
                     x-kubernetes-list-type: atomic
                 type: object
               manualSync:
-                description: manualSync requires approval for every change, including
-                  drift correction.
+                description: |-
+                  manualSync requires approval for every change, including drift correction. An automatic rollback needs no
+                  approval of its own.
                 type: boolean
               namespace:
                 description: namespace is the Helm release namespace and the default
@@ -466,8 +468,9 @@ spec:
                     type: object
                 type: object
               omit:
-                description: omit drops matching objects of the folder, such as the
-                  HelmRelease that source.helm replaces.
+                description: |-
+                  omit drops the matching objects from the git folder's manifests, such as a HelmRelease that source.helm
+                  replaces.
                 items:
                   description: |-
                     PatchTarget selects the objects that match all of its fields. Group, version, kind,
@@ -765,8 +768,9 @@ spec:
                 - message: with source.helm, name the folder of manifests in source.git.path
                   rule: '!has(self.helm) || !has(self.git) || !has(self.git.manifests)'
               substitute:
-                description: substitute replaces ${VAR} in the folder's objects, values,
-                  valuesFiles and patches.
+                description: |-
+                  substitute replaces ${VAR} references in the git folder's objects, in valuesFiles that are read from git,
+                  and in values, parameters, patches and images.
                 properties:
                   from:
                     description: from reads variables from Secrets and ConfigMaps.
@@ -840,7 +844,7 @@ spec:
                 type: boolean
               syncRequest:
                 description: |-
-                  syncRequest approves the plan shown in the status when it is greater than
+                  syncRequest approves the plan that the status currently shows. Set it to a number greater than
                   status.appliedSyncRequest.
                 format: int64
                 minimum: 0
@@ -851,8 +855,8 @@ spec:
                 type: string
               values:
                 description: |-
-                  values are chart values as YAML text. Use valuesFrom for secrets. With source.git, the
-                  folder must contain a Chart.yaml.
+                  values are chart values as YAML text. Use valuesFrom for secrets. Values require a chart: either
+                  source.helm, or a git folder that contains a Chart.yaml.
                 maxLength: 524288
                 type: string
               valuesFiles:
@@ -869,8 +873,8 @@ spec:
                 x-kubernetes-list-type: atomic
               valuesFrom:
                 description: |-
-                  valuesFrom reads chart values from Secrets and ConfigMaps. Later entries override earlier
-                  ones, and values overrides them all.
+                  valuesFrom reads chart values from Secrets and ConfigMaps. Later entries override earlier ones. The
+                  values field overrides all entries except those with a targetPath.
                 items:
                   description: ValuesSource is a key of a Secret or of a ConfigMap.
                   properties:
@@ -891,7 +895,8 @@ spec:
                         namespace:
                           description: |-
                             namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
-                            If it is set, an object in the add-on's own folder takes precedence over the cluster's.
+                            If namespace is set and the add-on's git folder defines the same object, that definition is read instead
+                            of the object in the cluster.
                           maxLength: 63
                           pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                           type: string
@@ -919,7 +924,8 @@ spec:
                         namespace:
                           description: |-
                             namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
-                            If it is set, an object in the add-on's own folder takes precedence over the cluster's.
+                            If namespace is set and the add-on's git folder defines the same object, that definition is read instead
+                            of the object in the cluster.
                           maxLength: 63
                           pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                           type: string
@@ -953,7 +959,8 @@ spec:
               writes it.
             properties:
               adopted:
-                description: adopted is true after the first completed sync.
+                description: adopted is true after the first completed sync, whether
+                  or not that sync took over existing objects.
                 type: boolean
               appliedHash:
                 description: appliedHash identifies the content of the last completed
@@ -1082,7 +1089,7 @@ spec:
                       type: string
                     purpose:
                       description: |-
-                        purpose is Heal for a drift correction, Rollback or Uninstall. It is empty for a sync that applied the
+                        purpose is Heal (a drift correction), Rollback or Uninstall. It is empty for a sync that applied the
                         source.
                       enum:
                       - Heal
@@ -1113,7 +1120,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               hookRuns:
-                description: hookRuns lists the last 20 finished hooks, oldest first.
+                description: hookRuns lists up to 20 of the most recently finished
+                  hooks, oldest first.
                 items:
                   description: HookRun records a finished hook.
                   properties:
@@ -1195,8 +1203,8 @@ spec:
                 type: string
               missingSets:
                 description: |-
-                  missingSets names the entries of sets whose Secrets are missing or damaged. The lists
-                  derived from them are empty.
+                  missingSets names the entries of status.sets whose Secrets are missing or damaged. The status lists that
+                  are derived from those Secrets are empty.
                 items:
                   maxLength: 16
                   type: string
@@ -1208,7 +1216,7 @@ spec:
                 format: date-time
                 type: string
               objects:
-                description: objects lists the first 500 applied objects.
+                description: objects lists up to 500 of the applied objects.
                 items:
                   description: ObjectRef identifies a Kubernetes object.
                   properties:
@@ -1277,12 +1285,13 @@ spec:
                     format: int32
                     type: integer
                   hash:
-                    description: hash identifies the plan. Set spec.approve to it
-                      to approve the plan.
+                    description: |-
+                      hash identifies the plan. To approve the plan, copy the hash to spec.approve. The hash is empty while
+                      the add-on is Synced.
                     maxLength: 80
                     type: string
                   items:
-                    description: items lists the first 100 objects that would change.
+                    description: items lists up to 100 of the objects that would change.
                     items:
                       description: PlanItem is an object that a sync would change.
                       properties:
@@ -1371,7 +1380,7 @@ spec:
                     format: int32
                     type: integer
                   items:
-                    description: items lists the first 100 objects that would change.
+                    description: items lists up to 100 of the objects that would change.
                     items:
                       description: PreviewItem is an object that a sync would change,
                         with its diff.
@@ -1441,8 +1450,8 @@ spec:
                 type: integer
               releases:
                 description: |-
-                  releases lists the revisions that a rollback can restore, oldest first: the last 10, of which
-                  one is always the last healthy revision.
+                  releases lists up to 10 recent revisions that a rollback can restore, oldest first. The last healthy
+                  revision is always included.
                 items:
                   description: ReleaseRecord is one revision in the release history.
                   properties:
@@ -1507,13 +1516,15 @@ spec:
                     type: string
                 type: object
               revision:
-                description: 'revision is the source revision: chart-version or a
-                  commit.'
+                description: |-
+                  revision is the source revision: chart-version or a commit. While a plan is pending, it is the revision
+                  that the plan would apply.
                 maxLength: 512
                 type: string
               rollback:
-                description: rollback is set from the start of a rollback until the
-                  source changes or is synced again.
+                description: |-
+                  rollback is set when a rollback starts. It is cleared when the source changes or the add-on is synced
+                  again.
                 properties:
                   automatic:
                     description: automatic is true if spec.remediation started the
@@ -1529,8 +1540,9 @@ spec:
                     format: int32
                     type: integer
                   sourceHash:
-                    description: sourceHash identifies the content that was rolled
-                      back. It is applied again only on approval.
+                    description: |-
+                      sourceHash identifies the source content that the rollback undid. That content is applied again only on
+                      approval.
                     maxLength: 128
                     type: string
                 required:
@@ -1543,8 +1555,8 @@ spec:
                 maximum: 9007199254740991
                 type: integer
               sets:
-                description: sets identifies the plan, render and inventory stored
-                  in Secrets.
+                description: sets holds the digests of the plan, render and inventory,
+                  which are stored in Secrets.
                 properties:
                   inventory:
                     description: inventory is the digest of the list of objects that
@@ -1576,8 +1588,8 @@ spec:
                     maxLength: 128
                     type: string
                   healthyBy:
-                    description: healthyBy is when an applied upgrade is rolled back
-                      unless it is healthy.
+                    description: healthyBy is the deadline for an applied upgrade
+                      to become healthy. After it, the upgrade is rolled back.
                     format: date-time
                     type: string
                   id:
@@ -1586,7 +1598,7 @@ spec:
                     type: string
                   lifecycle:
                     description: 'lifecycle selects the hooks to run: install, upgrade,
-                      rollback or delete. Others run none.'
+                      rollback or delete. Any other value runs no hooks.'
                     maxLength: 16
                     type: string
                   planHash:

@@ -231,7 +231,8 @@ spec:
                       description: file is the path in the repository.
                       type: string
                     message:
-                      description: message gives the line and the cause.
+                      description: message gives the cause, and the line if it is
+                        known.
                       type: string
                   required:
                   - file
@@ -244,8 +245,9 @@ spec:
                   request that this status reflects.
                 type: string
               pendingRemoval:
-                description: pendingRemoval is a mass removal that is waiting for
-                  approval.
+                description: |-
+                  pendingRemoval is a removal that is waiting for approval, because it would delete several Addons and more
+                  than 30% of those that this GitSync manages.
                 properties:
                   addons:
                     description: addons lists the Addons that would be deleted.
@@ -289,8 +291,9 @@ spec:
                 type: string
               unread:
                 description: |-
-                  unread lists the first 100 other definitions below path that are not read, for example
-                  because they are in a subfolder and recursive is not set.
+                  unread lists the first 100 definition files below path that the sync does not read, for example because
+                  they are in a subfolder and recursive is not set. If an Addon is retained because of such a file, the
+                  file is listed in invalid instead.
                 items:
                   description: InvalidFile is a definition file that could not be
                     applied.
@@ -303,7 +306,8 @@ spec:
                       description: file is the path in the repository.
                       type: string
                     message:
-                      description: message gives the line and the cause.
+                      description: message gives the cause, and the line if it is
+                        known.
                       type: string
                   required:
                   - file
