@@ -106,6 +106,7 @@ containing() {
 # go_test FLAG...: tests the packages on standard input, except the blocked ones. The lint stage runs vet.
 go_test() {
   local packages
+  touch "$reports/selected"
   packages=$(grep -vxF "$blocked" | grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || { echo 'no packages selected'; return; }
   GOGC=${GOGC:-300} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
@@ -165,6 +166,9 @@ touch "$reports"/{failed,not-run}
 mkdir -p "$links" && (cd "$links" && ls -t | tail -n +200 | xargs -r rm -f)
 run_stages setup
 [ -s "$reports/failed" ] || run_all "$@"
+if [ -n "${PKG:-}${RUN:-}" ] && [ -e "$reports/selected" ] && ! grep -qs '"Action":"run"' "$reports"/*.json; then
+  printf ' (PKG and RUN match no test)' >> "$reports/failed"
+fi
 table=$(< "$reports/table") failed=$(< "$reports/failed") not_run=$(< "$reports/not-run")
 
 if compgen -G "$reports/*.json" > /dev/null; then
