@@ -20,9 +20,9 @@ func testCreate(t *testing.T, h Harness) {
 	before := time.Now().Add(-time.Minute)
 	inst := h.create(t, p, req)
 	want := provider.Instance{ID: req.ID, Owner: req.Owner, Incarnation: req.Incarnation, Hash: req.Hash, State: provider.Running}
-	// The fields that the backend chooses only have to be set.
+	// The fields that the backend chooses only have to be set. ExitIP is optional.
 	got := inst
-	got.ProviderID, got.Message, got.Host, got.Port, got.CreatedAt = "", "", "", 0, time.Time{}
+	got.ProviderID, got.Message, got.Host, got.ExitIP, got.Port, got.CreatedAt = "", "", "", "", 0, time.Time{}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
