@@ -5,8 +5,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"k8s.io/apimachinery/pkg/util/version"
+	"k8s.io/client-go/discovery"
 
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/deploy/local/localtest"
 )
 
 const (
@@ -86,6 +89,20 @@ stringData: {password: first-canary}
 `
 )
 
+// statefulSetFields returns the fields that the API server names when it rejects a change to field of a
+// StatefulSet. Kubernetes 1.34 names only the spec.
+func statefulSetFields(t *testing.T, field string) []string {
+	t.Helper()
+	server, err := discovery.NewDiscoveryClientForConfigOrDie(localtest.ControlPlane(t)).ServerVersion()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if version.MustParse(server.GitVersion).Minor() <= 34 {
+		return []string{"spec"}
+	}
+	return []string{field}
+}
+
 func TestReplace(t *testing.T) {
 	tests := map[string]struct {
 		text, from, to string
@@ -97,10 +114,10 @@ func TestReplace(t *testing.T) {
 			text: job, from: "job:1", to: "job:2", fields: []string{"spec.template"}, diff: "+      - image: job:2",
 		},
 		"the claims of a StatefulSet": {
-			text: statefulSet, from: "storage: 1Gi", to: "storage: 2Gi", fields: []string{"spec.volumeClaimTemplates"}, diff: "+          storage: 2Gi",
+			text: statefulSet, from: "storage: 1Gi", to: "storage: 2Gi", fields: statefulSetFields(t, "spec.volumeClaimTemplates"), diff: "+          storage: 2Gi",
 		},
 		"the selector of a StatefulSet": {
-			text: statefulSet, from: "app: db", to: "app: other", fields: []string{"spec.selector"}, diff: "+      app: other",
+			text: statefulSet, from: "app: db", to: "app: other", fields: statefulSetFields(t, "spec.selector"), diff: "+      app: other",
 		},
 		"the selector of a Deployment": {
 			text: deployment, from: "app: web", to: "app: other", fields: []string{"spec.selector"}, diff: "+      app: other",
