@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -132,16 +133,21 @@ func (c *crawler) checkGranted(body acquireBody, key string, r reply) *violation
 	return nil
 }
 
-// checkSession verifies that a session stays on its proxy.
+// checkSession verifies that a session stays on its proxy. A cooldown moves it for that target alone.
 func (c *crawler) checkSession(body acquireBody, l leaseResponse, r reply) *violation {
 	if body.Session == "" {
 		return nil
 	}
 	was, known := c.sessions[body.Session]
-	c.sessions[body.Session] = l.Proxy.Name
-	if !known || was == l.Proxy.Name {
+	if !known {
+		c.sessions[body.Session] = l.Proxy.Name
 		return nil
 	}
+	binding := sessionTarget{body.Session, body.Target}
+	if was = cmp.Or(c.moved[binding], was); was == l.Proxy.Name {
+		return nil
+	}
+	c.moved[binding] = l.Proxy.Name
 	if l.SessionMoved == "cooldown" && c.ledger.hadCooldown(pair{was, body.Target}) {
 		return nil // the only valid reason: these proxies are never unhealthy, draining or deleted
 	}

@@ -23,7 +23,9 @@ type crawler struct {
 	held map[string]*grant
 	// sessions maps each session whose proxy is known for certain to that proxy.
 	sessions map[string]string
-	keys     []usedKey
+	// moved overrides sessions for the targets for which a cooldown moved a session.
+	moved map[sessionTarget]string
+	keys  []usedKey
 	// inDoubt holds the unanswered requests that may have been granted.
 	inDoubt []inDoubtRequest
 	// released maps each lease that is no longer held to the time at which its release was acknowledged. The
@@ -49,6 +51,8 @@ type inDoubtRequest struct {
 	until time.Duration
 }
 
+type sessionTarget struct{ session, target string }
+
 const (
 	// maxHeld is the number of leases above which a crawler only releases.
 	maxHeld = 2
@@ -66,6 +70,7 @@ func (p *phase) newCrawler(i int) *crawler {
 	return &crawler{
 		caller: p.newCaller(name), phase: p, name: name, dice: dice.New(p.seed, p.name, name),
 		held: map[string]*grant{}, sessions: map[string]string{}, released: map[string]time.Duration{}, audits: make(chan *sync.WaitGroup, 1),
+		moved: map[sessionTarget]string{},
 	}
 }
 
