@@ -68,11 +68,14 @@ stage_fuzz() {
     for target in $(sed -nE 's/^func (Fuzz\w+)\(.*/\1/p' "$dir"/*_test.go | grep -E "${RUN:-}"); do
       echo "--- $dir $target"
       (cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.parallel 1 \
-        -test.fuzzcachedir "$bin/fuzz-cache/$dir" -test.fuzztime "${FUZZTIME:-20s}") || code=1
+        -test.fuzzcachedir "$bin/fuzz-cache/$dir" -test.fuzztime "${FUZZTIME:-20s}") | tee "$reports/fuzz.log" ||
+        fuzz_time_ended || code=1
     done
   done
   return $code
 }
+# Go's fuzzer sometimes reports the end of -fuzztime as a failure, with this message and no input.
+fuzz_time_ended() { grep -qx '    context deadline exceeded' "$reports/fuzz.log" && ! grep -qiE 'failing input|failure while' "$reports/fuzz.log"; }
 stage_chaos() { run_make chaos; }
 stage_chaos-gcp() { run_make chaos-gcp; }
 stage_chaos-lease() {

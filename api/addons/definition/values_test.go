@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/api/addons/definition"
+	"example.com/fairlead/deploy/local/localtest"
 )
 
 func TestParsePreservesValues(t *testing.T) {
@@ -50,6 +51,7 @@ func FuzzParse(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+	localtest.ControlPlane(f) // start it here, because the fuzzer allows each input only 10 s
 	f.Fuzz(func(t *testing.T, text []byte) {
 		d, err := definition.Parse("a.yaml", text)
 		if err != nil {
