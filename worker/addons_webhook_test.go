@@ -112,7 +112,7 @@ func TestAWebhookRefusesDeletions(t *testing.T) {
 	w.wake(o)
 	pruning := w.await(o, "not pruned", failing(""))
 	w.checkNoPassword(pruning)
-	want := "Secret " + o.Name + "/login: delete it: " + echoed
+	want := "Secret " + o.Name + "/login: delete the object: " + echoed
 	if last := pruning.Status.History[len(pruning.Status.History)-1]; last.Outcome != addons.OutcomeFailed || last.Message != want || pruning.Status.Message != want {
 		t.Errorf("message %q, last history entry %+v; want %q", pruning.Status.Message, last, want)
 	}

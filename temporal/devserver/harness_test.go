@@ -52,8 +52,7 @@ func launch(t *testing.T, args ...string) *server {
 	}()
 	t.Cleanup(func() {
 		_ = s.cmd.Process.Kill()
-		for range s.done { // wait for the exit
-		}
+		<-s.done // the exit status, or the closed channel if the test has read it
 	})
 	return s
 }
