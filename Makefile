@@ -13,8 +13,9 @@ export GOFLAGS := -buildvcs=false -trimpath
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
+# At the default GOGC, the compiler spends much of a cold build collecting garbage.
 build: ## build .bin/fairlead
-	go build -ldflags '-s -w -X main.version=$(VERSION)' -o "$(BIN)/fairlead" .
+	GOGC=$(or $(GOGC),400) GOMEMLIMIT=$(or $(GOMEMLIMIT),4GiB) go build -ldflags '-s -w -X main.version=$(VERSION)' -o "$(BIN)/fairlead" .
 
 dev: build ## run the local stack; NODE=1 adds a node for pods, KVM=1 a libvirt host, GCP=1 a GCE emulator; ARGS=--clean starts empty
 	@$(if $(NODE),deploy/images/build.sh)

@@ -18,7 +18,7 @@ import (
 const (
 	// Annotation holds an Origin as JSON.
 	Annotation = crawl.AnnotationOrigin
-	// AnnotationSkipWait, when set to "true", stops a restored object from waiting for the rest of its backup.
+	// AnnotationSkipWait stops a restored object from waiting for the rest of its backup, if set to "true".
 	AnnotationSkipWait = "fairlead.example.com/skip-restore-wait"
 	// Wait is how long after its creation a restored object waits for the rest of its backup.
 	Wait = 10 * time.Minute
