@@ -119,8 +119,9 @@ func (s schedule) run(t *testing.T, n int) *client.ScheduleWorkflowExecution {
 	var recent []client.ScheduleActionResult
 	eventually.Until(t, fmt.Sprintf("the Schedule has run %d times", n+1), func() bool {
 		d, err := s.Describe(t.Context())
-		if err != nil {
-			t.Fatal(err)
+		if err != nil { // Describe times out until a new server has started this namespace's scheduler
+			t.Log(err)
+			return false
 		}
 		recent = d.Info.RecentActions
 		return len(recent) > n && len(d.Info.RunningWorkflows) == 0
