@@ -8,7 +8,8 @@ export FAIRLEAD_BIN := $(abspath $(BIN))
 # Build flags are part of Go's cache key, so these must match deploy/tools/common.sh.
 export GOWORK := off
 export CGO_ENABLED := 0
-export GOFLAGS := -buildvcs=false -trimpath
+# Every binary is stripped, so the compiler need not generate debug information.
+export GOFLAGS := -buildvcs=false -trimpath -gcflags=all=-dwarf=false
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))

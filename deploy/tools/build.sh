@@ -100,7 +100,7 @@ compile() {
   echo "building $* (cold about $(duration $cold) on 2 cores, once) ..."
   show_progress 9>&- &
   ticker=$!
-  go -C "$root/$module" build -ldflags "$(ldflags "$module")" -o "$work/" "${packages[@]}" > "$work/log" 2>&1 || code=$?
+  GOGC=${GOGC:-400} GOMEMLIMIT=${GOMEMLIMIT:-4GiB} go -C "$root/$module" build -ldflags "$(ldflags "$module")" -o "$work/" "${packages[@]}" > "$work/log" 2>&1 || code=$?
   kill "$ticker" 2> /dev/null || true
   wait "$ticker" 2> /dev/null || true
   if [ $code != 0 ]; then

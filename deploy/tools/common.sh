@@ -4,7 +4,7 @@ here=$root/deploy/tools
 bin=$(realpath -m "${BIN:-$root/.bin}")
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/fairlead/tools
 # Build flags are part of Go's cache key, so these must match the Makefile.
-export GOWORK=off CGO_ENABLED=0 GOFLAGS='-buildvcs=false -trimpath' BIN=$bin FAIRLEAD_BIN=$bin
+export GOWORK=off CGO_ENABLED=0 GOFLAGS='-buildvcs=false -trimpath -gcflags=all=-dwarf=false' BIN=$bin FAIRLEAD_BIN=$bin
 export PATH=$PATH:/usr/sbin:/sbin
 
 # digest: prints a short hash of standard input.
