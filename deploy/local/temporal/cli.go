@@ -24,6 +24,8 @@ func (o Options) cliCommand() []string {
 		"--sqlite-pragma=journal_mode=WAL", "--sqlite-pragma=synchronous=NORMAL",
 		"--dynamic-config-value=frontend.enableServerVersionCheck=false",
 		"--dynamic-config-value=frontend.namespaceRPS.visibility=1000",
+		// By default the schedulers of ten namespaces start each second, and calls to a Schedule wait for its own.
+		"--dynamic-config-value=worker.perNamespaceWorkerStartRate=1000",
 	}
 	// The default of 20 polls a second delays each task by up to 50 ms.
 	for _, queue := range []string{"transfer", "timer", "visibility", "outbound"} {
