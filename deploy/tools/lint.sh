@@ -4,6 +4,9 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 # The analysers spend much of their time in the garbage collector at its default setting.
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
+# golangci-lint reuses the findings of another checkout with that checkout's paths, which match no exclusion
+# rule (golangci/golangci-lint#6656). Each checkout therefore has its own cache.
+export GOLANGCI_LINT_CACHE=${cache%/*}/lint/$(digest <<< "$root")
 
 # The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
 if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then

@@ -40,7 +40,7 @@ stage_setup() {
   [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
   "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}"
 }
-stage_lint() { "$here/lint.sh"; }
+stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
 # Most tests wait for servers, so run more at once than there are cores.
 stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}" -parallel 4; }
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
@@ -157,6 +157,12 @@ slowest() {
     sort -rn | awk 'NR <= 12 { printf "%6.0f s  %s %s\n", $1, $2, $3 }'
 }
 
+# repeat_failures: lists what failed again, because CI systems may show only the end of the output.
+repeat_failures() {
+  sed -nE 's#.*"Action":"fail","Package":"example.com/fairlead/([^"]*)","Test":"([^"]*)".*#FAIL \1 \2#p' "$reports"/*.json 2> /dev/null | head -n 15
+  [[ $failed != *lint* ]] || grep -vE '^lint: .* s\)$' "$reports/lint.log" | tail -n 15
+}
+
 for stage in "$@"; do
   declare -F "stage_$stage" > /dev/null ||
     { echo "unknown stage $stage; choose from:" $(compgen -A function stage_ | cut -d_ -f2) >&2; exit 2; }
@@ -178,6 +184,7 @@ if compgen -G "$reports/*.json" > /dev/null; then
   slowest packages '()'
   slowest tests '"Test":"([^"/]*)",'
 fi
+repeat_failures
 printf '\n%s\n%-14s %6d s\n' "$table" total $SECONDS
 [ -z "$not_run" ] || printf '\nNot run (the setup stage printed what to install):\n%s\n' "$not_run"
 [ -z "$failed" ] || { echo "failed:$failed" >&2; exit 1; }
