@@ -30,6 +30,8 @@ type Revision struct {
 	// Deleted is true if the commit removed the file. Otherwise Content is the new content.
 	Deleted bool
 	Content []byte
+	// Truncated is true if the history ends at this commit. The content may then come from an earlier commit.
+	Truncated bool
 }
 
 // Summary describes a commit.
@@ -156,6 +158,7 @@ func (h *History) Log(file string, limit int) ([]Revision, error) {
 		}
 		if !same {
 			r := Revision{Commit: c.Hash.String(), Author: c.Author.Name, Message: c.Message, Time: c.Author.When, Deleted: blob.IsZero()}
+			r.Truncated = parent == nil && len(c.ParentHashes) > 0
 			if !r.Deleted {
 				if r.Content, err = (&entry{tree: h.files, name: file, hash: blob}).read(); err != nil {
 					return nil, err

@@ -127,6 +127,9 @@ func (t *target) revisions(ctx context.Context) ([]gitops.Revision, error) {
 	log, err := h.Log(t.file, maxRevisions)
 	var revisions []gitops.Revision
 	for _, r := range log {
+		if r.Truncated { // the commit's author and message probably belong to an unrelated change
+			r.Author, r.Message = "unknown", "(changed in this commit or an earlier one)"
+		}
 		if subject, _, _ := strings.Cut(r.Message, "\n"); !r.Deleted {
 			revisions = append(revisions, gitops.Revision{Commit: r.Commit, Author: r.Author, Time: r.Time.UTC(), Subject: subject, YAML: string(asUTF8(r.Content))})
 		}
