@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"os"
 	"path/filepath"
@@ -31,7 +32,8 @@ func (p *Provider) Disown(ctx context.Context, id provider.ID) error {
 	case r.Owner.ClusterID != p.clusterID:
 		return nil
 	}
-	err = os.Rename(dir, filepath.Join(p.stateDir, disownedPrefix+id.Name))
+	// The random suffix is needed because a later instance with the same name can be disowned too.
+	err = os.Rename(dir, filepath.Join(p.stateDir, disownedPrefix+id.Name+"-"+rand.Text()))
 	if err != nil {
 		return diskError("rename the directory of a disowned instance", err)
 	}
