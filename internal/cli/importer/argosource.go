@@ -156,20 +156,30 @@ func (c *sourceConverter) argoCredentials(url string) (best ref) {
 	if c.live == nil {
 		return ref{}
 	}
-	longest, ssh := 0, false
+	bestRank, ssh := 0, false
 	for _, secret := range c.live.repositories {
 		data := dataOf(secret)
-		prefix := canonical(data["url"])
-		exact := prefix == canonical(url)
-		matches := exact || secret.GetLabels()[argoSecretType] == "repo-creds" && strings.HasPrefix(canonical(url), prefix)
-		if matches && len(prefix) > longest && data["password"]+data["githubAppPrivateKey"]+data["sshPrivateKey"] != "" {
-			best, longest, ssh = secret.ref(), len(prefix), data["sshPrivateKey"] != ""
+		rank := credentialsRank(secret.GetLabels()[argoSecretType], canonical(data["url"]), canonical(url))
+		if rank > bestRank && data["password"]+data["githubAppPrivateKey"]+data["sshPrivateKey"] != "" {
+			best, bestRank, ssh = secret.ref(), rank, data["sshPrivateKey"] != ""
 		}
 	}
 	if ssh {
 		c.app.note("in the copy %s of Argo CD's SSH key, rename sshPrivateKey to identity and add known_hosts", credentialsName(best))
 	}
 	return best
+}
+
+// credentialsRank returns the precedence of an Argo CD Secret for the repository at url, or 0 if the Secret does
+// not apply. The types repository-write and repo-write-creds never apply, because Argo CD only pushes with them.
+func credentialsRank(secretType, secretURL, url string) int {
+	switch {
+	case secretType == "repository" && secretURL == url:
+		return len(url) + 1
+	case secretType == "repo-creds" && strings.HasPrefix(url, secretURL):
+		return len(secretURL)
+	}
+	return 0
 }
 
 func (c *sourceConverter) directory() {
