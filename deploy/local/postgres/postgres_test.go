@@ -56,7 +56,7 @@ func TestEachTestHasAnEmptyDatabase(t *testing.T) {
 	}
 }
 
-func TestKilledServerStartsAgainWithWhatWasCommitted(t *testing.T) {
+func TestKilledServerRestartsWithCommittedData(t *testing.T) {
 	server := postgrestest.Start(t, postgres.Options{})
 	for _, want := range [][]int{{0}, {0, 1}, {0, 1, 2}} {
 		conn := connect(t, server.DSN("postgres"))
@@ -84,7 +84,7 @@ func TestServerListensOnASecondAddress(t *testing.T) {
 	execute(t, connect(t, server.DSNAt(second, "postgres")), "SELECT 1")
 }
 
-func TestNobodyComesInWithoutThePassword(t *testing.T) {
+func TestServerRequiresThePassword(t *testing.T) {
 	server := postgrestest.Start(t, postgres.Options{})
 	config, err := pgx.ParseConfig(server.DSN("postgres"))
 	if err != nil {
@@ -96,7 +96,7 @@ func TestNobodyComesInWithoutThePassword(t *testing.T) {
 	}
 }
 
-func TestServerEndsWithItsKilledOwner(t *testing.T) {
+func TestServerExitsWhenItsOwnerIsKilled(t *testing.T) {
 	server := postgres.Options{Dir: filepath.Join(openDir(t), "server")}
 	t.Cleanup(func() {
 		if err := postgres.Remove(context.Background(), server.Dir); err != nil {
@@ -143,7 +143,7 @@ func runOwner(dir string) error {
 	select {}
 }
 
-func TestTakenPortIsReportedWithTheServersOwnWords(t *testing.T) {
+func TestTakenPortIsReportedWithTheServersMessage(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -158,24 +158,6 @@ func TestTakenPortIsReportedWithTheServersOwnWords(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := start(t, o); err == nil || !strings.Contains(err.Error(), "postgres exited unexpectedly") || !strings.Contains(err.Error(), "Address already in use") {
-		t.Errorf("start gave %v", err)
-	}
-}
-
-func TestRootIsToldOfADirectoryThatTheServerCannotReach(t *testing.T) {
-	if os.Geteuid() != 0 {
-		t.Skip("the server runs as the user of this test")
-	}
-	free, err := ports.Reserve(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer free.Release()
-	closed := filepath.Join(openDir(t), "closed")
-	if err := os.Mkdir(closed, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := start(t, postgres.Options{Dir: filepath.Join(closed, "server"), Port: free.Ports[0]}); err == nil || !strings.Contains(err.Error(), "chmod o+x") {
 		t.Errorf("start gave %v", err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,6 +12,25 @@ import (
 )
 
 // These tests cover the choice of a source. test/e2e runs real servers from conda-forge.
+
+func TestTheGateTestsTheVersionsThatDevInstalls(t *testing.T) {
+	table, err := os.ReadFile("../../../deploy/tools/packages.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var tested []string
+	for line := range strings.Lines(string(table)) {
+		// The columns are the source, the packages, the programs and the stages.
+		if row := strings.Fields(line); len(row) > 3 && row[0] == "conda" && slices.Contains(row[3:], "prebuilt") {
+			tested = append(tested, strings.Split(row[1], ",")...)
+		}
+	}
+	for _, want := range condaPackages {
+		if !slices.Contains(tested, want) {
+			t.Errorf("fairlead dev installs %s, but packages.txt lists %v", want, tested)
+		}
+	}
+}
 
 func TestStateReusesServerSource(t *testing.T) {
 	f, path := newFinder(t)
