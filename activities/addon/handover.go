@@ -19,7 +19,8 @@ import (
 //   - o itself, if it is newly blocked by objects of another add-on. That add-on may have released the objects
 //     since o was planned.
 func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
-	// The plan hash is not compared, because it may differ at each reconcile.
+	// A block counts as new if the generation or revision has changed. The plan hash is not compared, because it
+	// may differ at each reconcile.
 	alreadyBlocked := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
 	newlyBlocked := o.Status.Phase == addons.PhaseBlocked && !alreadyBlocked
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
@@ -79,9 +80,10 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 	return nil
 }
 
-// resumePrunes signals the add-ons that may have postponed a prune. A prune is postponed while another add-on
-// fails to render, because that add-on might take over the object. An add-on with a postponed prune has a
-// warning, and more objects in its inventory than in its render.
+// resumePrunes signals the add-ons that may have postponed a prune. An add-on postpones pruning an object while
+// another add-on fails to render, because the failing add-on might take that object over. resumePrunes recognizes
+// a postponed prune from the status: it has a warning, and counts more objects in the inventory than in the
+// render.
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
 	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)

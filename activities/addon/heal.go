@@ -21,10 +21,10 @@ import (
 // maxSummaryBytes bounds a list of healed objects or of dependents, in bytes.
 const maxSummaryBytes = 512
 
-// Heal restores drifted objects from the stored render, so it works while the source is unavailable. A rotated
-// value, such as a new password, is not reverted; Heal updates the stored render instead (see
-// Looker.FollowDrift). Heal runs no hooks and deletes nothing. Anything that needs a decision is left to a full
-// reconcile.
+// Heal restores drifted objects from the stored render, so it works while the source is unavailable. It does not
+// revert a live value that `helm upgrade` would preserve, such as a password that was rotated in the cluster. It
+// copies that value into the stored render instead (see Looker.FollowDrift). Heal runs no hooks and deletes
+// nothing. Anything that needs a decision is left to a full reconcile.
 func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -56,7 +56,8 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	return a.heal(ctx, o, d, interrupted)
 }
 
-// heal makes the repairs. interrupted describes those that an earlier attempt had started, if any.
+// heal makes the repairs. The parameter interrupted describes the repairs that an earlier attempt of the activity
+// had started, or is "".
 func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, interrupted string) (wire.AddonHealed, error) {
 	restored := a.restore(ctx, o, d)
 	summary := describeRepairs(restored)
@@ -133,12 +134,14 @@ func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 	})
 }
 
-// inPendingPlan reports whether a plan that is blocked or awaits approval may change the object. Such an object
-// is not healed, because a user may be making the planned change by hand, for example by deleting an object
-// with an immutable field.
+// inPendingPlan reports whether the object may be changed by a pending plan, which is a plan that is blocked or
+// awaits approval. Such an object is not healed, because a user may be making the planned change by hand, for
+// example by deleting an object with an immutable field.
 func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
 	p := a.Status.Plan
-	if !hasPendingPlan(a) || p == nil || look.Held(a) { // after a rollback, the applied render is the desired state
+	// An add-on that a rollback holds at an older release is healed despite a pending plan, because the applied
+	// render of that release is the desired state.
+	if !hasPendingPlan(a) || p == nil || look.Held(a) {
 		return false
 	}
 	truncated := len(p.Items) < int(p.Create+p.Update+p.Replace+p.Prune)

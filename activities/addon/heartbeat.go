@@ -41,7 +41,7 @@ func recordProgress(ctx context.Context, progress string) {
 // lastProgress returns the progress in the last heartbeat of an earlier attempt, or "".
 func lastProgress(ctx context.Context) (progress string) {
 	if activity.IsActivity(ctx) {
-		_ = activity.GetHeartbeatDetails(ctx, &progress) // fails if there was no heartbeat
+		_ = activity.GetHeartbeatDetails(ctx, &progress) // on an error, such as no earlier heartbeat, progress stays ""
 	}
 	return progress
 }

@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// resumeHistory copies into the status of a new Addon the release history that was saved for an earlier Addon
-// of the same name, provided that the release is still installed.
+// resumeHistory lets a recreated Addon continue where its predecessor left off. It copies the release history that
+// was saved under the same name into the status of o, provided that the release is still installed.
 func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 	if o.Status.Adopted || o.Status.Sync != nil || hasInventory(&o.Status) {
 		return nil
@@ -26,7 +26,7 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 		return err
 	}
 	if current, err := a.stillInstalled(ctx, o, &status); !current || err != nil {
-		return err // the first sync replaces an outdated history
+		return err // an outdated history is ignored, and the first sync overwrites it
 	}
 	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, "resuming the release history"
 	o.Status = status
@@ -39,13 +39,15 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 
 func hasInventory(s *addons.AddonStatus) bool { return s.Sets != nil && s.Sets.Inventory != "" }
 
-// stillInstalled reports whether the saved release history s still describes the cluster: some of its objects
-// exist, and Helm has not taken the release over. Namespaces and CRDs do not count as evidence. If the
-// inventory has no other objects, they are assumed to exist.
+// stillInstalled reports whether the saved release history s still describes the cluster: at least one of its
+// objects exists, and Helm has not taken the release over. Namespaces and CRDs are not checked. If the inventory
+// contains nothing else, the release is assumed to be installed.
 func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
 	inventory, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(s.Sets.Inventory))
 	if setstore.IsLost(err) {
-		return true, nil // a restore may be in progress; the status reports what is missing
+		// The stored inventory is missing or damaged, perhaps because a backup is still being restored. Resume
+		// the history anyway; the Addon's status will report what is missing.
+		return true, nil
 	}
 	if err != nil {
 		return false, err
@@ -71,14 +73,14 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 		return false, nil
 	}
 	last, err := a.Look.Cluster.HelmRelease(ctx, o.Spec.Namespace, o.Release())
-	// Compare whole seconds. LastSynced is truncated, so an adoption in the same second as Helm's deployment
-	// would otherwise appear to precede it.
+	// Compare whole seconds, because LastSynced is truncated to seconds. Otherwise, if Fairlead adopted the
+	// release in the second in which Helm deployed it, Helm would appear to have deployed after the adoption.
 	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
 }
 
 // saveHistory stores the release history if the new status changes it or ends the Syncing phase. It stores
-// nothing in the phases Syncing and Uninstalling. If the Addon is deleted during a sync, Release saves the
-// history.
+// nothing in the phases Syncing and Uninstalling. If the Addon is deleted during a sync, the Release activity
+// saves the history.
 func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) error {
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil
@@ -105,7 +107,8 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 	}
 	if n := len(all); n > 0 && now.Sync == nil && now.Sets != nil && all[n-1].Outcome == addons.OutcomeSucceeded && all[n-1].Hash == now.AppliedHash {
 		current := &all[n-1]
-		current.Render = now.Sets.Render // a release can be rendered again, as after a password rotation
+		// The stored render can change without a new release, for example when a password is rotated.
+		current.Render = now.Sets.Render
 		current.Healthy = current.Healthy || now.Health != nil && now.Health.Status == addons.HealthHealthy
 	}
 	if len(all) > addons.MaxReleases {
@@ -118,9 +121,9 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 	return all
 }
 
-// finishedRelease returns the release record of the sync that ends with this status update. Its Number is a
-// lower bound; see appendRelease. ok is false if no sync ends, if the sync was stopped, or if it only corrected
-// drift.
+// finishedRelease returns the release record of the sync that ends with this status update. The record's Number is
+// provisional: appendRelease may raise it. ok is false if no sync ends, if the sync was stopped, or if it only
+// corrected drift.
 func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r addons.ReleaseRecord, ok bool) {
 	if in.Ended == nil || in.Render == "" {
 		return r, false
@@ -157,8 +160,8 @@ func describeSync(old *addons.AddonStatus, hash string) string {
 	return ""
 }
 
-// appendRelease assigns a revision number to next and appends it to all. A retry does not add a record: if the
-// last record is a failed attempt at the same sync, next replaces it.
+// appendRelease assigns a revision number to a new record and appends it to the history. A retry does not add a
+// record: if the last record is a failed attempt at the same sync, the new record replaces it.
 func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addons.ReleaseRecord {
 	if len(all) == 0 {
 		next.Number = max(next.Number, 1)

@@ -40,7 +40,8 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
-	// A workflow that was reset to an earlier step may request a hook of a finished sync.
+	// Run the hook only if its sync is in progress; a run ID starts with the ID of its sync. A workflow that was
+	// reset to an earlier step in Temporal may request a hook of a finished sync.
 	if sync, _, _ := strings.Cut(in.Run, "/"); o.Status.Sync == nil || o.Status.Sync.ID != sync {
 		return wire.AddonHookResult{}, fmt.Errorf("%w: sync %s of Addon %s is not in progress", outcome.ErrSuperseded, sync, in.Addon)
 	}

@@ -157,7 +157,7 @@ func (w chartWalk) visit(name string, depth int) error {
 	at, info, err := w.resolve(path.Join(w.root, name))
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && name != "." && !loadedByHelm.MatchString(name) && !loadedByHelm.MatchString(name+"/"):
-		return nil // a dangling link, such as a README
+		return nil // skip a dangling symlink that Helm does not need, such as a link to a README
 	case err != nil:
 		return err
 	case depth > maxChartDepth:

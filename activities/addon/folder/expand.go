@@ -14,9 +14,10 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// expander prepares a build. It visits the kustomizations in kustomize's order, and rewrites those that have
-// overrides, remote paths or Helm charts so that they refer only to files in the buildFS. It skips malformed
-// kustomizations, which the build reports later.
+// expander prepares a kustomize build. It visits the kustomizations in the order in which kustomize will read
+// them. If one has overrides, remote paths or Helm charts, the expander rewrites it to refer only to files in the
+// buildFS, the file system that kustomize builds from. It skips malformed kustomizations, which the build reports
+// later.
 type expander struct {
 	Options
 	fsys         *buildFS
@@ -69,8 +70,9 @@ func (e *expander) visit(at location, namespace string) error {
 	return e.expand(at, file, k, namespace, original)
 }
 
-// expand resolves the resources, remote files and charts of k, and appends the result to the buildFS's versions
-// of file. It appends nil if the result equals original.
+// expand resolves the resources, remote files and charts of k, and queues the rewritten text in buildFS.versions,
+// from which kustomize later reads it instead of the file. If the text equals the parameter original, expand
+// queues nil, and kustomize reads the file itself.
 func (e *expander) expand(at location, file string, k *types.Kustomization, namespace string, original []byte) error {
 	name := at.absolute(file)
 	e.parents = append(e.parents, name)
@@ -120,7 +122,8 @@ func (e *expander) resource(at location, file string, entry *string, namespace s
 	return nil
 }
 
-// add stores a downloaded or generated file in the buildFS, and returns its path relative to the location at.
+// add stores a downloaded or generated file in the buildFS. It returns the path by which the kustomization at the
+// given location can refer to the file.
 func (e *expander) add(at location, name string, data []byte) (string, error) {
 	if at.reads, at.bytes = at.reads+1, at.bytes+len(data); at.reads > maxReads || at.bytes > maxBytes {
 		return "", fmt.Errorf("%s exceeds the size limit: a folder may read %d files and %d MiB, split it", name, maxReads, maxBytes>>20)
@@ -133,8 +136,8 @@ func (e *expander) add(at location, name string, data []byte) (string, error) {
 	return e.grant(at, target), nil
 }
 
-// grant allows kustomizations to refer to the absolute path target. It returns the path relative to the
-// location at, because kustomize requires bases to be relative.
+// grant allows kustomizations to refer to target, an absolute path. It returns target relative to the given
+// location, because kustomize requires bases to be relative.
 func (e *expander) grant(at location, target string) string {
 	e.fsys.granted[target] = true
 	return strings.Repeat("../", strings.Count(at.absolute("."), "/")) + strings.TrimPrefix(target, "/")

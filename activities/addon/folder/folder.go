@@ -20,7 +20,8 @@ import (
 // argoSource is the name prefix of the files that hold Argo CD's parameter overrides.
 const argoSource = ".argocd-source"
 
-// ErrEmpty means that a folder has no objects. An empty render must not prune an add-on.
+// ErrEmpty means that a folder has no objects. That is an error, because applying an empty render would prune all
+// of the add-on's objects.
 var ErrEmpty = errors.New("it has no objects")
 
 // Result is a rendered folder.
@@ -80,7 +81,8 @@ func ReadFile(ctx context.Context, repository fs.FS, name string) ([]byte, error
 	return newTree(ctx, repository).file(path.Clean(name))
 }
 
-// ArgoOverrides returns a warning for each file in dir that Argo CD would apply to the named app.
+// ArgoOverrides returns a warning for each parameter override file in dir that Argo CD would apply to the named
+// app. Fairlead does not apply these files.
 func ArgoOverrides(repository fs.FS, dir, app string) []string {
 	var warnings []string
 	for _, name := range []string{argoSource + ".yaml", argoSource + "-" + app + ".yaml"} {

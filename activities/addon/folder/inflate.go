@@ -134,7 +134,7 @@ func (e *expander) valuesFile(at location, name string) (data []byte, err error)
 // mergeInline combines valuesInline with the values file according to valuesMerge.
 func mergeInline(file []byte, chart types.HelmChart) ([]byte, error) {
 	var fields map[string]any
-	if yaml.Unmarshal(file, &fields) != nil { // the error may quote a secret
+	if yaml.Unmarshal(file, &fields) != nil { // the parse error is dropped, because it may quote a secret
 		return nil, errors.New("the values file is not a YAML map")
 	}
 	under, underErr := kyaml.FromMap(fields)

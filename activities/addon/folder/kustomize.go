@@ -16,7 +16,8 @@ import (
 // kustomizeLock serializes kustomize runs, because kustomize's OpenAPI schema is global.
 var kustomizeLock = make(chan struct{}, 1)
 
-// kustomize renders dir as `kustomize build` does. If file is empty, it generates a kustomization.
+// kustomize renders dir as `kustomize build` does. The parameter file names the kustomization in dir; if it is "",
+// a kustomization is generated.
 func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	fsys := &buildFS{
 		FileSystem: filesys.MakeFsInMemory(), trees: []*tree{t},
@@ -59,7 +60,7 @@ func build(fsys *buildFS, dir string) (text []byte, err error) {
 	}()
 	options := krusty.MakeDefaultOptions()
 	options.Reorder = krusty.ReorderOptionUnspecified     // the CLI's default
-	options.LoadRestrictions = types.LoadRestrictionsNone // buildFS confines the build
+	options.LoadRestrictions = types.LoadRestrictionsNone // safe: buildFS rejects paths outside the repository
 	var resources resmap.ResMap
 	if resources, err = krusty.MakeKustomizer(options).Run(fsys, dir); err != nil {
 		return nil, err

@@ -14,8 +14,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// override applies the add-on's kustomize settings to k in place, as Flux and Argo CD do. Wrapping k in an
-// overlay instead would apply the namespace and name prefix of both.
+// override applies the add-on's kustomize settings to k in place, as Flux and Argo CD do. A separate overlay on
+// top of k would behave differently: its namespace and name prefix would be applied after those of k, instead of
+// replacing them.
 func override(k *types.Kustomization, with *addons.Kustomize, at location) {
 	k.Namespace = cmp.Or(with.Namespace, k.Namespace)
 	k.NamePrefix = cmp.Or(with.NamePrefix, k.NamePrefix)
@@ -40,7 +41,7 @@ func override(k *types.Kustomization, with *addons.Kustomize, at location) {
 		k.Replicas = slices.DeleteFunc(k.Replicas, func(old types.Replica) bool { return old.Name == r.Name })
 		k.Replicas = append(k.Replicas, types.Replica{Name: r.Name, Count: r.Count})
 	}
-	if k.Resources == nil { // kustomize rejects a kustomization without any field
+	if k.Resources == nil { // set a dummy field, because kustomize rejects an empty kustomization
 		k.MetaData = cmp.Or(k.MetaData, &types.ObjectMeta{Name: "empty"})
 	}
 }

@@ -199,8 +199,9 @@ func patchResource(target *resource.Resource, o manifest.Object, document any) e
 		if err != nil {
 			return err
 		}
-		// In a kustomize build every object has annotations, so JSON patches add one without first creating the
-		// map. Make sure that the map exists here too.
+		// In a kustomize build, every object has an annotations map. A JSON patch that was written for kustomize
+		// may therefore add an annotation without creating the map first. Set a temporary annotation, so that the
+		// map exists here too.
 		if err := target.PipeE(kyaml.SetAnnotation(placeholder, "")); err != nil {
 			return err
 		}

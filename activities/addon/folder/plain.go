@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// maxIgnored limits the number of entries that the search for ignored manifests visits. The folder in which the
-// search stops is reported as ignored.
+// maxIgnored limits how many files and folders ignoredBelow visits in its search for unread manifests. At the
+// limit the search stops, and reports the folder that it has reached as ignored.
 const maxIgnored = 1_000
 
 // readPlain reads a folder's top-level YAML files. Like kubectl, it includes names that start with . or _.
@@ -96,8 +96,9 @@ func ignoredBelow(t *tree, dir string) ([]string, error) {
 	return ignored, errors.Join(err, t.ctx.Err())
 }
 
-// ignoredFolder returns the folder to report as ignored because of an entry below dir, or "". last is true if
-// the search stops at this entry.
+// ignoredFolder examines one entry below dir, and returns the folder to report as ignored, or "". It returns the
+// subfolder that contains the entry if the entry may be a manifest, or if the search stops here (the parameter
+// last). Otherwise it returns the entry itself if that is a symlink that may lead to a folder.
 func (t *tree) ignoredFolder(dir, name string, entry fs.DirEntry, last bool) string {
 	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name)) {
 		return parent

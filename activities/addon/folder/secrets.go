@@ -37,7 +37,7 @@ func (t *tree) secretsIn(name string, data []byte) [][]byte {
 	if err != nil && secretKind.Match(data) {
 		all = guessSecrets(data)
 	}
-	for _, document := range documents { // includes those before a syntax error
+	for _, document := range documents { // after a syntax error, these are the documents that precede it
 		all = append(all, t.secretsOf(document, path.Dir(name))...)
 	}
 	return all

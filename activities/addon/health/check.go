@@ -35,8 +35,8 @@ type Owned struct {
 // may be long and contain secrets; see Brief. An object is Unknown, not Missing, if its API is unavailable or
 // reading it is forbidden. An API server outage is returned as an error.
 //
-// reader must not be a cache. mapper is queried once per kind. If it returns a version that is no longer
-// served, the objects of that kind are Unknown.
+// reader must read from the API server, not from a cache. mapper is queried once per kind. If it returns an API
+// version that is no longer served, the objects of that kind are Unknown.
 func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
 	sum, err := summarize(ctx, reader, mapper, objects)
 	if err != nil {
@@ -45,8 +45,8 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 	return sum.health(podProblem(ctx, reader, sum.worst)), nil
 }
 
-// Progress is a cheaper Check for polls. It reads no pods, and skips the objects of Static kinds, so it does
-// not notice if one of those is missing.
+// Progress is a cheaper version of Check, meant for polling. It reads no pods. It also skips the kinds for which
+// Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
 func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
 	sum, err := summarize(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), func(o Owned) bool { return Static(o.GroupKind) }))
 	if err != nil {

@@ -51,7 +51,8 @@ func scaledToZero(live *unstructured.Unstructured) (Verdict, bool) {
 	return Verdict{Status: addons.HealthHealthy}, zero
 }
 
-// statefulSet checks ready replicas under the OnDelete strategy, for which kstatus always reports healthy.
+// statefulSet handles the OnDelete update strategy, for which it requires the replicas to be ready. kstatus always
+// reports such a StatefulSet as healthy.
 func statefulSet(live *unstructured.Unstructured) (Verdict, bool) {
 	if field(live, ".spec.updateStrategy.type") != "OnDelete" {
 		return scaledToZero(live)
@@ -59,8 +60,8 @@ func statefulSet(live *unstructured.Unstructured) (Verdict, bool) {
 	return replicaVerdict(number(live, ".status.readyReplicas", 0), number(live, ".spec.replicas", 1), "replicas are ready"), true
 }
 
-// daemonSet checks only availability under the OnDelete strategy, for which kstatus would wait until a user
-// replaces the pods.
+// daemonSet handles the OnDelete update strategy, for which it requires only that the pods are available. kstatus
+// also requires them to be updated, so it would wait until a user replaces them.
 func daemonSet(live *unstructured.Unstructured) (Verdict, bool) {
 	want := number(live, ".status.desiredNumberScheduled", -1)
 	if field(live, ".spec.updateStrategy.type") != "OnDelete" || want < 0 {

@@ -106,8 +106,8 @@ func isNotServed(err error) bool {
 	return apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse)
 }
 
-// isExtensionGroup reports whether a group is not built in. Built-in groups fail only when the whole API server
-// does.
+// isExtensionGroup reports whether an API group is added to Kubernetes, by a CRD or an aggregated API server. Such
+// a group can fail on its own, whereas built-in groups fail only when the whole API server does.
 func isExtensionGroup(group string) bool { return !scheme.Scheme.IsGroupRegistered(group) }
 
 func permission(k kindMapping, o Owned) string {

@@ -24,8 +24,8 @@ import (
 // not delete the Job before its result is recorded. Runner.finish restores the rendered TTL afterwards.
 const minJobTTL = time.Hour
 
-// A hook with generateName is named by that prefix and a hash of the run ID. maxName bounds the whole name, as
-// Kubernetes requires for a Job, and maxNamePrefix bounds the prefix.
+// For a hook that sets generateName, the object's name is the generateName prefix followed by a hash of the run
+// ID. maxName bounds the whole name, as Kubernetes requires for a Job, and maxNamePrefix bounds the prefix.
 const maxName, maxNamePrefix = 63, 55
 
 // maxRunID bounds a run ID, in bytes.
@@ -33,8 +33,8 @@ const maxRunID = 512
 
 const ttlField = "ttlSecondsAfterFinished"
 
-// ensure returns this run's object, and creates it if needed. An object with the same name that this run did
-// not create is deleted first; see deleteExisting.
+// ensure returns the Kubernetes object for this run of the hook, and creates it if needed. If an object with that
+// name exists but this run did not create it, ensure deletes it first; see deleteExisting.
 func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured, error) {
 	o, err := h.object()
 	if err != nil {

@@ -18,8 +18,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Succeeded applies the hook-succeeded policy to ran, in reverse order. Call it after the event's
-// last hook, because hooks may depend on each other.
+// Succeeded applies the hook-succeeded delete policy to the given hooks, in reverse order. Call it only after all
+// hooks of the event have run, because a later hook may need the object of an earlier one.
 func (r *Runner) Succeeded(ctx context.Context, ran []Ran) error {
 	var failures []error
 	for _, h := range slices.Backward(ran) {
@@ -38,8 +38,9 @@ func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 	return errors.Join(failures...)
 }
 
-// finish deletes this run's object if h has the given delete policy. Otherwise it restores the TTL that was
-// extended to minJobTTL. A CRD is never deleted.
+// finish deletes the object that this run of the hook created, if the hook has the given delete policy. Otherwise
+// it restores the Job's original ttlSecondsAfterFinished, if that was raised to minJobTTL when the Job was
+// created. A CRD is never deleted.
 func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy) error {
 	o, err := h.object()
 	if err != nil {
@@ -78,7 +79,7 @@ func (r *Runner) restoreTTL(ctx context.Context, live *unstructured.Unstructured
 func (r *Runner) remove(ctx context.Context, live *unstructured.Unstructured) error {
 	id, uid := manifest.IDOf(live), live.GetUID()
 	err := r.Client.Delete(ctx, live, client.Preconditions{UID: &uid}, client.PropagationPolicy(metav1.DeletePropagationBackground))
-	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // a conflict means it was recreated
+	if apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // on a conflict, another object has already replaced it
 		return nil
 	}
 	if err != nil {

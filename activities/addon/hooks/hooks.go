@@ -43,8 +43,8 @@ func (e *FailedError) Error() string { return "hook " + e.ID.String() + " " + e.
 type Ran struct {
 	manifest.Hook
 
-	// Run is the ID of the execution, which is unique per sync, event and hook. It is stored in an annotation,
-	// by which a retry recognizes the object that it created.
+	// Run is the ID of the execution, which is unique per sync, event and hook. It is stored in an annotation on
+	// the hook's object, so that a retry can recognize an object that an earlier attempt created.
 	Run string
 	// Began is the time from which the timeout counts; zero means now.
 	Began time.Time

@@ -12,8 +12,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Stop deletes the unfinished Jobs and Pods that runs of h have created. It calls spared with the run ID of
-// each, and skips the object if the result is true. Stop is idempotent.
+// Stop deletes the unfinished Jobs and Pods that any run of the hook h has created. It passes each object's run ID
+// to the callback spared, and leaves the object alone if the callback returns true. Stop is idempotent.
 func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run string) bool) error {
 	if !runsToCompletion(h.Unstructured) {
 		return nil

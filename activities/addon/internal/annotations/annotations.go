@@ -50,8 +50,9 @@ var supported = map[string][]string{
 	flux + "namespace":       nil,
 }
 
-// Retained describes the annotation that protects o from deletion, as in "helm.sh/resource-policy is keep", or
-// returns "". uninstall selects the kind of deletion: an uninstall if true, and otherwise a prune.
+// Retained returns a description of the annotation that protects o from deletion, such as "helm.sh/resource-policy
+// is keep", or "" if there is none. The parameter uninstall is true if an uninstall would delete o, and false if a
+// prune would.
 func Retained(o metav1.Object, uninstall bool) string {
 	option := "Prune"
 	if uninstall {
@@ -74,7 +75,7 @@ func Paused(o metav1.Object) bool {
 }
 
 // Split separates the manifests of a folder into regular objects, hooks, and skipped objects, which must be
-// neither applied nor pruned. Each hook is also listed in Skipped.
+// neither applied nor pruned. Each hook is also listed in Skipped, so that its live object is not pruned.
 func Split(objects []manifest.Object) manifest.Set {
 	var set manifest.Set
 	for _, o := range objects {
@@ -120,8 +121,9 @@ func WarnInChart(o manifest.Object) manifest.Object {
 func unsupported(o manifest.Object) []string {
 	var out []string
 	h, isHook := hookOf(o)
-	// A sync wave is supported only on a hook. The exception is a negative wave on a Sync hook: it asks to run
-	// before the regular objects are applied, but Sync hooks always run afterwards.
+	// Argo CD's sync-wave annotation is supported only on hooks, and not if a Sync hook has a negative wave. Such
+	// a wave asks to run the hook before the regular objects are applied, but Fairlead always runs Sync hooks
+	// afterwards.
 	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
 	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
 	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label

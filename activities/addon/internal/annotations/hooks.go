@@ -36,7 +36,7 @@ func hookOf(o manifest.Object) (h manifest.Hook, isHook bool) {
 	for _, phase := range phases {
 		h.Events = append(h.Events, hookEvents[strings.ToLower(phase)]...)
 	}
-	// Both tools read a malformed weight as zero.
+	// Argo CD and Helm both read a malformed weight as zero.
 	h.Weight, _ = strconv.Atoi(cmp.Or(o.GetAnnotations()[argoWave], o.GetAnnotations()[helmHook+"-weight"]))
 	for _, p := range []manifest.DeletePolicy{manifest.BeforeHookCreation, manifest.HookSucceeded, manifest.HookFailed} {
 		if has(o, helmHook+"-delete-policy", string(p)) || has(o, argoPolicy, strings.ReplaceAll(string(p), "-", "")) {

@@ -40,11 +40,12 @@ var (
 	publicPaths = []string{"apiVersion:", "kind:", "metadata:name:", "metadata:namespace:"}
 )
 
-// metadata is the sops section, with the flat keys of the dotenv format, such as
-// age__list_0__map_enc.
+// metadata holds the sops section of a file. Whatever the file's format, nested keys are flattened as sops does
+// for dotenv files, as in age__list_0__map_enc.
 type metadata map[string]string
 
-// decoder decrypts the values of one file, which must be visited in order.
+// decoder decrypts the values of one file. The values must be visited in file order, because the MAC is a running
+// hash of them.
 type decoder struct {
 	keys    Keys
 	redact  bool
@@ -135,8 +136,8 @@ func (d *decoder) value(path []string, text string) (plain, kind string, err err
 	return plain, kind, nil
 }
 
-// comment decrypts a comment that belongs to path or to one of its parents. It returns text unchanged if it
-// cannot be decrypted.
+// comment decrypts a comment. sops binds the ciphertext to a path in the document, which may be the given path or
+// one of its parents, so each is tried. It returns text unchanged if it cannot be decrypted.
 func (d *decoder) comment(path []string, text string) string {
 	for n := len(path); n >= 0; n-- {
 		if plain, _, ok := d.open(text, strings.Join(path[:n], ":")+":"); ok {

@@ -58,12 +58,13 @@ func IsEncrypted(data []byte) bool {
 	return bytes.Contains(data, []byte("ENC[AES256_GCM,")) && (dotenvMarker.Match(data) || iniMarker.Match(data) || treeMarker.Match(data))
 }
 
-// Decrypt decrypts a file for which IsEncrypted is true. name distinguishes JSON from the binary format.
+// Decrypt decrypts a file for which IsEncrypted is true. sops stores an encrypted binary file as JSON, so the
+// extension of name is used to tell it from a real JSON file.
 func (k Keys) Decrypt(name string, data []byte) (File, error) {
 	return (&decoder{keys: k}).file(name, data)
 }
 
-// Redact replaces each encrypted value with a placeholder of its type. It omits the documents whose kind is
+// Redact replaces each encrypted value with a placeholder of its type. It omits a document if its kind field is
 // encrypted. It needs no key and verifies nothing.
 func Redact(name string, data []byte) ([]byte, error) {
 	file, err := (&decoder{redact: true}).file(name, data)

@@ -18,7 +18,8 @@ import (
 
 var commentForm = regexp.MustCompile(`ENC\[AES256_GCM,[^\]]*\]`)
 
-// tree decrypts a YAML or JSON file. The binary format is JSON with the single key data.
+// tree decrypts a YAML or JSON file. It also handles binary files, which sops stores as a JSON object with the
+// content under the key "data".
 func (d *decoder) tree(name string, data []byte) ([]byte, error) {
 	documents, err := d.documents(data)
 	if err != nil {
@@ -71,7 +72,9 @@ func (d *decoder) document(document *yaml.Node) error {
 	root, meta := document.Content[0], metadata{}
 	if i, section := find(root, "sops"); section != nil {
 		meta.add("", section)
-		if i > 0 { // the parser attaches the content's last comment to the sops key
+		// The parser attaches a comment at the end of the content to the sops key, which is removed below. Move
+		// the comment to the preceding key.
+		if i > 0 {
 			root.Content[i-2].FootComment += root.Content[i].HeadComment
 		}
 		root.Content = slices.Delete(root.Content, i, i+2)
@@ -119,7 +122,7 @@ func (m metadata) add(name string, node *yaml.Node) {
 func (d *decoder) walk(node *yaml.Node, at []string) error {
 	d.comments(node, at)
 	switch node.Kind {
-	case yaml.AliasNode: // sops expands aliases when it encrypts, so this one was added later
+	case yaml.AliasNode: // sops expands aliases when it encrypts, so an alias means that the file was edited since
 		return errMAC
 	case yaml.ScalarNode:
 		return d.scalar(node, at)
@@ -146,7 +149,8 @@ func (d *decoder) comments(node *yaml.Node, at []string) {
 	}
 }
 
-// foldComments turns the list items that are encrypted comments back into comments.
+// foldComments restores the comments in a list. sops stores each encrypted comment there as an extra list item,
+// which foldComments turns back into a YAML comment.
 func foldComments(list *yaml.Node) {
 	var items []*yaml.Node
 	pending := ""

@@ -29,7 +29,8 @@ var (
 	}
 )
 
-// sopsSecret is a kind that an operator decrypts in the cluster, so its ciphertext is applied as is.
+// sopsSecret is the Kubernetes kind of a custom resource that a controller decrypts in the cluster, so its
+// ciphertext is applied as is.
 const sopsSecret = "SopsSecret"
 
 var hasSopsSecret = regexp.MustCompile(`kind"?:\s*["']?` + sopsSecret)
