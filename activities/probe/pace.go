@@ -6,9 +6,11 @@ import (
 )
 
 const (
-	// An urgent probe may start without waiting for the pace if its host has fewer than urgentProbes running
-	// and is not slowed down. A host that answers quickly is therefore not held back. A probe is urgent if it
-	// was requested, confirms a reported failure, or is the first of a proxy without a verdict.
+	// An urgent probe may skip the gap between probes if fewer than urgentProbes probes of its host are running
+	// and no 429 has slowed the host down. Urgent probes of a host that answers quickly therefore hardly wait.
+	//
+	// A probe is urgent if it was requested, if it confirms a failure that a client reported, or if it is the
+	// first probe of a proxy whose health is unknown.
 	urgentProbes = 4
 	// maxGap limits the gap that the pacer enforces between two probes of a host, before any slowdown.
 	maxGap = time.Second
@@ -18,8 +20,9 @@ const (
 	speedup     = 0.98
 )
 
-// pacer spaces the probes of External proxies that share a host. Vendors limit the connections
-// of an account, across its logins and ports. The caller holds the engine's lock.
+// pacer spaces out the probes of External proxies that share a host. Such proxies usually belong to one vendor
+// account, and vendors limit the total connections of an account, whichever login or port they use. The caller
+// holds the engine's lock.
 type pacer struct {
 	members, running int
 	// urgent and routine hold the due targets in the order of their probes.
@@ -62,8 +65,9 @@ func (p *pacer) next(now time.Time, tick time.Duration) *state {
 	return s
 }
 
-// gap returns the time between probes that spreads all members over half of interval, or half of the default
-// interval if that is shorter. It is capped at maxGap and then multiplied by slowdown.
+// gap returns the time to leave between two probes of the host. It is chosen so that probing every proxy on the
+// host takes half the probe interval, where an interval above DefaultInterval counts as DefaultInterval. The
+// result is capped at maxGap and then multiplied by slowdown.
 func (p *pacer) gap(interval time.Duration) time.Duration {
 	gap := min(min(interval, DefaultInterval)/time.Duration(2*max(p.members, 1)), maxGap)
 	return time.Duration(float64(gap) * p.slowdown)
@@ -75,8 +79,11 @@ func (p *pacer) finished(s *state, r Result, now time.Time) {
 	switch {
 	case !r.Throttled:
 		p.slowdown = max(1, p.slowdown*speedup)
-	case s.throttled: // This proxy was already throttled, and one exhausted login must not slow down the others.
-	case !s.lastProbe.Before(p.slowedAt): // Probes that started before the last slowdown do not slow the host down again.
+	case s.throttled:
+		// This proxy's previous probe got a 429 too. Leave the pace unchanged, so that one login that is over its
+		// limit does not keep slowing down the other proxies.
+	case !s.lastProbe.Before(p.slowedAt):
+		// Only a probe that started after the last slowdown shows that the current pace is still too fast.
 		p.slowdown, p.slowedAt = min(2*p.slowdown, maxSlowdown), now
 	}
 }

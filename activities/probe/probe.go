@@ -63,8 +63,8 @@ type Result struct {
 	Throttled bool
 }
 
-// Probe probes t once, only through the proxy. Unlike an Engine, it reports a probe URL that is
-// down as Dead, and an unknown exit address as Blocked.
+// Probe probes t once. Unlike an Engine, it never fetches a probe URL without the proxy, so it returns Dead even
+// if the URL itself is down. It also returns Blocked in place of ExitUnknown.
 func Probe(ctx context.Context, t Target) Result {
 	if t.Problem != nil {
 		return *t.Problem

@@ -32,7 +32,8 @@ const VMStartupGracePeriod = 5 * time.Minute
 // Target is a proxy to probe.
 type Target struct {
 	UID string
-	// Incarnation identifies the instance. A replacement starts without a verdict.
+	// Incarnation changes when the proxy's instance (its VM, pod or process) is replaced. The new instance starts
+	// with unknown health.
 	Incarnation     int64
 	Namespace, Name string
 	Proxy           Endpoint
@@ -43,7 +44,8 @@ type Target struct {
 	Published Published
 	// Problem, if set, is returned instead of probing, for example when a Secret is missing.
 	Problem *Result
-	// Requested triggers an immediate probe whenever it changes.
+	// Requested is an opaque value from an annotation of the Proxy. A change of the value triggers an immediate
+	// probe.
 	Requested string
 	// External marks a proxy that Fairlead did not start, and that needs no time to boot.
 	External bool
@@ -53,7 +55,8 @@ type Target struct {
 	// GraceUntil is the end of a new instance's startup grace period. Until then, a Dead result does not count
 	// as a failure, unless the proxy is already known to be healthy or unhealthy.
 	GraceUntil time.Time
-	// Bulk marks a member of a long list, whose probes and reports must not delay others.
+	// Bulk marks a proxy that was imported from a long proxy list. Its probes and reports must not delay those of
+	// ordinary proxies.
 	Bulk bool
 	// Deferred marks a proxy whose workflow has not started. It is probed, but not reported.
 	Deferred bool
@@ -148,7 +151,8 @@ func TargetOf(p *crawl.Proxy, s Secrets, defaultURL string) (Target, bool) {
 		Bulk:        p.Bulk(),
 		Deferred:    p.Deferred(),
 	}
-	if e := p.Spec.Endpoint; e != nil { // an edited endpoint need not wait for the status
+	// Prefer the spec to the status, so that an edited endpoint is probed before the status is updated.
+	if e := p.Spec.Endpoint; e != nil {
 		t.Proxy.Host, t.Proxy.Port, t.External = e.Host, e.Port, true
 	}
 	if current := p.Status.Current(); current != nil {
@@ -232,8 +236,9 @@ func checkOf(h *crawl.HealthCheck, defaultURL string, ca []byte) (Check, error) 
 	return c, c.trust(ca)
 }
 
-// certPools caches the Roots and ProxyRoots of each CA bundle. The arbiter compares Roots by pointer, so
-// targets with the same bundle must get the same pool in order to share evidence about a probe URL.
+// certPools caches the Roots and ProxyRoots of each CA bundle, so that targets with the same bundle get the same
+// pointers. The arbiter, which decides whether the proxy or the probe URL caused a failure, relies on this. It
+// shares what it knows about a URL only between targets whose Roots pointers are equal.
 var certPools = lru.New(1024)
 
 // trust makes ca the only roots for probe URLs, and adds it to the system roots for HTTPS proxies.

@@ -8,13 +8,14 @@ import (
 )
 
 const (
-	// startupEvery is the probe interval of a proxy without a verdict, so that a new one does not
-	// wait a full interval because its first probe came a moment early.
+	// startupEvery is the probe interval of a proxy whose health is still unknown. It is short because the first
+	// probe may come just before a new proxy starts listening, and the proxy should not then wait a full interval.
 	startupEvery = 2 * time.Second
 	// startupInconclusive is the number of consecutive inconclusive probes after which startupEvery no longer
 	// applies, because the probe URL is down or rate-limiting.
 	startupInconclusive = 5
-	// confirmEvery is the probe interval while a failure that a client reported is confirmed.
+	// confirmEvery is the probe interval after a client has reported that a proxy failed. It applies until a probe
+	// passes or the proxy is marked unhealthy.
 	confirmEvery = time.Second
 	// detailEvery is the minimum time between reports of a target whose health is unchanged. The shorter
 	// warningEvery applies if the verdict has changed to or from LeaksClient or an inconclusive one.
@@ -76,8 +77,9 @@ type state struct {
 	// lastFailure is when the latest counted failure ended. failingSince is when the first of the current
 	// series of failed or inconclusive probes ended, or zero if the last probe passed.
 	lastFailure, failingSince time.Time
-	// evidence is the latest result that does not contradict health, and evidenceAt is when that probe ended.
-	// Reports are built from it.
+	// evidence is the result that reports are built from, and evidenceAt is when its probe ended. It is the latest
+	// result that does not contradict the health field. For example, a failure of a healthy proxy is not stored
+	// here until the failure threshold is reached.
 	evidence   Result
 	evidenceAt time.Time
 	// latencies are those of the last passing probes, oldest first.
@@ -132,8 +134,9 @@ func (s *state) interval() time.Duration {
 	case s.confirming:
 		return min(c.Interval, confirmEvery)
 	}
-	// Shorten the interval by a share of the time that a failing probe takes, so that a proxy that times out is
-	// marked unhealthy as quickly as one that refuses connections.
+	// The proxy is still healthy, but its last probe failed. Spread the duration of that probe over the intervals
+	// until the failure threshold, and shorten each by its share. A proxy whose probes time out is then marked
+	// unhealthy as quickly as one that refuses connections at once.
 	return c.Interval - s.lastFailure.Sub(s.lastProbe)/time.Duration(max(1, c.FailureThreshold-1))
 }
 

@@ -12,8 +12,8 @@ var (
 	ErrNotFound = errors.New("not found")
 	// ErrTransient means that a retry may succeed.
 	ErrTransient = errors.New("transient failure")
-	// ErrQuotaExceeded means that the place is out of quota or capacity. The next place is
-	// tried, and this one again after five minutes.
+	// ErrQuotaExceeded means that the place (the zone, host or namespace) is out of quota or capacity. The
+	// workflow tries the next place, and tries the full one again after five minutes.
 	ErrQuotaExceeded = errors.New("quota exceeded")
 	// ErrPermanent means that a retry cannot succeed until the Proxy, its Secrets or the providers file
 	// changes.
@@ -23,10 +23,9 @@ var (
 	ErrBusy = errors.New("busy")
 )
 
-// ErrInsertFailed is wrapped by Create, in addition to an error class, when the
-// backend's insert operation finished with an error. The error is reported at
-// once, and the next Create has a higher Request.InsertNumber. It must not be used
-// while the outcome of the operation is unknown.
+// ErrInsertFailed means that the backend's insert operation, which creates the instance, finished with an error.
+// Create wraps it in addition to an error class. The failure is reported at once, and the next Create has a higher
+// Request.InsertNumber. Create must not return ErrInsertFailed while the outcome of the operation is unknown.
 var ErrInsertFailed = errors.New("insert operation failed")
 
 // Class returns the error class of err, or nil if err is nil.
@@ -42,9 +41,9 @@ func Class(err error) error {
 	return ErrTransient
 }
 
-// Overdue returns an error if ctx is done or its deadline has passed on the wall
-// clock, which unlike the monotonic clock advances while the machine is suspended.
-// Call it immediately before creating a resource.
+// Overdue returns an error if ctx is done, or if its deadline has passed on the wall clock. ctx itself uses the
+// monotonic clock, which stops while the machine is suspended, so ctx can still be live long after its deadline.
+// Call Overdue immediately before creating a resource.
 func Overdue(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -16,7 +16,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// reservedNames would collide with the Schedule IDs of other sweeps.
+// reservedNames cannot be provider names. Each provider has a periodic sweep, whose Temporal Schedule has the ID
+// "sweep/<name>". The built-in sweeps already use these names.
 var reservedNames = []string{"objects", "addons"}
 
 // entry is one provider as the providers file describes it.

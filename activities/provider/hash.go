@@ -14,7 +14,8 @@ import (
 // HashVersion prefixes every hash. Hashes of different versions are not comparable.
 const HashVersion = "v1:"
 
-// hashIterations make guessing a password from a published hash slow.
+// hashIterations is the PBKDF2 iteration count. The hash covers the password and is not secret, so guessing the
+// password from the hash must be slow.
 const hashIterations = 20_000
 
 // Hash digests the inputs whose change requires a new instance: the port, the user data, the credentials, and

@@ -18,8 +18,9 @@ import (
 // compute.addresses.list does not cause a warning in every sweep.
 const deniedRetry = time.Hour
 
-// addressDescription marks the addresses that this cluster reserved. Labels would
-// need a second request, and a crash in between would leak the address.
+// addressDescription returns the description that marks an address as reserved by this cluster. Labels are not
+// used for this, because setting them takes a second request. A crash between the two requests would leave the
+// address unmarked, and it would leak.
 func (b *backend) addressDescription() string { return "Reserved by Fairlead cluster " + b.clusterID }
 
 // reserveAddress returns the static IP address that is named after the instance. It reserves the address if it
@@ -134,8 +135,8 @@ func (b *backend) getAddress(ctx context.Context, ref instanceRef) (*computepb.A
 	return b.addresses.Get(ctx, &computepb.GetAddressRequest{Project: ref.project, Region: ref.region(), Address: ref.name})
 }
 
-// usedElsewhere reports whether a resource other than the instance t uses the address, such as a replacement in
-// another zone.
+// usedElsewhere reports whether a resource other than the given instance uses the address, for example a
+// replacement instance in another zone.
 func usedElsewhere(address *computepb.Address, ref instanceRef) bool {
 	return len(address.Users) > 0 && !strings.HasSuffix(address.Users[0], "/"+ref.path())
 }

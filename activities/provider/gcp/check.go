@@ -13,7 +13,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Check lists one instance. The only target is the project.
+// Check tests access to the Compute Engine API by listing one instance. It returns a single status, named after
+// the project.
 func (b *backend) Check(ctx context.Context) []provider.TargetStatus {
 	project := b.settings.Project
 	_, err := b.instances.AggregatedList(ctx, &computepb.AggregatedListInstancesRequest{Project: project, MaxResults: new(uint32(1))}).Next()
@@ -45,8 +46,9 @@ func reason(err error) string {
 	return "Unreachable"
 }
 
-// badCredentials separates missing or rejected credentials from an unavailable
-// token endpoint, for which the oauth2 package has no error type.
+// badCredentials reports whether err means that the credentials are missing or were rejected, as opposed to the
+// token endpoint being unavailable. The oauth2 package has no error type for an unreachable endpoint, so that case
+// is recognized by its message.
 func badCredentials(err error) bool {
 	if reply, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
 		return reply.Response.StatusCode < http.StatusInternalServerError

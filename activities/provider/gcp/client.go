@@ -28,11 +28,12 @@ import (
 const (
 	scopePrefix    = "https://www.googleapis.com/auth/"
 	requestTimeout = 30 * time.Second
-	// backlogSeconds times requestsPerSecond is the number of slots in admit. If every admitted call has a
-	// request waiting for the rate limiter, another request is delayed by about this many seconds.
+	// backlogSeconds sizes the limit on concurrent Prepare, Create and Delete calls (see admit). The limit is
+	// backlogSeconds * requestsPerSecond. Each call sends one request at a time, so these calls queue at most
+	// about this many seconds of requests at the rate limiter.
 	backlogSeconds = 3
-	// admissionTimeout limits the wait in admit, so that a call still has most of its one-minute activity
-	// attempt left.
+	// admissionTimeout limits how long a call waits for a slot in admit. The Temporal activity that makes the call
+	// has one minute per attempt, and most of that minute must remain for the call itself.
 	admissionTimeout = 20 * time.Second
 )
 
@@ -49,7 +50,7 @@ type clients struct {
 func newClients(s settings, t *transport) (c clients, err error) {
 	c.admitted = semaphore.NewWeighted(int64(math.Ceil(backlogSeconds * s.RequestsPerSecond)))
 	client := &http.Client{Timeout: requestTimeout, Transport: t}
-	// With its own HTTP client, the library does not search for credentials.
+	// Passing an HTTP client keeps the library from searching for credentials. The transport adds them.
 	ctx, options := context.Background(), []option.ClientOption{option.WithHTTPClient(client), option.WithEndpoint(s.endpoint())}
 	if c.instances, err = compute.NewInstancesRESTClient(ctx, options...); err != nil {
 		return c, err
@@ -72,9 +73,12 @@ func newClients(s settings, t *transport) (c clients, err error) {
 	return c, nil
 }
 
-// admit waits for one of a limited number of slots for Prepare, Create and Delete calls. It returns ErrBusy
-// after admissionTimeout. A create or delete needs several requests in a row. If hundreds of calls shared the
-// request rate, all of them would time out, and so would sweeps.
+// admit waits for one of a limited number of slots for Prepare, Create and Delete calls. It returns ErrBusy after
+// admissionTimeout.
+//
+// The slots are limited because a create or delete needs several requests in a row. If hundreds of calls shared
+// the rate limit, each would advance so slowly that all of them would time out. So would the periodic sweeps,
+// which share that rate limit.
 func (c clients) admit(ctx context.Context) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()

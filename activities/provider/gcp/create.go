@@ -18,8 +18,8 @@ type capacityPool struct {
 }
 
 // Prepare checks access to the zone before anything is created. For a mistyped zone or project, Compute Engine
-// answers 403 rather than 404. If a Create were sent there, the workflow could never confirm that the instance
-// does not exist.
+// answers 403 rather than 404. After a failed Create, the workflow needs a 404 to confirm that no instance was
+// left behind, and in such a zone it would never get one.
 func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	ref, err := locate(req.ID)
 	if err != nil {
@@ -54,8 +54,8 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 	defer release()
 	vm, err := b.ensureInstance(ctx, ref, req, provider.Settled(ctx))
 	if err == nil && vm.GetStatus() != "RUNNING" {
-		// The instance may belong to another insert that is still running. List the operations, even if ctx is
-		// settled, and wait for that insert.
+		// An earlier insert operation may still be creating this instance. Search for that operation and wait for
+		// it, even if provider.Settled claims that no insert is unfinished.
 		vm, err = b.ensureInstance(ctx, ref, req, false)
 	}
 	if hasCode(err, stockoutCodes) {
@@ -115,7 +115,7 @@ func (b *backend) insertInstance(ctx context.Context, ref instanceRef, req provi
 	}
 	if req.Spec.GCP.Address == addressStatic {
 		vm.NetworkInterfaces[0].AccessConfigs[0].NatIP, err = b.reserveAddress(ctx, ref, req)
-	} else if req.Incarnation > 1 { // The previous incarnation may have had a static address.
+	} else if req.Incarnation > 1 { // This instance replaces one that may have had a static address.
 		err = b.releaseAddress(ctx, ref)
 	}
 	if err != nil {

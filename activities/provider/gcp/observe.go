@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// pageSize is the largest that the API allows.
+// pageSize is the largest page size that the API allows in a list request.
 const pageSize uint32 = 500
 
 // Get returns the instance. It returns ErrNotFound if the instance does not exist, or belongs neither to this
@@ -35,7 +35,8 @@ func (b *backend) Get(ctx context.Context, id provider.ID) (provider.Instance, e
 	return b.observe(ref.project, vm), nil
 }
 
-// List reads one aggregated list. Unreachable zones make it incomplete.
+// List returns this provider's instances in all zones of the project. Zones that could not be reached are recorded
+// in Listing.Incomplete.
 func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	project := b.settings.Project
 	zones := b.instances.AggregatedList(ctx, &computepb.AggregatedListInstancesRequest{

@@ -72,11 +72,12 @@ func (history inserts) pending() *computepb.Operation {
 	return nil
 }
 
-// nextRequestID returns the request ID for inserting a resource that does not exist. If an unfinished or failed
-// operation already has that ID, it returns the operation too.
+// nextRequestID returns the request ID (the API's idempotency key) for inserting a resource that does not exist.
+// IDs are derived from req, so a retry gets the same one. If an unfinished or failed operation already has that
+// ID, nextRequestID returns the operation too.
 //
-// It skips the ID of a successful insert, whose resource must since have been deleted. The API would ignore a
-// request that reuses such an ID.
+// If a successful operation has that ID, its resource must since have been deleted. The API would ignore a request
+// that reuses the ID, so nextRequestID derives another one.
 func (history inserts) nextRequestID(kind string, req provider.Request) (string, *computepb.Operation) {
 	id := fmt.Sprintf("%s/%s/%s/%d/%d", kind, req.Place, req.Name, req.Incarnation, req.InsertNumber)
 	for {
@@ -113,7 +114,8 @@ func (b *backend) await(ctx context.Context, ref instanceRef, op *computepb.Oper
 	return poll(ctx, "operation "+op.GetName(), func() (bool, error) {
 		latest, err := b.getOperation(ctx, ref, op)
 		if errors.Is(classify(ref.zone, err), provider.ErrPermanent) {
-			// The outcome is unknown, so this must not look like the operation's own error.
+			// The poll failed, so the outcome of the operation is unknown. Format the error with %s instead
+			// of wrapping it, so that callers do not mistake it for a failure of the operation.
 			return false, fmt.Errorf("read operation %s: %s", op.GetName(), asAPIError(err).Error())
 		}
 		if !done(latest) {

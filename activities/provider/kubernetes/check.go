@@ -10,7 +10,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// targetName names the only target, the API server. Dashboards for the legacy operator depend on this name.
+// targetName is the name of the only status that Check returns, which describes the API server. Dashboards that
+// were built for the legacy operator depend on this name.
 const targetName = "apiserver"
 
 // Check lists one pod to test access to the API server.

@@ -12,12 +12,12 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// controller returns the pod's controller reference, without which kubectl drain requires --force. A pod in its
-// Proxy's cluster and namespace references the Proxy.
+// controller returns the pod's controller reference. kubectl drain requires --force to evict a pod that has none.
+// If the pod is in the same cluster and namespace as its Proxy, the Proxy is the controller.
 //
-// The garbage collector would delete a pod whose owner is in another namespace or cluster. Such a pod
-// references the kube-system Namespace instead, which cannot be deleted. If reading that Namespace is
-// forbidden, the pod has no controller.
+// Any other pod cannot reference its Proxy: the garbage collector would not find the owner and would delete the
+// pod. Such a pod references the kube-system Namespace instead, which cannot be deleted. If reading that Namespace
+// is forbidden, the pod has no controller.
 func (p *Provider) controller(ctx context.Context, req provider.Request) ([]metav1.OwnerReference, error) {
 	if req.Place == req.Owner.Namespace {
 		return []metav1.OwnerReference{{

@@ -41,7 +41,8 @@ func (p *Provider) unlabel(ctx context.Context, id provider.ID, o client.Object)
 	for _, label := range []string{labelManaged, labelUID, labelClusterID, labelProvider, labelLegacyUID} {
 		delete(o.GetLabels(), label)
 	}
-	if metav1.GetControllerOf(o) != nil { // Otherwise the pod is garbage collected with its Proxy.
+	// Remove the controller reference, or deleting the Proxy would garbage collect the pod.
+	if metav1.GetControllerOf(o) != nil {
 		o.SetOwnerReferences(nil)
 	}
 	return client.IgnoreNotFound(p.client.Patch(ctx, o, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner))

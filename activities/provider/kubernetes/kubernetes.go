@@ -39,8 +39,8 @@ type Settings struct {
 	Kubeconfig string `json:"kubeconfig,omitempty"`
 }
 
-// PodSettings holds the list-valued settings of the "kubernetes" block. They are
-// separate so that Settings and Options are comparable.
+// PodSettings holds the list-valued settings of the "kubernetes" block. They are not in Settings, because a slice
+// field would make Settings and Options impossible to compare with ==.
 type PodSettings struct {
 	// ImagePullSecrets names Secrets in each pod's namespace.
 	ImagePullSecrets []string `json:"imagePullSecrets,omitempty"`
@@ -73,7 +73,7 @@ type Provider struct {
 
 var _ provider.Provider = (*Provider)(nil)
 
-// Builder builds providers of this type. own connects to the cluster that holds
+// Builder builds providers of this type. The parameter own is the client configuration for the cluster that holds
 // the Proxy objects.
 func Builder(own *rest.Config, clusterID string) provider.Builder {
 	return func(name string, settings json.RawMessage) (provider.Provider, error) {

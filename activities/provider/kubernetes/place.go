@@ -16,10 +16,12 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// identityTimeout keeps an unresponsive cluster from blocking the Claim activity.
+// identityTimeout limits the request for a cluster's UID. The Claim activity of a Proxy's workflow makes that
+// request through Places, and an unresponsive cluster must not block the activity.
 const identityTimeout = 5 * time.Second
 
-// clusterSeparator separates the namespace from the cluster UID in a place.
+// clusterSeparator is part of a place, the string that says where an instance runs. A place is "<namespace>", or
+// "<namespace>@<cluster UID>" if kubernetes.kubeconfig is set.
 const clusterSeparator = "@"
 
 // cluster is the cluster that runs the pods. It is foreign if kubernetes.kubeconfig is set; otherwise it is the
@@ -32,7 +34,7 @@ type cluster struct {
 	uid atomic.Pointer[string]
 }
 
-// suffix returns the suffix of this cluster's places: "@" and the UID, or "" unless the cluster is foreign.
+// suffix returns what follows the namespace in a place: "@<cluster UID>" for a foreign cluster, and otherwise "".
 func (c *cluster) suffix(ctx context.Context) (string, error) {
 	if !c.foreign {
 		return "", nil

@@ -57,8 +57,9 @@ func (b *backend) create(s *session, req provider.Request) (provider.Instance, e
 	if !d.active() {
 		return b.boot(s, req, d)
 	}
-	// The domain is paused, which is permanent if libvirtd died while starting it. If the start is merely slow,
-	// DomainResume waits for it and then fails. The retry then finds the domain running.
+	// The domain is paused because it has not finished starting. If libvirtd died during the start, the domain
+	// stays paused until it is resumed. If the start is merely slow, DomainResume waits for it and then fails, and
+	// the caller's retry finds the domain running.
 	if err := s.DomainResume(d.Domain); err != nil {
 		return provider.Instance{}, d.explainLock(err)
 	}

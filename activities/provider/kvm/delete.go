@@ -23,8 +23,9 @@ func (b *backend) Delete(ctx context.Context, id provider.ID) error {
 	}))
 }
 
-// DeleteRetaining retains nothing. Implementing provider.Retainer makes the
-// workflow call Delete even for a vanished domain, whose volumes may still exist.
+// DeleteRetaining is the same as Delete, and exists only to implement provider.Retainer. For a Retainer, the
+// workflow calls Delete even if the domain no longer exists. That call removes any volumes that the domain left
+// behind.
 func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
 	return b.Delete(ctx, id)
 }
@@ -58,7 +59,7 @@ func (b *backend) delete(s *session, name string) error {
 	}
 	const everything = libvirt.DomainUndefineNvram | libvirt.DomainUndefineManagedSave | libvirt.DomainUndefineSnapshotsMetadata
 	return s.steps(
-		func() error { return ignore(d.explainLock(s.DomainDestroy(d.Domain)), libvirt.ErrOperationInvalid) }, // The error means that the domain is not running.
+		func() error { return ignore(d.explainLock(s.DomainDestroy(d.Domain)), libvirt.ErrOperationInvalid) }, // The ignored error means that the domain is already stopped.
 		func() error { return s.deleteVolumes(d.Pool, name) },
 		func() error { return s.DomainUndefineFlags(d.Domain, everything) },
 	)

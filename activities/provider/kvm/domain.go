@@ -73,8 +73,9 @@ func (d domain) instanceID() string { return fmt.Sprintf("%s-%d", d.Name, d.Inca
 func (d domain) diskName() string   { return d.instanceID() + ".qcow2" }
 func (d domain) seedName() string   { return d.instanceID() + "-seed.iso" }
 
-// mac returns the domain's MAC address. It differs between incarnations, because a DHCP lease outlives its
-// domain and would be reported as the address of the replacement.
+// mac returns the domain's MAC address. A replacement domain has the same name, but a higher Incarnation and so a
+// different MAC address. Otherwise the old domain's DHCP lease, which outlives it, would be reported as the
+// address of the replacement.
 func (d domain) mac() string {
 	sum := sha256.Sum256([]byte(d.instanceID()))
 	sum[0] = 0x52 // locally administered, unicast
@@ -122,7 +123,8 @@ func (d domain) devices(network, poolDir string) *libvirtxml.DomainDeviceList {
 			Target: &libvirtxml.DomainDiskTarget{Dev: device, Bus: "virtio"},
 		}
 	}
-	// The seed is not a CD-ROM because cloud kernels lack the AHCI driver.
+	// The seed is the volume with the cloud-init data. It is attached as a virtio disk instead of a CD-ROM,
+	// because the kernels of cloud images lack the AHCI driver that a CD-ROM needs.
 	root, seed := disk("vda", "qcow2", d.diskName()), disk("vdb", "raw", d.seedName())
 	root.Boot, seed.ReadOnly = &libvirtxml.DomainDeviceBoot{Order: 1}, &libvirtxml.DomainDiskReadOnly{}
 	return &libvirtxml.DomainDeviceList{

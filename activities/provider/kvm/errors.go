@@ -20,7 +20,8 @@ var permanentCodes = []libvirt.ErrorNumber{
 	libvirt.ErrNoNetwork, libvirt.ErrNoStoragePool, libvirt.ErrConfigUnsupported, libvirt.ErrXMLError, libvirt.ErrInvalidArg,
 }
 
-// hostError is a problem with a host, and its reason in ProviderHealth.
+// hostError is a problem with a host. Its reason field, such as "HostKeyChanged", is shown in the status of the
+// ProviderHealth object.
 type hostError struct {
 	reason string
 	err    error
@@ -40,9 +41,12 @@ func (h *host) wrap(err error) error {
 	return fmt.Errorf("host %s: %w: %w", h.Name, err, errorClass(err))
 }
 
-// explainLock adds the remedy to a job lock timeout, and drops the libvirt error code so that session.retry
-// does not repeat the call. The lock can be permanent: if libvirtd dies just before launching QEMU, it restores
-// a start job that never ends and that blocks resume and destroy.
+// explainLock rewrites the error that libvirt returns when it times out waiting for a domain's job lock. The new
+// error states the remedy. It has no libvirt error code, so session.retry does not repeat the call. Other errors
+// are returned unchanged.
+//
+// The lock can be stuck permanently. If libvirtd dies just before launching QEMU, it restores the start job when
+// it restarts. That job never ends, and it blocks resume and destroy.
 func (d domain) explainLock(err error) error {
 	if code(err) != libvirt.ErrOperationTimeout {
 		return err

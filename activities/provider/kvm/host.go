@@ -116,9 +116,9 @@ func (h *host) stream(ctx context.Context, f func(*session) error) error {
 	return err
 }
 
-// start runs f in a goroutine. finished is canceled when f returns or the
-// connection closes, and result is valid from then on. The goroutine is not
-// waited for, because go-libvirt can deadlock on a broken stream.
+// start runs f in a goroutine. The returned context is canceled when f returns or the connection closes. After
+// that, the returned function gives the result of f, or the reason why the connection closed. Nothing waits for
+// the goroutine to exit, because go-libvirt can deadlock on a broken stream.
 func start[T any](c *conn, f func() (T, error)) (finished context.Context, result func() (T, error)) {
 	finished, finish := context.WithCancel(c.open)
 	var value, zero T

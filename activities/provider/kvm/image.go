@@ -51,8 +51,9 @@ func (h *host) ensureBase(ctx context.Context, img image) error {
 	if _, err := call(ctx, h, find); !errors.Is(err, errNoBase) {
 		return err
 	}
-	// Verification comes first: another worker may finish the same upload and boot
-	// from the volume, so only correct bytes may ever be written to it.
+	// Verify the image before uploading any of it. Another worker may finish uploading the same image and boot a
+	// domain from the volume while this upload is still overwriting it. That is safe only if every byte written is
+	// correct.
 	file, err := img.open(ctx)
 	if err != nil {
 		return fmt.Errorf("image %s: %w", img.Name, err)
@@ -98,7 +99,8 @@ func (s *session) uploadBase(img image, file io.ReaderAt, size int64) error {
 	marker := libvirt.StorageVol{Pool: pool.Name, Name: img.markerName()}
 	content := &progressReader{ctx: s.ctx, reader: io.NewSectionReader(file, 0, size), action: "uploading image " + img.Name, total: size}
 	return s.steps(
-		// A marker remains if the image was deleted by hand.
+		// Delete any stale marker, which would make the unfinished upload look complete. One is left behind if the
+		// image was deleted by hand.
 		func() error { return ignore(s.StorageVolDelete(marker, 0), libvirt.ErrNoStorageVol) },
 		func() error { return s.upload(pool, img.volumeName(), content, uint64(size)) }, // #nosec G115 -- a file size
 		// The refresh makes libvirt read the virtual size from the qcow2 header.

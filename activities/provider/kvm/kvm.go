@@ -1,8 +1,8 @@
 // Package kvm runs proxies as libvirt domains. It reaches each host's libvirt socket through SSH and needs no
 // shell or file access on the host.
 //
-// A domain is defined before its volumes are created and undefined after they are deleted. If an interrupted
-// call leaves such volumes behind, it therefore also leaves a domain whose metadata names their owner.
+// A domain is defined before its volumes are created and undefined after they are deleted. An interrupted
+// call therefore never leaves a domain's volumes without the domain, whose metadata identifies their owner.
 package kvm
 
 import (
@@ -51,11 +51,13 @@ func Builder(clusterID string) provider.Builder {
 	}
 }
 
-// Places returns the SSH addresses of the eligible hosts. It uses addresses instead of names, so that pointing
-// a name in kvm.hosts at another machine cannot make the domains on the old one look deleted.
+// Places returns the SSH addresses of the eligible hosts. It returns addresses instead of names because a name in
+// kvm.hosts can be pointed at another machine. Existing domains would then be looked up on the new machine, and
+// would appear to be deleted.
 //
-// Hosts that were last seen healthy come first, and among those the ones with the fewest domains. Ties are
-// broken at random, because the Proxies of a new pool are placed before any domain exists.
+// Hosts that were last seen healthy come first, and among those the ones with the fewest domains. Ties are broken
+// at random. The Proxies of a new pool all choose a host before any of their domains exists, so they would
+// otherwise all choose the same one.
 func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]string, error) {
 	if _, err := b.image(spec); err != nil {
 		return nil, err

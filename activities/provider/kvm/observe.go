@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// listTimeout keeps a hung host from using up the whole sweep.
+// listTimeout limits List, so that one hung host does not use up all the time of the periodic sweep that calls it.
 const listTimeout = 20 * time.Second
 
 // Get returns ErrNotFound for a domain that this cluster does not own.
