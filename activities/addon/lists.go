@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// statusLists fills in the lists of a status (objects, hooks and plan items) from the set store. The workflow
-// carries only the digests of the sets.
+// statusLists fills in the lists of a status (objects, hooks and plan items) from the add-on's stored render, plan
+// and inventory. These are called sets, and are read from the set store. The workflow carries only their digests.
 type statusLists struct {
 	store kept.Store
 	addon string
@@ -31,8 +31,8 @@ type statusLists struct {
 	lastDigest setstore.Digest
 }
 
-// fill sets the lists of s. It reuses the old status's objects and plan items if the sets are unchanged and
-// none was missing.
+// fill fills in the lists of s. It reuses the old status's objects and plan items if the digests are unchanged and
+// the old status reports no missing set.
 func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
 	if err := l.fillHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
 		return err

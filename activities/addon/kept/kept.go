@@ -32,17 +32,18 @@ type Render struct {
 	Set manifest.Set
 	// Release is zero for a folder of manifests, and for a chart rendered by Fairlead 0.1.0.
 	Release Release
-	// Own records the add-on's own objects as the templates saw them.
+	// Own records what the templates saw of the add-on's own objects and APIs.
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
-	// Unpatched is the chart's encoded output, before options of the Addon such as patches modified it. It is
-	// nil if that output can be recovered from Set, and for a folder of manifests.
+	// Unpatched is the chart's raw output, encoded. It does not have the changes that the Addon's options make,
+	// such as patches. It is nil if that output can be recovered from Set, and for a folder of manifests.
 	Unpatched []byte
 	// Followed are the fields of Set whose values were copied from the live objects, because `helm upgrade`
 	// would preserve them. See source.Sources.Follow.
 	Followed []render.Field
-	// Uncertain names the random values that could not be carried over from the previous render.
+	// Uncertain names the randomly generated values, such as passwords, that could not safely be copied from the
+	// previous render. Applying this render regenerates them.
 	Uncertain string
 }
 
@@ -57,7 +58,8 @@ type Release struct {
 }
 
 // Own records what the templates saw of the release's own objects and APIs when the release was first rendered.
-// Later renders of the release are given the same view, so that applying the release cannot change its output.
+// Applying the release creates those objects and APIs, so a chart that checks for them could render differently
+// afterwards. To prevent that, later renders of the release are given this record instead of the live state.
 type Own struct {
 	Lookups []OwnLookup `json:"lookups,omitempty"`
 	// APIs reports, for each API that the release defines, whether the cluster served it.
@@ -82,7 +84,8 @@ type Plan struct {
 	Made time.Time `json:"made,omitzero"`
 }
 
-// Inventory lists the add-on's objects in the cluster. An entry without a UID may or may not exist.
+// Inventory lists the add-on's objects in the cluster. An object is listed before it is first written, without a
+// UID. Such an object may or may not exist.
 type Inventory []plan.Owned
 
 // Store reads and writes the renders, plans and inventories of add-ons.

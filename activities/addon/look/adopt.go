@@ -60,7 +60,8 @@ func (l *Looker) helmRelease(ctx context.Context, a *addons.Addon, render kept.R
 	return out, nil
 }
 
-// appendLive appends the objects of set that were not seen yet and still belong to the release.
+// appendLive appends an inventory entry for each object in set whose live Helm annotations still name the given
+// release. The parameter seen holds the IDs to skip, and every ID that is checked is added to it.
 func (l *Looker) appendLive(ctx context.Context, to kept.Inventory, set manifest.Set, of kept.Release, seen map[manifest.ID]bool) (kept.Inventory, error) {
 	for _, o := range set.Objects {
 		if seen[o.ID()] {
@@ -117,8 +118,8 @@ func (h helmRelease) report(out *Look) {
 	}
 }
 
-// runsWithoutHistory reports whether objects with the add-on's own label are running although it
-// has no history. Objects that survive an uninstall do not count.
+// runsWithoutHistory reports whether the add-on has no release history, yet objects with its label already exist.
+// Objects that survive an uninstall do not count.
 func runsWithoutHistory(a *addons.Addon, l *Look) bool {
 	return unsynced(a) && running(l, labelled)
 }
@@ -128,7 +129,7 @@ func labelled(item plan.Item) bool {
 	return item.UID != "" && !item.Shared && !item.Adopts && !plan.IsAddon(item.Owner)
 }
 
-// running reports whether matches is true for the plan item of any rendered object. It ignores objects that
+// running reports whether the plan item of any rendered object satisfies the predicate. It ignores objects that
 // survive an uninstall, because they do not show that the add-on is installed.
 func running(l *Look, matches func(plan.Item) bool) bool {
 	found := map[manifest.ID]bool{}

@@ -81,8 +81,9 @@ func (l *Looker) rollbackRender(ctx context.Context, a *addons.Addon, before *st
 	if err != nil {
 		return source.Rendered{}, err
 	}
-	// Marking a CRD as Shared leaves the live one unchanged. Helm never rolls back the crds folder. An
-	// automatic rollback, which is not reviewed, does not roll back templated CRDs either.
+	// Some CRDs must not be rolled back. Marking them as Shared makes the sync leave the live CRD unchanged. This
+	// applies to the chart's crds folder, which Helm never rolls back. In an automatic rollback it applies to all
+	// other CRDs too, because nobody reviews that plan.
 	for i, o := range render.Set.Objects {
 		if o.CRD || to.Automatic && manifest.IsDefinition(o.GroupVersionKind().GroupKind()) {
 			render.Set.Objects[i].Shared = true
@@ -100,9 +101,9 @@ func interrupted(s *addons.AddonStatus) bool {
 	return s.Adopted && s.Sync != nil && s.Sync.Hash != s.AppliedHash && (s.Sync.Lifecycle == Upgrade || s.Sync.Lifecycle == Rollback)
 }
 
-// withHelmState returns a shallow copy of the Addon, for rendering. Its status has the release state that Helm
-// would see. Failed upgrades and rollbacks count as revisions. An interrupted upgrade or rollback counts as the
-// applied release.
+// withHelmState returns a shallow copy of the Addon for rendering, with its status adjusted to what Helm would
+// see. As in Helm, a failed upgrade or rollback uses up a revision number. If an upgrade or rollback was
+// interrupted, its content counts as the applied content.
 func withHelmState(a *addons.Addon) *addons.Addon {
 	view := *a
 	s := &view.Status
@@ -115,8 +116,9 @@ func withHelmState(a *addons.Addon) *addons.Addon {
 	return &view
 }
 
-// dropSuperseded removes the applied render from the reusable renders if an interrupted sync has partly
-// replaced it. If the source returns to that content, it is then rendered as a new upgrade.
+// dropSuperseded removes the applied render from s.renders, the renders that may be reused, if an interrupted sync
+// has partly replaced it in the cluster. If the source then returns to the applied content, that content is
+// rendered again as a new upgrade.
 func (s *stored) dropSuperseded(a *addons.Addon) {
 	if !interrupted(&a.Status) || s.applied.Content != a.Status.AppliedHash {
 		return

@@ -24,8 +24,8 @@ type Drift struct {
 	Inventory kept.Inventory
 	Revision  string
 	Secrets   mask.Mask
-	// Followed, if not nil, is the applied render updated with live values, and must be stored in its place.
-	// See FollowDrift.
+	// Followed is nil unless FollowDrift copied live values, such as a rotated password, into the applied render.
+	// It is then the updated render, which the caller must store in place of the applied one.
 	Followed *kept.Render
 
 	applied kept.Render
@@ -38,8 +38,8 @@ func Settled(a *addons.Addon) bool {
 	return s.Adopted && s.Sync == nil && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero()
 }
 
-// Drift compares the selected objects of a Settled add-on's stored render with the cluster. It
-// does not contact the source.
+// Drift compares the selected objects of the add-on's applied render with the cluster. It does not contact the
+// source. Call it only if Settled(a) is true.
 func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
 	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
 	if err != nil {

@@ -17,9 +17,9 @@ type follower interface {
 	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
 }
 
-// Rotated reports whether a selected object of a Settled add-on has a new live value, such as a changed
-// password, that the chart reads back with Helm's lookup function. It renders the chart only if such an object
-// differs from the stored render.
+// Rotated reports whether one of the selected objects has a new live value, such as a changed password, that the
+// chart reads back with Helm's lookup function. It renders the chart only if such an object differs from the
+// stored render. Call it only if Settled(a) is true.
 func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
 	sources, ok := l.Sources.(follower)
 	if !ok {

@@ -51,8 +51,8 @@ func (l *Looker) Health(ctx context.Context, inventory kept.Inventory, secrets m
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
-// RawHealth is Health without masking. The result is zero if the inventory has entries, but all of them are New
-// or Retired. An empty inventory is healthy.
+// RawHealth is like Health, but does not mask secrets. An empty inventory is healthy. The result is zero if the
+// inventory has entries, but none whose health counts; see inService.
 func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
 	objects := inService(inventory)
 	if len(objects) == 0 && len(inventory) > 0 {
@@ -66,7 +66,8 @@ func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons
 	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
-// inService returns the objects whose health counts: those that have been written and are not retired.
+// inService returns the objects whose health counts. It leaves out objects that have not been written yet (New),
+// and those that are only waiting to be pruned after a rollout (Retired).
 func inService(inventory kept.Inventory) (objects []health.Owned) {
 	for _, o := range inventory {
 		if !o.New && !o.Retired {
@@ -89,7 +90,8 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
-			// Keep the Content of the previous entry, because the planned manifest has not been applied yet.
+			// Content is the hash of a Job's applied manifest. Retain the previous value, because the planned
+			// manifest has not been applied yet.
 			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, New: item.UID == "" && (o.New || !ok)}
 		case !ok:
 			all[item.ID] = plan.Owned{ID: item.ID, New: true}

@@ -63,8 +63,8 @@ func firstLifecycle(a *addons.Addon) string {
 	return Install
 }
 
-// lifecycleFor returns the lifecycle for a sync of next. It differs from lifecycle in one case: a move to
-// another release name or namespace is an install, as in Helm.
+// lifecycleFor returns the lifecycle for a sync of the given render. It calls the lifecycle function and makes one
+// correction: a move to another release name or namespace is an install, as in Helm.
 func (s *stored) lifecycleFor(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content

@@ -50,8 +50,9 @@ type Look struct {
 
 	// Previous is the digest of the inventory that the plan is based on.
 	Previous setstore.Digest
-	// Inherited, if set, is the inventory that Previous identifies. It was built from the records of an adopted
-	// Helm release, and is not stored yet.
+	// Inherited is set only while adopting a Helm release. It lists the release's live objects that the add-on
+	// does not render, and serves as the previous inventory. Previous is then its digest, although it is not
+	// stored yet.
 	Inherited kept.Inventory
 	// Inventory is the inventory to store. While the sync has objects to apply, it lists both the previous
 	// objects and the planned ones. Otherwise it lists exactly the objects that the add-on owns.
@@ -67,8 +68,8 @@ type Look struct {
 
 	// Rollback is set during a rollback. Render is then a stored revision instead of the source's output.
 	Rollback addons.RollbackStatus
-	// Held is true if the source still has the content that was rolled back, which must not be applied again
-	// automatically.
+	// Held is true if a rollback undid a change, and the source still has that change. The change must not be
+	// applied again automatically.
 	Held bool
 	// Risk explains why the plan needs approval even without manualSync.
 	Risk string

@@ -27,9 +27,10 @@ func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Pla
 	return recreated || live.UID == "" || live.CreationTimestamp.After(a.Status.LastSynced.Time), nil
 }
 
-// emptied reports whether the add-on has lost all its objects in the namespace. Two conditions must hold. No
-// planned object exists there, except Shared ones and the default ServiceAccount. And p recreates something
-// that was applied before: either the namespace or an object in it.
+// emptied reports whether the add-on has lost all its objects in the namespace. Both of these must hold:
+//   - No planned object exists in the namespace, except the default ServiceAccount and objects that any add-on
+//     may own (Item.Shared).
+//   - The plan recreates something that was applied before: either the namespace or an object in it.
 func emptied(namespace manifest.ID, p *plan.Plan, inventory kept.Inventory) bool {
 	applied := map[manifest.ID]bool{}
 	for _, o := range inventory {

@@ -73,8 +73,9 @@ func (p *planning) reconsider(ctx context.Context) error {
 	return p.planAs(ctx, Install)
 }
 
-// awaitRollout postpones the prune of retired objects (see Retire) until the add-on is healthy and has nothing
-// else to do. At that point it sets the lifecycle to Prune.
+// awaitRollout handles retired objects: ConfigMaps and Secrets that are no longer rendered, but that old pods may
+// still use (see Retire). It postpones their prune until the add-on is healthy and has nothing else to do. At that
+// point it sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {

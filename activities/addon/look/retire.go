@@ -11,8 +11,8 @@ import (
 // retiredNote is the note of an item whose prune waits for a rollout.
 const retiredNote = "old pods may still use it; it is pruned once the add-on is healthy"
 
-// Retire postpones the prune of the ConfigMaps and Secrets that the workloads in previous refer to, because old
-// pods cannot restart without them. It ignores a workload that p also prunes.
+// Retire postpones the prune of the ConfigMaps and Secrets that the previous render's workloads refer to, because
+// old pods cannot restart without them. It ignores a workload that p also prunes.
 func Retire(p *plan.Plan, previous manifest.Set) {
 	remains := map[manifest.ID]bool{}
 	for _, item := range p.Items {

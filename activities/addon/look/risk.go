@@ -48,9 +48,9 @@ func abandonedSecrets(applied kept.Render, l *Look) string {
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
 }
 
-// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart reads
-// back with lookup. The current values are not in the source, and a database may accept no others, so the
-// rollback needs approval.
+// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart reads back
+// with Helm's lookup function, such as a database password. Such a rollback needs approval: the current password
+// cannot be restored from the source, and the database may accept no other.
 func revertedSecrets(applied kept.Render, l *Look) string {
 	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
 		return ""

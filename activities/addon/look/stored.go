@@ -18,7 +18,7 @@ var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned
 	"restore its Secret; or delete the Addon without the annotation " + addons.AnnotationUninstall +
 	", which leaves its objects running, and recreate it to adopt them")
 
-// stored holds an add-on's sets from the set store.
+// stored holds an add-on's plan, renders and inventory, as read from the set store.
 type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest

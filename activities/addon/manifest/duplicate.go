@@ -40,7 +40,8 @@ func duplicateIn(node *yaml.Node, firstLine int) error {
 	return nil
 }
 
-// normalizeKey returns a key as decode would: for example, yes, on and true are the same key.
+// normalizeKey returns the string that a key becomes when its document is decoded. For example, the unquoted keys
+// `yes`, `on` and `true` all become "true".
 func normalizeKey(key *yaml.Node) string {
 	var value any
 	if key.Style != 0 || yaml2.Unmarshal([]byte(key.Value), &value) != nil {

@@ -12,9 +12,9 @@ const (
 	ManagedBy            = "app.kubernetes.io/managed-by"
 )
 
-// ParseHelm is like Parse, but reads chart output as Helm's Kubernetes client does. The last line always ends
-// in a newline, which matters inside a block scalar. If a key is duplicated, the last value wins, and
-// Object.Warning reports the key.
+// ParseHelm is like Parse, but reads chart output as Helm's Kubernetes client does. It adds a final newline if
+// there is none, which changes the value of a block scalar at the end of the content. If a key is duplicated, the
+// last value wins, and Object.Warning reports the key.
 func ParseHelm(source, content string) ([]Object, error) {
 	file := reader{source: source}
 	if err := eachDocument(source, []byte(strings.TrimSuffix(content, "\n")+"\n"), file.decodeLenient, file.add); err != nil {

@@ -74,8 +74,8 @@ func (o Object) withMetadata(field, name, value string) Object {
 	})
 }
 
-// WithNamespace prepends a Namespace object, marked Shared and with the given Source, unless set already has a
-// Namespace of that name.
+// WithNamespace prepends a Namespace object with the given name and Source, unless set already has a Namespace of
+// that name. The object is marked Shared, so it is created if missing and never updated.
 func WithNamespace(set Set, name, source string) Set {
 	namespace := Object{
 		Unstructured: &unstructured.Unstructured{Object: map[string]any{

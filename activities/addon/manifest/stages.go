@@ -60,8 +60,9 @@ func Stages(objects []Object) [][]Object {
 	return stages
 }
 
-// UninstallStages is the reverse of Stages, except that custom resources come first, while their
-// controllers still run. They form one stage, because their finalizers may wait for each other.
+// UninstallStages is the reverse of Stages, except that custom resources come first, so that their controllers are
+// still running when they are deleted. All custom resources form one stage, because their finalizers may wait for
+// each other.
 func UninstallStages(objects []Object) [][]Object {
 	defined := definedBy(objects)
 	var custom, others []Object
@@ -81,8 +82,8 @@ func UninstallStages(objects []Object) [][]Object {
 	return then
 }
 
-// isThirdParty reports whether an API group is not a Kubernetes one. Those have no dot, such as "apps", or end
-// in ".k8s.io".
+// isThirdParty reports whether an API group is defined outside Kubernetes. Kubernetes' own groups either have no
+// dot, such as "apps", or end in ".k8s.io".
 func isThirdParty(group string) bool {
 	return strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io")
 }

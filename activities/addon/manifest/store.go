@@ -90,8 +90,8 @@ func store(o Object) storedObject {
 	return storedObject{Source: o.Source, CRD: o.CRD, Shared: o.Shared, Object: o.Object, Warning: o.Warning, Generated: o.Generated, Folder: o.Folder}
 }
 
-// restore converts s to an Object. It validates the object first, so that corrupt data cannot cause live
-// objects to be pruned.
+// restore validates s and converts it to an Object. Without validation, a corrupt object could get the wrong ID.
+// The live object would then appear to be no longer rendered, and would be pruned.
 func (s storedObject) restore() (Object, error) {
 	if err := validateObject(s.Object); err != nil {
 		return Object{}, err

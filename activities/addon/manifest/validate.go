@@ -85,7 +85,7 @@ func checkStringMap(object map[string]any, field string) error {
 	return nil
 }
 
-// describe names a value for an error. It does not quote strings, which may be secret.
+// describe names a value for an error message. It leaves out the content of a string, which may be secret.
 func describe(value any) string {
 	switch value := value.(type) {
 	case nil:

@@ -29,9 +29,11 @@ const (
 type Mask struct {
 	long  *strings.Replacer
 	short []string // secrets that are masked only as whole words, longest first
-	// names are references to objects, longest first. They are not masked, even if they contain a secret.
+	// names are the texts by which messages refer to the add-on's objects, such as "Secret shop/db", longest
+	// first. They stay readable even if they contain a secret, except as described for the next field.
 	names []string
-	// private replaces the long secrets that are masked even inside one of names.
+	// private masks long secrets everywhere, even inside such an object reference. It omits secrets that equal a
+	// public name, such as the release name; see ForSet.
 	private *strings.Replacer
 }
 

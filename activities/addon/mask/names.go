@@ -9,9 +9,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ForSet returns a Mask for secrets, set.Sensitive and the values of the Secrets in set. It leaves
-// references to the set's objects readable, even if a value such as a user name equals the
-// release name.
+// ForSet returns a Mask for the given secrets, set.Sensitive and the values of the Secret objects in set. A Secret
+// may hold a value, such as a user name, that equals the release name and so occurs in object names. The Mask
+// still leaves references to the set's objects, such as "Deployment shop/web", readable.
 func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {

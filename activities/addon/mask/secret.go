@@ -22,8 +22,10 @@ func SecretsOf(object *unstructured.Unstructured) [][]byte {
 			if field == "data" && err == nil {
 				out = append(out, decoded)
 			}
+			// Add the text as written, unless it is the standard base64 encoding of the value added above. New
+			// computes that encoding itself.
 			if field != "data" || base64.StdEncoding.EncodeToString(decoded) != text {
-				out = append(out, []byte(text)) // canonical base64 is skipped, because New derives it from decoded
+				out = append(out, []byte(text))
 			}
 		}
 	}

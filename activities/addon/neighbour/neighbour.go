@@ -32,11 +32,11 @@ type Directory struct {
 	Sources     Sources
 
 	mu sync.Mutex
-	// summaries caches the last set of each kind that was read for each add-on.
+	// summaries caches a summary of the plan, render and inventory that were last read for each add-on.
 	summaries map[setKey]cachedSummary
 }
 
-// setKey identifies an add-on and a kind of set.
+// setKey identifies an add-on and a kind of set. A set is a stored plan, render or inventory.
 type setKey struct {
 	addon string
 	kind  setstore.Kind
@@ -57,7 +57,7 @@ type setSummary struct {
 	shares map[manifest.ID]bool
 	// uids are the UIDs in an inventory.
 	uids map[manifest.ID]types.UID
-	// owners are the Item.Owner values of a plan's blocked items.
+	// owners are the tools and other add-ons that own a plan's blocked objects, in the format of plan.Item.Owner.
 	owners map[string]bool
 }
 
@@ -65,7 +65,7 @@ type setSummary struct {
 // otherwise.
 const maxSummaries = 1 << 14
 
-// Waiting returns the add-ons that are blocked by objects that addon owns.
+// Waiting returns the add-ons that are blocked because they render objects that the named add-on owns.
 func (d *Directory) Waiting(ctx context.Context, addon string) ([]*addons.Addon, error) {
 	all, err := d.all(ctx)
 	if err != nil {
@@ -88,7 +88,7 @@ func (d *Directory) Waiting(ctx context.Context, addon string) ([]*addons.Addon,
 	return out, nil
 }
 
-// Waits reports whether a, which is blocked, waits for objects of other add-ons.
+// Waits reports whether the pending plan of a blocked add-on is waiting for objects that other add-ons own.
 func (d *Directory) Waits(ctx context.Context, a *addons.Addon) (bool, error) {
 	planned, _, err := d.planned(ctx, a)
 	for owner := range planned.owners {

@@ -60,16 +60,17 @@ type renderKey struct {
 
 func renderKeyOf(b *addons.Addon) renderKey { return renderKey{b.Name, b.Generation} }
 
-// desiredObjects holds the objects that an add-on renders. If the render failed and the add-on is worth waiting
-// for, renderErr is set and the objects may be incomplete.
+// desiredObjects holds the objects that an add-on renders. renderErr is set if the render failed and deletions
+// should wait for that add-on (see view.worthWaitingFor). The objects may then be incomplete.
 type desiredObjects struct {
 	has       map[manifest.ID]bool
 	renderErr error
 }
 
-// Holds implements plan.Others, using the other add-on's applied render and pending plan. An add-on that has
-// never synced still holds the objects with its label, because it may be a recreated Addon that is about to
-// manage them again. An add-on whose applied render is lost holds them too.
+// Holds implements plan.Others. It reports whether the named add-on still owns an object that has its label,
+// judging by that add-on's applied render and pending plan. An add-on that has never synced counts as the owner,
+// because it may be a recreated Addon that is about to manage the object again. So does an add-on whose applied
+// render is lost.
 func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (plan.Hold, error) {
 	other, err := v.d.get(ctx, addon)
 	if err != nil {
@@ -115,9 +116,10 @@ func releasesObjects(a *addons.Addon) bool {
 	return false
 }
 
-// Takes implements plan.Others. It looks for the object in the other add-ons' pending plans. If an add-on's
-// source may have changed since its last reconcile, Takes renders that add-on instead. An object that moves
-// between two add-ons is therefore not pruned, whichever add-on syncs first.
+// Takes implements plan.Others. It reports whether another add-on takes over an object that this add-on would
+// delete. It looks for the object in the other add-ons' pending plans. If an add-on's source may have changed
+// since its last reconcile, Takes renders that add-on instead. An object that moves between two add-ons is
+// therefore not pruned, whichever add-on syncs first.
 func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 	all, err := v.all(ctx)
 	if err != nil {

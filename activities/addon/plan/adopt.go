@@ -35,13 +35,14 @@ func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
-// migrate predicts the adoption of t. It takes result, the outcome of a dry-run apply, and removes the fields
-// that only former managers own. Most of these fields are defaults, which the API server sets again. If the
-// removal is invalid, as for an immutable field, the former managers retain all their fields and t.migrates is
-// false.
+// migrate predicts the adoption of t. The parameter result is the outcome of a dry-run apply, from which migrate
+// removes the fields that only former managers own. Most of these fields are defaults, which the API server sets
+// again. If the API server rejects the removal as invalid, as for an immutable field, the former managers retain
+// all their fields and t.migrates is false.
 //
-// If any field is removed, migrate sets t.rewrite, so that the object is written with an update. Server-side
-// apply would delete a map that is rendered empty, along with its defaults.
+// If any field is removed, migrate sets t.rewrite, so that the object is written with an update instead of
+// server-side apply. If the manifest has an empty map, an apply would delete that map along with the defaults
+// inside it.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)

@@ -28,9 +28,9 @@ type forecast struct {
 	after []manifest.ID
 }
 
-// simulate predicts the result of applying t with a dry run. If a dry run is not possible, the forecast is
-// based on the render and marked unverified. caveat is set if the object's CRD changes in the same plan; see
-// session.item.
+// simulate predicts the result of applying t with a dry run. If a dry run is not possible, the forecast is based
+// on the render and marked unverified. The parameter caveat is a message that is set if the object's CRD changes
+// in the same plan. The dry run is then unreliable, because it is checked against the old CRD.
 func (s *session) simulate(ctx context.Context, t *target, caveat string) (forecast, error) {
 	desired := t.Object.Object
 	if t.unservedReason != "" {
@@ -117,8 +117,9 @@ func (s *session) dryWrite(ctx context.Context, t *target) (*unstructured.Unstru
 	for s.tolerate(t, err) {
 		result, err = s.dryApply(ctx, t)
 	}
-	// Fall back to Helm's merge unless the error is about immutable fields. With duplicate list entries, try it
-	// anyway: the dry run dropped the duplicates, which is itself a change to an immutable list.
+	// If the apply is rejected as invalid, retry with the merge that Helm uses. A merge cannot change immutable
+	// fields either, so skip it for such an error. The exception is a manifest with duplicate list entries:
+	// dryApply removed the duplicates, and that removal may be what changed an immutable list.
 	if t.live != nil && apierrors.IsInvalid(err) && (len(immutableFields(err)) == 0 || len(t.duplicates()) > 0) {
 		return s.mergeLikeHelm(ctx, t, err)
 	}

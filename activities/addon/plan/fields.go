@@ -76,7 +76,8 @@ func exclusiveFields(a, b *fieldpath.Set) []fieldpath.Path {
 	return out
 }
 
-// pathsOf lists the members of s. Use it for loops that may end early, which make Set.All panic.
+// pathsOf lists the members of s. Use it instead of s.All in a loop that may exit early, because that iterator
+// panics on a break or return.
 func pathsOf(s *fieldpath.Set) (paths []fieldpath.Path) {
 	s.Iterate(func(path fieldpath.Path) { paths = append(paths, path.Copy()) })
 	return paths

@@ -1,6 +1,7 @@
 package plan
 
-// jobContent returns Item.Content for t: a hash of its manifest if it is a Job with a TTL, and otherwise "".
+// jobContent returns Item.Content for t: a hash of its manifest if it is a Job with a TTL, and otherwise "". The
+// hash shows whether a Job that no longer exists has already run with the same manifest.
 func (s *session) jobContent(t *target) string {
 	if t.id.GroupKind != jobKind {
 		return ""
@@ -11,8 +12,9 @@ func (s *session) jobContent(t *target) string {
 	return s.sum(normalize(t.Object.Object, nil))
 }
 
-// finishedJob completes the item for a Job that the cluster deleted after its TTL. Recreating the Job would
-// rerun it. It is planned as if it still existed, so that its deletion does not change the plan hash.
+// finishedJob completes the item for a Job that the cluster deleted after its TTL. The action is Unchanged,
+// because recreating the Job would run it again. The item is built as if the Job still existed, so that the
+// deletion does not change the plan hash.
 func (s *session) finishedJob(item Item, t *target) Item {
 	item.Action, item.UID, item.Unverified = Unchanged, s.previous[t.id].UID, ""
 	item.Hash = s.itemHash(item, normalize(t.Object.Object, s.ignored(t)), nil)

@@ -22,8 +22,9 @@ import (
 // that other managers added to it must remain.
 var openMaps = []string{"metadata", "labels", "annotations", "data", "binaryData"}
 
-// unrendered returns the outermost paths in fields that t neither renders nor ignores. For a list or one of
-// openMaps, it returns the individual entries instead of the whole collection.
+// unrendered selects, from the given fields, those that the manifest of t does not set and that are not
+// ignored. If a whole subtree is missing from the manifest, it returns only the path of the subtree's root. For a
+// list or one of openMaps, it returns the individual entries instead of the whole collection.
 func (s *session) unrendered(t *target, fields *fieldpath.Set) []fieldpath.Path {
 	outermost := fieldpath.NewSet()
 	for path := range fields.All() {
