@@ -16,9 +16,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Publish writes an Addon's status. The write is fenced by the sequence number: Temporal may repeat the
-// activity after a lost reply, when a newer status already exists. The status's lists are not part of the
-// input, and are filled in from the set store and the previous status.
+// Publish writes an Addon's status. A sequence number guards against stale writes, because Temporal may repeat the
+// activity after a lost reply, when a newer status already exists.
+//
+// The input does not include the list fields of the status. They are filled in from the previous status and from
+// the add-on's sets, which are its stored renders, plans and inventories.
 func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil {
@@ -57,14 +59,15 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	// Only the attempt that stores a status records its Events.
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
-	// Eviction makes the API server scan the Secrets of all add-ons, so run it only if the status refers to
-	// different sets. Skip it during a sync, and after a first install, which supersedes no sets.
+	// Evicting old sets is expensive: the API server scans the Secrets of all add-ons. Evict only if the new
+	// status refers to different sets than the old one. Do not evict during a sync, or after a first install,
+	// which leaves no old sets behind.
 	installed := in.Status.Phase == wire.AddonSynced && !old.Adopted
 	if fromStatus(old).Sets == in.Status.Sets || in.Status.Phase == wire.AddonSyncing || installed {
 		return nil
 	}
 	if err := a.Store.Evict(ctx, in.Addon.Name, sets.needed); err != nil {
-		// The next status that changes the sets evicts again.
+		// Only log the error. Eviction runs again the next time that a status refers to different sets.
 		a.Log.WarnContext(ctx, "failed to evict old sets of an add-on", slog.String("addon", in.Addon.Name), slog.Any("error", err))
 	}
 	return nil

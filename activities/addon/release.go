@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Release removes the finalizer of an Addon that is being deleted. It first saves the release history, or
-// deletes the history if the add-on was uninstalled or ejected. It is idempotent.
+// Release removes the finalizer of an Addon that is being deleted. It first saves the release history, or deletes
+// the history if the add-on was uninstalled or ejected (handed over to Helm). It is idempotent.
 func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil || !found {
@@ -41,8 +41,9 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	return a.removeFinalizer(ctx, o, event)
 }
 
-// dropHistory deletes the release history and the sets of o. It first removes the uninstall and eject
-// annotations; otherwise a later Claim would look for the deleted render.
+// dropHistory deletes the release history of o and its sets (the stored renders, plans and inventories). It first
+// removes the uninstall and eject annotations. Otherwise a reconcile that ran before the finalizer is removed
+// would repeat the uninstall or eject, and would need the deleted render.
 func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 	if o.Uninstalls() || o.Ejects() {
 		err := a.patch(ctx, o, "finish the removal of", func() {

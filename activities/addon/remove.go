@@ -97,8 +97,8 @@ func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manif
 }
 
 // removalFailure converts the error of a removal into the activity's result. If an object changed since the
-// removal was planned, the activity is retried and plans again. That is safe because a removal's plan needs no
-// approval.
+// removal was planned, it returns an error, so that Temporal retries the activity with a new plan. That is safe
+// because a removal's plan needs no approval.
 func removalFailure(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
 	f := failureOf(err, secrets, attempt(ctx))
 	if out.Failed = f.failed; out.Failed == "" && f.moved != "" {

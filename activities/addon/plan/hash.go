@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// fingerprint is the input of an item's hash. The hash is keyed throughout, not only for Secrets, because a
-// plain hash of a short secret can be brute-forced.
+// fingerprint is the input of an item's hash. Objects of every kind get a keyed hash, not only Secrets: any object
+// may contain a short secret, which could be brute-forced from a plain hash.
 type fingerprint struct {
 	Object   string
 	Action   Action
@@ -53,9 +53,9 @@ func (s *session) planHash(all *Plan) string {
 }
 
 func (p Planner) sum(v any) string {
-	text, err := json.Marshal(v)
+	text, err := json.Marshal(v) // sorts map keys, so the hash is stable
 	if err != nil {
-		panic(err) // objects came from JSON, and json sorts the keys of maps
+		panic(err) // unreachable: the objects were decoded from JSON
 	}
 	return p.Hash(text)
 }

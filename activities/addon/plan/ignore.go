@@ -61,13 +61,15 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 	return out
 }
 
-// resolveIndexes replaces each list index in p with the key of the entry that has this index in rendered, such as
-// [name="web"], so that p finds the same entry in a live list with another order. Indexes into lists without merge
-// keys are left alone.
+// resolveIndexes replaces each list index in p with a key, such as [name="web"], so that p finds the same entry
+// even if the live list has another order. The key comes from the entry at that index in the rendered object. If
+// the rendered list is too short, it comes from the live list. Indexes into lists without merge keys are left
+// alone.
 //
-// It returns false if p must not be applied: the entry is missing from the live list, or the index is beyond the
-// rendered list and selects a live entry that is rendered at another index. As an exception, it returns true for a
-// missing entry if s.Applied is set and p ends at that entry, so that its deletion is preserved.
+// The boolean result reports whether the field at p should be preserved. It is false in two cases:
+//   - The entry is missing from the live list. As an exception, the result is true if s.Applied is set and p
+//     points at the entry itself: someone deleted the entry after it was applied, and it must stay deleted.
+//   - The index is beyond the rendered list, and selects a live entry that the render has at another index.
 func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) (pointer, bool) {
 	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
 		return p, true
@@ -81,7 +83,7 @@ func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) 
 			continue
 		}
 		entry, isRendered := p[:i+1].get(rendered)
-		if !isRendered { // the index may name an injected entry
+		if !isRendered { // the index may refer to an entry that only the live list has, such as a sidecar
 			entry, _ = p[:i+1].get(t.live.Object)
 		}
 		p[i] = selectorOf(entry, keys)

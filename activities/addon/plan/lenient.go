@@ -10,9 +10,10 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Helm 3 creates and patches objects, so the API server drops unknown fields and nulls, and accepts duplicate
-// list keys. Server-side apply rejects all three, and charts that work with Helm would fail. Only the API
-// server knows the schema, so these patterns extract the flaws from its error messages.
+// Charts that work with Helm may contain three kinds of flaws: unknown fields, nulls, and duplicate list keys.
+// Helm 3 uses create and patch requests, for which the API server drops the first two and accepts the third.
+// Server-side apply rejects all three, so the plan has to work around them. Only the API server knows the schema,
+// so these patterns extract the flaws from its error messages.
 var (
 	flawPattern     = regexp.MustCompile(`(?m)(?:\): |^\s+)(\..*): (?:field not declared in schema|duplicate entries for key (\[.*\]))$`)
 	nullPattern     = regexp.MustCompile(`(\S+) in body must be of type [\w,]+: "null"`)
@@ -116,8 +117,8 @@ func (f flaw) dropDuplicates(body map[string]any) {
 	})
 }
 
-// restoreDuplicates rebuilds the flawed list in merged from desired. Entries that other
-// managers added stay at the end.
+// restoreDuplicates replaces the flawed list in the merged object with the list from the desired object,
+// duplicates included. Entries that other field managers added are retained, at the end of the list.
 func (f flaw) restoreDuplicates(merged, desired map[string]any) {
 	var want []any
 	visit(desired, f.path, func(parent map[string]any, field string) { want, _ = parent[field].([]any) })
@@ -135,8 +136,8 @@ func (f flaw) keys() listKeys {
 	return names
 }
 
-// visit calls found for each field below node that path selects. Field names may contain
-// dots, so the path is matched against the tree instead of being split.
+// visit calls the function found for each field below node that path selects. Field names may contain dots, so the
+// path is matched against the tree instead of being split.
 func visit(node any, path string, found func(parent map[string]any, field string)) {
 	switch n := node.(type) {
 	case map[string]any:

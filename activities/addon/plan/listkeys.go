@@ -39,8 +39,9 @@ func (k listKeys) without(list, other []any) []any {
 	return slices.DeleteFunc(slices.Clone(list), func(entry any) bool { return k.contains(other, entry) })
 }
 
-// resembles reports whether the list entry live may be the entry desired after an edit of its key: the two have
-// the same name, or live has all of desired's non-key fields.
+// resembles reports whether a live list entry may be the desired entry with an edited key, such as another port
+// number. That is the case if the two have the same name, or if the live entry matches all non-key fields of the
+// desired one.
 func (k listKeys) resembles(live, desired any) bool {
 	have, _ := live.(map[string]any)
 	want, _ := desired.(map[string]any)

@@ -36,10 +36,11 @@ type target struct {
 	id       manifest.ID
 	resource dynamic.ResourceInterface // nil if the cluster does not serve its kind yet
 	live     *unstructured.Unstructured
-	// unservedReason is set if the cluster does not serve the kind yet. It names the CRD or APIService in the
-	// set that adds the kind.
+	// unservedReason is set if the cluster does not serve the kind yet. It names the rendered CRD or APIService
+	// that will add the kind.
 	unservedReason string
-	// migrates is set if the plan removes the field ownership of former managers.
+	// migrates is set if the plan takes over the fields of tools that managed the object earlier, such as Helm or
+	// kubectl. See Former.
 	migrates bool
 	// flaws are the tolerated mistakes in the manifest. If strict is set, none are tolerated.
 	flaws  []flaw
@@ -112,8 +113,9 @@ func (p Planner) loadSession(ctx context.Context, r Request) (*session, error) {
 	return s, err
 }
 
-// checkDefinitions returns ErrStale if a target's kind is missing from API discovery although its live CRD
-// serves the kind. Such a target could not be read but may exist, so it must not be planned as a creation.
+// checkDefinitions returns ErrStale if API discovery is out of date: it lacks a target's kind although the live
+// CRD serves that kind. The target's live object could not be read in that case. It may exist, so it must not be
+// planned as a creation.
 func (s *session) checkDefinitions(ctx context.Context) error {
 	return s.each(ctx, func(_ context.Context, i int) error {
 		t := s.targets[i]

@@ -56,7 +56,7 @@ func (m masker) restoreName(masked, original map[string]any) {
 	}
 }
 
-// maskValues hides the values of a Secret on both sides.
+// maskValues replaces the data values in the live and the planned version of a Secret with placeholders.
 func maskValues(before, after map[string]any) {
 	b, inBefore := valuesOf(before)
 	a, inAfter := valuesOf(after)

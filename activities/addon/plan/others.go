@@ -12,7 +12,7 @@ import (
 
 // Others answers questions about the other add-ons that share objects with this one.
 type Others interface {
-	// Holds reports whether addon, whose label the object carries, still owns the object.
+	// Holds reports whether the named add-on still owns an object that carries its label.
 	Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (Hold, error)
 	// Takes reports whether another add-on takes over an object that this add-on would delete.
 	Takes(ctx context.Context, id manifest.ID) (Taking, error)
@@ -28,14 +28,14 @@ type Taking struct {
 	Slow bool
 }
 
-// Hold is an add-on's claim on an object that carries its label.
+// Hold says whether an add-on still owns an object that carries its label.
 type Hold int
 
 const (
 	// Held means that the add-on owns the object.
 	Held Hold = iota
-	// HandedOver means that another add-on may take the object over. The add-on either retains the object
-	// without rendering it any more, or only needs the object to exist.
+	// HandedOver means that the labelled add-on lets another one take the object over. Either the object is in its
+	// inventory but no longer rendered, or the add-on only needs the object to exist (see Item.Shared).
 	HandedOver
 	// Left means that the add-on no longer exists, or that it neither renders the object nor has it in its
 	// inventory.
@@ -63,7 +63,8 @@ func (s *session) hold(ctx context.Context, label string, t *target) (Hold, erro
 	return h, nil
 }
 
-// checkTakeover records whether another add-on takes over a leftover that would be deleted.
+// checkTakeover records whether another add-on takes over l, an object that is no longer rendered. It checks only
+// objects that would otherwise be deleted.
 func (s *session) checkTakeover(ctx context.Context, l *leftover) error {
 	if s.Others == nil || l.live == nil || s.disownReason(l) != "" || s.retainReason(l) != "" {
 		return nil

@@ -22,8 +22,9 @@ const (
 	lastApplied   = "kubectl.kubernetes.io/last-applied-configuration"
 )
 
-// Ownership marks are the labels and annotations that identify an object's owner. They never count as changes.
-// The managed-by and instance labels are not among them, because charts set those themselves.
+// Ownership marks are the labels and annotations that identify an object's owner. A difference in them never
+// counts as a change in a plan. The managed-by and instance labels are not ownership marks, because charts set
+// those labels themselves.
 var (
 	markLabels = []string{
 		addons.LabelAddon, fluxKustomize + "name", fluxKustomize + "namespace", fluxHelm + "name", fluxHelm + "namespace",

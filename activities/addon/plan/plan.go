@@ -70,14 +70,15 @@ type Item struct {
 	// Adopts is set if the object exists and this plan makes the add-on its owner. It is not set for a handover
 	// from another add-on.
 	Adopts bool `json:"adopts,omitempty"`
-	// Content is a hash of the manifest of a Job with ttlSecondsAfterFinished, by which the Job is recognized
-	// as finished after the cluster deletes it. It is empty for all other objects.
+	// Content is set only for a Job with ttlSecondsAfterFinished, and is a hash of its manifest. The cluster
+	// deletes such a Job after it finishes. If the Job is missing and the hash equals Owned.Content, the Job has
+	// already run and is not created again.
 	Content string `json:"content,omitempty"`
-	// Migrates is set if the add-on must take over the fields of the object's former managers before it applies
-	// the object. See Former.
+	// Migrates is set if the add-on must take over the fields of tools that managed the object earlier, such as
+	// Helm or kubectl, before it applies the object. See Former.
 	Migrates bool `json:"migrates,omitempty"`
-	// Unmarked is set if the live object lacks the add-on's label or its Helm release annotations. These do not
-	// count as changes, but must still be written.
+	// Unmarked is set if the live object lacks the add-on's label or its Helm release annotations. Adding them
+	// does not count as a change, but the sync must still write the object.
 	Unmarked bool `json:"unmarked,omitempty"`
 	// Warning describes problems that do not fail the plan, such as unknown fields in the manifest, fields that
 	// were added with kubectl, or the error in Failed.
@@ -90,9 +91,9 @@ type Item struct {
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.
 	Approval string `json:"approval,omitempty"`
-	// Failed holds the error of an object that is skipped, with the action Unchanged. An object is skipped if
-	// the cluster also rejects the manifest that was last applied, or no longer serves the object's kind. See
-	// Plan.Err.
+	// Failed is the error that caused the object to be skipped. The Action of a skipped object is Unchanged. An
+	// object is skipped if the cluster rejects both its new manifest and the one that was last applied, or no
+	// longer serves its kind. See Plan.Err.
 	Failed string `json:"failed,omitempty"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
@@ -173,8 +174,8 @@ type Request struct {
 	// Others is consulted for objects with another add-on's label, and before a prune. If it is nil, the label
 	// decides ownership and no object is taken over.
 	Others Others
-	// After identifies the last sync. It is part of the plan hash, so that an approval that has been used does
-	// not also approve the same changes after a later sync.
+	// After identifies the last sync. It is part of the plan hash, so every sync invalidates earlier approvals.
+	// Otherwise an old approval would match again if the same changes were planned a second time.
 	After string
 	// Secrets are values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte

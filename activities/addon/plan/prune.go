@@ -26,8 +26,9 @@ type leftover struct {
 	taken Taking
 }
 
-// findLeftovers reads the inventory objects that are not in the set. An object that the set renders under
-// another API group is recognized by its UID and is not a leftover, even if its former group is unavailable.
+// findLeftovers reads the inventory objects that are no longer rendered. An object whose manifest only moved to
+// another API group is not a leftover. It is recognized by its UID, which works even if the former group is
+// unavailable.
 func (s *session) findLeftovers(ctx context.Context) error {
 	rendered := s.uids()
 	var ids []manifest.ID
@@ -50,7 +51,7 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 		if id, ok := s.index.definition(l.ID.GroupKind); ok && s.index.byID[id].live != nil {
 			return ErrStale
 		}
-		return nil // removing a kind deletes its objects
+		return nil // the kind is no longer served, so the object is already gone
 	case err != nil:
 		return explainUnserved(err)
 	}
@@ -70,8 +71,8 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	return s.checkTakeover(ctx, l)
 }
 
-// prune returns the items for the leftovers. It omits those that no longer exist, and those that the set has
-// under another API group.
+// prune returns the items for the leftovers. It omits those that no longer exist, and those that are still
+// rendered under another API group.
 func (s *session) prune() []Item {
 	rendered := s.uids()
 	var out []Item
@@ -83,7 +84,7 @@ func (s *session) prune() []Item {
 	return out
 }
 
-// uids returns the UIDs of the set's live objects.
+// uids returns the UIDs of the rendered objects that exist in the cluster.
 func (s *session) uids() map[types.UID]bool {
 	out := map[types.UID]bool{}
 	for _, t := range s.targets {

@@ -23,14 +23,14 @@ func (p Planner) Rechecks(r Request) *Rechecks {
 	return &Rechecks{Request: r, session: p.newSession(r)}
 }
 
-// Item replans one object just before it is written. If fresh has the same Hash as planned, the reviewed change
-// still holds. If its Action is Unchanged, the object is already in the planned state; for a prune, that means
-// deleted.
+// Item replans one object just before it is written, and returns the new item as fresh. If fresh.Hash equals
+// planned.Hash, the reviewed change still holds. If fresh.Action is Unchanged, the object is already in the
+// planned state; for a prune, it is already deleted.
 //
 // The hash does not cover Blocked, so check fresh.Blocked too.
 //
-// body is the object to apply, with the UID and resourceVersion that fresh is based on. It is nil for objects
-// that are not in the set.
+// The returned body is the object to apply, with the UID and resourceVersion that fresh is based on. It is nil for
+// objects that are not rendered.
 func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
 	s := *r.session // a copy, so that concurrent calls share no per-object state
 	if t := s.index.byID[planned.ID]; t != nil {
@@ -61,8 +61,8 @@ func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	return body
 }
 
-// rememberSecret saves a live Secret, so that Hidden can mask its values. Saving a mask for each Secret instead would
-// take too much memory, because a mask holds all of the set's secrets in several encodings.
+// rememberSecret saves a live Secret, so that Rechecks.Hidden can mask its values. Saving a mask for each Secret
+// instead would take too much memory, because each mask holds all of the render's secrets in several encodings.
 func (r *Rechecks) rememberSecret(id manifest.ID, live *unstructured.Unstructured) {
 	if id.GroupKind == secretKind && live != nil {
 		r.secrets.Store(id, live)
@@ -123,7 +123,7 @@ func (s *session) replanLeftover(ctx context.Context, l *leftover) (Item, error)
 	return Item{ID: l.ID, Action: Unchanged}, nil
 }
 
-// payload returns the object to send to the API server for the replanned item fresh.
+// payload returns the object to send to the API server for a replanned item.
 func (s *session) payload(t *target, fresh Item) *unstructured.Unstructured {
 	switch {
 	case t.rewrite != nil:

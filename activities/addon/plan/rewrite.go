@@ -20,9 +20,10 @@ import (
 // as a whole object, in target.rewrite.
 
 // amend corrects the result of a dry-run apply where server-side apply falls short:
-//   - It removes t.drops.
-//   - It removes stray list entries, which an apply would leave next to the rendered entries.
-//   - It restores the manifest's duplicate list entries.
+//   - It removes t.drops, the fields that are no longer rendered but that another manager also owns.
+//   - It removes list entries whose key another manager edited (see stray). An apply would leave them next to the
+//     rendered entries.
+//   - It restores the manifest's duplicate list entries, which the apply had to omit.
 //
 // If any of this is needed, amend sets t.rewrite and returns the result of a dry run of that object.
 func (s *session) amend(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
@@ -56,11 +57,11 @@ func (t *target) drop(object *unstructured.Unstructured) (found bool) {
 }
 
 // mergeLikeHelm retries a rejected dry-run apply as a strategic merge, which is what Helm uses. A merge clears
-// the other members of a union, such as the defaulted rollingUpdate of a Deployment that switches to Recreate.
-// It also removes fields that the manifest sets to null.
+// fields that are mutually exclusive with a rendered one, such as the defaulted rollingUpdate of a Deployment that
+// switches to Recreate. It also removes fields that the manifest sets to null.
 //
-// The argument invalid is the error of the apply. It is returned if the merge fails or its result is invalid
-// too.
+// The parameter invalid is the error of the rejected apply. That error is returned if the merge fails, or if the
+// API server finds the merged object invalid too.
 func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (*unstructured.Unstructured, error) {
 	current, desired := t.live.DeepCopy(), s.body(t)
 	fillNullMetadata(desired)
@@ -142,16 +143,16 @@ func (t *target) dryUpdate(ctx context.Context, next *unstructured.Unstructured)
 	return result, err
 }
 
-// stray is a list entry that took the place of an applied entry when another manager edited the entry's key,
-// such as a port number. original is the rendered entry.
+// stray is a live list entry whose key another manager edited, for example by changing a port number. With its new
+// key, it no longer matches the rendered entry, which the field original holds.
 type stray struct {
 	path     fieldpath.Path
 	keys     listKeys
 	original any
 }
 
-// remove deletes the stray entry from object. If the original entry has been restored, it takes the stray's
-// position.
+// remove deletes the stray entry from object. If the list also has the original entry, the original moves to the
+// stray's position.
 func (s stray) remove(object map[string]any) {
 	last := len(s.path) - 1
 	list, _ := valueAt(object, s.path[:last]).([]any)
@@ -163,9 +164,10 @@ func (s stray) remove(object map[string]any) {
 	removeAt(object, s.path)
 }
 
-// strays finds the stray entries of t. It finds none unless Request.Applied is set. If similar is set, an entry
-// counts only if it resembles the missing one, so that unrelated entries, such as injected sidecars, are not
-// removed.
+// strays finds the stray entries of t: live entries that another manager owns and that are not rendered, in a list
+// that lacks a rendered entry. It finds none unless Request.Applied is set. If the parameter similar is true, a
+// stray must also resemble the missing rendered entry. That protects unrelated entries, such as injected sidecars,
+// from removal.
 func (s *session) strays(t *target, similar bool) []stray {
 	if !s.Applied || t.live == nil {
 		return nil

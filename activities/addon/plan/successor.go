@@ -43,9 +43,9 @@ func (s *session) planReplacement(ctx context.Context, t *target, immutable []st
 	return f, nil
 }
 
-// planAfterBlockers plans an object that can be written only after blockers, which the source no longer has,
-// are pruned. refusal is the error of the object's dry run. It may be nil, because dry runs do not detect every
-// address conflict.
+// planAfterBlockers plans an object that conflicts with objects that are no longer rendered. It can be written
+// only after those blockers are pruned. The parameter refusal is the error of the object's dry run. It may be nil,
+// because dry runs do not detect every conflict over a Service's node ports or cluster IPs.
 func (s *session) planAfterBlockers(ctx context.Context, t *target, blockers []*leftover, refusal error) (forecast, error) {
 	f := forecast{planned: s.predict(t)}
 	probe := *t
@@ -67,7 +67,7 @@ func (s *session) planAfterBlockers(ctx context.Context, t *target, blockers []*
 	return f, nil
 }
 
-// blockers returns the leftovers that t cannot coexist with.
+// blockers returns the leftovers (inventory objects that are no longer rendered) that t cannot coexist with.
 func (s *session) blockers(t *target, refusal error) []*leftover {
 	return slices.DeleteFunc(slices.Clone(s.leftovers), func(l *leftover) bool {
 		if l.live == nil || l.ID.GroupKind != t.id.GroupKind {
@@ -77,17 +77,19 @@ func (s *session) blockers(t *target, refusal error) []*leftover {
 	})
 }
 
-// refusedBecauseOf reports whether the API server rejected one object, refused, because of an existing object,
-// other. There are two cases. The error may name the existing object, as for a second default PriorityClass or
-// a duplicate Ingress host. Or both objects may count against an exceeded quota.
+// refusedBecauseOf reports whether an existing object caused the API server to reject a rendered one. The
+// parameter other is the existing object, and the parameter refused is the rejected one. There are two cases:
+//   - The error names the existing object, as for a second default PriorityClass or a duplicate Ingress host.
+//   - A quota is exceeded, and both objects count against it.
 func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
 	if refusal == nil {
 		return false
 	}
 	message := refusal.Error()
 	if strings.Contains(message, quotaExceeded) {
-		// Deleting the existing object frees enough of a quota on the number of objects. Pods and claims are
-		// excluded, because they also count against quotas on size, and the deletion may free too little.
+		// If the quota limits the number of objects, deleting the existing object makes room for the new one. Pods
+		// and PersistentVolumeClaims are excluded: they also count against quotas on CPU, memory or storage, of
+		// which the deletion may free too little.
 		return other.Namespace == refused.Namespace && other.Kind != "Pod" && other.GroupKind != claimKind
 	}
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]

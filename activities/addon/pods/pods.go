@@ -34,8 +34,8 @@ func waitingReason(pod *corev1.Pod) string {
 			return message
 		}
 		switch w := c.State.Waiting; {
-		case w == nil, w.Reason == "PodInitializing": // an init container's status has the cause
-		case c.LastTerminationState.Terminated != nil: // the message only gives the back-off delay
+		case w == nil, w.Reason == "PodInitializing": // skip: not waiting, or waiting only for an init container
+		case c.LastTerminationState.Terminated != nil: // omit w.Message, which only gives the back-off delay
 			return fmt.Sprintf("container %s waits: %s", c.Name, w.Reason)
 		default:
 			return fmt.Sprintf("container %s waits: %s", c.Name, text.Joined(w.Reason, w.Message))

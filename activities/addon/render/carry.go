@@ -9,14 +9,15 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Uncertain returns those of paths at which Keep cannot safely copy the stored value into a render with changed
-// inputs. paths locate the random values. samples are at least two renders of the new inputs; the first is the
-// one that Keep would modify. More samples can only shorten the result.
+// Uncertain finds the random values, such as generated passwords, that Keep cannot safely copy from the stored
+// render into a render with changed inputs. The parameter paths locates all random values, and the result is a
+// subset of it. The samples are at least two renders of the new inputs; the first is the one that Keep would
+// modify. More samples can only shorten the result.
 //
 // A path is uncertain in these cases:
 //   - The non-random part of its value changed.
 //   - It addresses a list entry by position, and the list's length changed.
-//   - It is new, and its value may be derived from a value that Keep copies.
+//   - The stored render lacks it, and its value may be derived from another random value that Keep overwrites.
 func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path {
 	old := objectsByKey(stored)
 	var fresh []map[objectKey]manifest.Object
@@ -41,8 +42,8 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 	})
 }
 
-// IsDigest reports whether the value at p in set contains a hash. Comparing renders cannot show which inputs a
-// hash depends on, so Uncertain does not detect a hash that is outdated.
+// IsDigest reports whether the value at p in set contains a hash. Callers must check hashes themselves: a hash of
+// a random value differs in every render, so Uncertain cannot tell whether the hash's other inputs changed.
 func IsDigest(set manifest.Set, p Path) bool {
 	return hashPattern.MatchString(p.textIn(objectsByKey(set)))
 }
@@ -55,8 +56,8 @@ func IsToken(a, b manifest.Set, p Path) bool {
 	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
 }
 
-// SameButTime reports whether the values at p in a and b are equal apart from timestamps. It is needed because
-// Random misses a timestamp that is the same in two renders made in quick succession.
+// SameButTime reports whether the values at p in a and b are equal apart from timestamps. The function Random does
+// not find every timestamp, because two renders made in quick succession may print the same time.
 func SameButTime(a, b manifest.Set, p Path) bool {
 	return timestamp.ReplaceAllString(p.textIn(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.textIn(objectsByKey(b)), "")
 }

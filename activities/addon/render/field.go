@@ -18,7 +18,8 @@ type Field struct {
 	Value json.RawMessage `json:"value,omitempty"`
 }
 
-// Drifted returns the live value of each field of o that differs in live.
+// Drifted compares the rendered object o with its live version. It returns the rendered fields that differ, each
+// with its live value.
 func Drifted(o manifest.Object, live map[string]any) []Field {
 	var out []Field
 	var walk func(at []string, want, have any)
@@ -37,7 +38,8 @@ func Drifted(o manifest.Object, live map[string]any) []Field {
 	return out
 }
 
-// FieldAt returns the field of set at p, and whether set has the object.
+// FieldAt returns the field at p among the rendered objects. It returns false if the object that p names is not
+// one of them.
 func FieldAt(set manifest.Set, p Path) (Field, bool) {
 	i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.ID() == p.Object })
 	if i < 0 {
@@ -47,8 +49,8 @@ func FieldAt(set manifest.Set, p Path) (Field, bool) {
 	return Field{Path: p, Value: encode(value)}, true
 }
 
-// WithFields returns a copy of set with each of fields set to its value, or removed if the value is empty. It
-// ignores fields that set does not have.
+// WithFields returns a copy of the rendered objects in which the given fields are overwritten. A field with an
+// empty Value is removed. Fields that the objects do not have are ignored.
 func WithFields(set manifest.Set, fields []Field) manifest.Set {
 	set.Objects = slices.Clone(set.Objects)
 	for _, f := range fields {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// maxTrials is the number of integers that mostExact tests, with one render each. Any further integers become
-// floats.
+// maxTrials limits how many integers mostExact tries to keep exact. Each try costs one render. Any further
+// integers are converted to floats.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.
@@ -21,16 +21,17 @@ const floatDigits = 15
 var (
 	// misprintedInt matches fmt's output for an integer formatted with a float verb.
 	misprintedInt = regexp.MustCompile(`%![eEfFgG]\(int64=`)
-	// misprintedFloat matches fmt's output for a float formatted with %d, which is what Helm renders for printf
-	// "%d".
+	// misprintedFloat matches fmt's output for a float formatted with %d. Helm parses all numbers in values as
+	// floats, so a template that passes one to printf "%d" produces this output.
 	misprintedFloat = regexp.MustCompile(`%!d\(float64=([^)]*)\)`)
 	inexactNumber   = regexp.MustCompile(`\d(\.\d+)?e\+\d+|\d{16,}`)
 )
 
-// renderExactly renders the chart with the integers in its values kept exact where that is safe. Helm parses
-// all numbers as floats, which prints large integers with an exponent, but some charts rely on the float type.
-// An integer therefore stays exact only if that changes nothing in Helm's output except how the integer is
-// formatted.
+// renderExactly renders the chart, and keeps the large integers in its values exact where that is safe.
+//
+// Helm parses all numbers as floats, so 1000000 prints as 1e+06. Passing an integer to the templates avoids that,
+// but some charts rely on getting a float. An integer therefore stays exact only if the output is the same as
+// Helm's, apart from how the number is formatted.
 func renderExactly(ctx context.Context, source *Source, req Request) (*Result, error) {
 	exact, err := renderWith(ctx, source, req)
 	integers := integersIn(req.Values)
@@ -78,7 +79,7 @@ func integersIn(values map[string]any) []string {
 type trial struct {
 	source *Source
 	req    Request
-	// samples are renders with floats only.
+	// samples are renders in which all numbers are floats. Comparing several of them shows which text is random.
 	samples []*Result
 }
 

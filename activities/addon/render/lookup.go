@@ -57,7 +57,7 @@ func (r Request) ask(ctx context.Context, q Question) (map[string]any, Answer, e
 
 // recorder caches and records lookups, so that all templates see the same results.
 type recorder struct {
-	ctx   context.Context //nolint:containedctx // templates have none to pass
+	ctx   context.Context //nolint:containedctx // a template's lookup call has no context to pass
 	req   Request
 	known map[Question]map[string]any
 	asked map[Question]Answer
@@ -88,7 +88,7 @@ func (r *recorder) ask(q Question) (*unstructured.Unstructured, error) {
 	if object == nil { // Helm converts NotFound to an empty map
 		return nil, apierrors.NewNotFound(schema.GroupResource{Resource: q.Kind}, q.Name)
 	}
-	return &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}, nil // templates may change it
+	return &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}, nil // a copy, because templates may modify it
 }
 
 // withoutVolatileMetadata copies an object or list without the metadata that changes on every write.

@@ -29,8 +29,9 @@ var (
 		`|20\d\d-\d\d-\d\d|\b20\d\d[01]\d[0-3]\d\b|\b1[5-9]\d{8}(\d{3}){0,3}\b|\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[\w ,-]+\d\d:\d\d:\d\d`)
 )
 
-// matchesSamples reports whether text could be output of the template that produced samples: text must equal
-// the samples at every position where they agree with each other.
+// matchesSamples reports whether text could come from the same template as the samples, which are renders of one
+// input. Positions at which the samples differ from each other are considered random. At all other positions, text
+// must equal the samples.
 func matchesSamples(text string, samples []string) bool {
 	lines := strings.Split(text, "\n")
 	columns := make([][]string, len(lines))

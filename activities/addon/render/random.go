@@ -15,7 +15,7 @@ import (
 // ErrRandomName means that an object's name differs between renders of the same input.
 var ErrRandomName = errors.New("the object's name changes on every render: set a fixed name in the values")
 
-// Path locates a value in a set.
+// Path locates a value in a manifest.Set, the objects and hooks of one render.
 type Path struct {
 	Object manifest.ID
 	// Hook marks a hook, and Nth distinguishes hooks with the same ID.
@@ -47,8 +47,9 @@ func Random(a, b manifest.Set) ([]Path, error) {
 	return paths, nil
 }
 
-// Keep returns a copy of fresh in which the value at each of paths is taken from stored, if both sets have that
-// path. If the two were rendered from different inputs, check the paths with Uncertain first.
+// Keep preserves random values, such as generated passwords, across renders. It returns a copy of the fresh render
+// in which the value at each path comes from the stored render. A path that either render lacks is skipped. If the
+// two renders had different inputs, check the paths with Uncertain first.
 func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 	before := objectsByKey(stored)
 	out := fresh
@@ -125,7 +126,8 @@ func notIn(a, b map[objectKey]manifest.Object) *manifest.Object {
 	return nil
 }
 
-// differing returns the paths, prefixed with at, where a and b differ.
+// differing returns the paths where a and b differ. The parameter at is the path of a and b themselves, and is the
+// prefix of every result.
 func differing(a, b any, at []string) [][]string {
 	inA, isContainer := children(a)
 	inB, bothContainers := children(b)

@@ -59,8 +59,9 @@ func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 	return &answer{Object: object}
 }
 
-// result decodes the child's reply. It returns only the answers that the returned set depends on. There may be
-// others, because a chart with large integers in its values is rendered several times.
+// result decodes the child's reply into the rendered objects and the lookup results that they depend on. The child
+// may have made other lookups, which are omitted: it renders a chart with large integers in its values several
+// times, and returns only one of those renders.
 func (e *exchange) result() (manifest.Set, []render.Answer, error) {
 	if e.reply.Error != "" {
 		return manifest.Set{}, nil, errorOf(e.reply)

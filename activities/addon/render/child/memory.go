@@ -32,8 +32,9 @@ func (p *process) peak() int64 {
 	return kilobytes << 10
 }
 
-// watch calls exceeded once the process's memory is above limit, or returns when ctx is done. An address space
-// limit would not work: the Go runtime reserves much more than it uses.
+// watch polls the process's memory until ctx is done. If the memory goes above limit, it calls the function
+// exceeded and returns. An address space limit (RLIMIT_AS) cannot replace the polling, because the Go runtime
+// reserves much more address space than it uses.
 func (p *process) watch(ctx context.Context, limit int64, exceeded func()) {
 	ticks := time.NewTicker(memoryPollInterval)
 	defer ticks.Stop()

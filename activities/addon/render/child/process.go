@@ -30,7 +30,7 @@ type process struct {
 // start starts a child process. Its GOMEMLIMIT is three quarters of maxMemory, so that it collects garbage
 // before it would be killed.
 func start(command []string, maxMemory int64) (*process, error) {
-	p := &process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- what the Renderer was given
+	p := &process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- the command is Renderer.Command
 	in, stdin, err := os.Pipe()
 	if err != nil {
 		return nil, fmt.Errorf("start a renderer: %w", err)
@@ -57,8 +57,8 @@ func start(command []string, maxMemory int64) (*process, error) {
 	return p, nil
 }
 
-// run starts the child and waits for it on one OS thread, because Pdeathsig is sent when the thread that forked
-// exits.
+// run starts the child and waits for it, locked to one OS thread. The thread must outlive the child: Linux kills
+// the child with Pdeathsig as soon as the thread that started it exits, even if this process keeps running.
 func (p *process) run(started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -79,7 +79,8 @@ func (r *Renderer) render(ctx context.Context, archive []byte, req render.Reques
 	return e.result()
 }
 
-// supervise runs do, and stops p if do fails or exceeds the time or memory limit.
+// supervise calls the function do, which performs a render in p. It stops p if the render fails or exceeds the
+// time or memory limit.
 func (r *Renderer) supervise(ctx context.Context, p *process, do func(context.Context) error) error {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)

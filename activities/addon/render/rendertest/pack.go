@@ -11,7 +11,8 @@ import (
 	"testing"
 )
 
-// Pack returns a reproducible .tgz with the given files, by name, below folder.
+// Pack returns a reproducible .tgz archive. The files map holds the content of each file by its path, which is
+// relative to folder in the archive.
 func Pack(tb testing.TB, folder string, files map[string]string) []byte {
 	tb.Helper()
 	var packed bytes.Buffer
