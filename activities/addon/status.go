@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// toStatus converts the workflow's status to an API status. The lists are left empty, because the workflow does
-// not carry them.
+// toStatus converts the workflow's status to an API status. It leaves the list fields, such as the objects, hooks
+// and plan items, empty, because the workflow does not carry them.
 func toStatus(w wire.AddonStatus) addons.AddonStatus {
 	s := addons.AddonStatus{
 		Phase:              addons.Phase(w.Phase),
@@ -132,7 +132,8 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 	}
 }
 
-// matchesStored reports whether stored is the result of publishing w.
+// matchesStored reports whether the stored status equals what publishing w would write. It compares only the
+// fields that the workflow carries.
 func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	was, is := toStatus(fromStatus(stored)), toStatus(w)
 	is.Fit()
@@ -143,7 +144,7 @@ func toTime(t time.Time) *metav1.Time {
 	if t.IsZero() {
 		return nil
 	}
-	// The API server stores whole seconds, so truncate for later comparisons.
+	// The API server stores whole seconds. Truncate, so that the time compares equal to the stored one.
 	m := metav1.NewTime(t.Truncate(time.Second))
 	return &m
 }

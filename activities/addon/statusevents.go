@@ -44,8 +44,8 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	if !isRetry(old, now, in.Ended) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
-	// Compare the text: a later reconcile of the same content can add a warning, and warnings have no other
-	// identity.
+	// Detect a new warning by its text, because a warning has no ID. Comparing revisions would miss a warning that
+	// a later reconcile of the same content adds.
 	if now.Warning != "" && now.Warning != old.Warning {
 		out = append(out, events.Warning(eventWarning, now.Warning))
 	}
@@ -84,7 +84,8 @@ func successEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []event
 	return []events.Event{events.Normal(eventSynced, text.Joined(end.Revision, end.Message))}
 }
 
-// phaseEvents returns an Event when a phase begins, or when its plan or cause changes. It never compares
+// phaseEvents returns an Event when the add-on enters a phase. Within a phase, it returns another when an
+// OutOfSync add-on gets a new plan, or when a failing or blocked add-on has a new cause. It never compares
 // messages, which can be reworded or contain per-request details.
 func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	reason, entered := string(now.Phase), old.Phase != now.Phase
@@ -109,9 +110,11 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 	return nil
 }
 
-// isRetry reports whether the new status only reflects a retry, which needs no phase Event: an uninstall
-// resumes after an error, or a sync fails again as before. In the second case end is nil, because the workflow
-// reports the end of a failed sync only if the failure differs from the previous one.
+// isRetry reports whether the new status only reflects a retry, which needs no phase Event. There are two cases:
+// an uninstall resumes after an error, or a sync fails again in the same way.
+//
+// The workflow sends the result of a failed sync (the parameter end) only if the failure differs from the previous
+// one. A repeated failure therefore has a nil end.
 func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:

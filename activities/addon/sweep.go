@@ -49,7 +49,8 @@ type Sweep struct {
 	Client    client.Reader
 	Look      Looker
 	Workflows Workflows
-	// KeepKey restores the set store's key if it was deleted.
+	// KeepKey recreates the key Secret of package setstore if it was deleted. Without that key, the stored
+	// renders, plans and inventories of all add-ons become invalid.
 	KeepKey func(context.Context) error
 	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, so that its objects are
 	// still compared with its stored render.
@@ -79,7 +80,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	for i := range all.Items {
 		a := &all.Items[i]
 		if a.Released() {
-			continue // only other controllers' finalizers remain
+			continue // the Addon is being deleted and Fairlead's finalizer is gone, so it needs no workflow
 		}
 		group.Go(func() error {
 			t.count(s.visit(ctx, a, running[wire.AddonID(addonRef(a))]))
@@ -98,8 +99,8 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 
 func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
-// visit starts or signals the workflow of a if necessary. listed is whether the possibly stale list of running
-// workflows includes it.
+// visit starts the Addon's workflow if it is not running. Otherwise it checks the add-on, and signals the workflow
+// if necessary. The parameter listed is true if ListAddonsRunning, which may be stale, returned the workflow.
 func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (started, woken bool, err error) {
 	if !listed {
 		running, err := s.Workflows.AddonRunning(ctx, addonRef(a))
@@ -131,8 +132,8 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 	return false, true, problem
 }
 
-// signalFor decides what follows the check of a. It returns the function that signals the add-on's workflow, or
-// nil if no signal is needed, and the error to include in the sweep's result.
+// signalFor decides what to do with the result of an add-on's check. It returns the function that signals the
+// add-on's workflow, or nil if no signal is needed. It also returns the error to include in the sweep's result.
 func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
 	if a.Status.Phase != addons.PhaseError {
 		if checkErr == nil && !differs(a, observed) {
@@ -143,7 +144,9 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 	switch { // checkErr is not returned, because the status already reports an error
 	case checkErr == nil && mayRecover(a, observed):
 		return s.Workflows.AddonMoved, nil
-	case a.Status.NextTry == nil: // a dependency cycle has no retry timer, and fixing it does not signal every add-on in it
+	case a.Status.NextTry == nil:
+		// No retry is scheduled, as happens when the error is a dependency cycle. Breaking a cycle does not signal
+		// every add-on that was in it, so the sweep must signal them.
 		return s.Workflows.AddonChanged, nil
 	}
 	return nil, nil
@@ -152,7 +155,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*look.Look, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	observed, err := s.Look.Look(ctx, a.DeepCopy()) // a may belong to the cache
+	observed, err := s.Look.Look(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache
 	if err != nil {
 		if s.CheckDrift != nil {
 			s.CheckDrift(a.Name)

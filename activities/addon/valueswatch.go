@@ -20,12 +20,13 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// valuesSelector is the label selector of the watches. It excludes the Secrets that can number in the thousands
-// and hold no values: stored sets, Helm's release records and the credentials of proxy pools.
+// valuesSelector is the label selector of the watches. It excludes Secrets that hold no values and can number in
+// the thousands: Fairlead's own storage (package setstore), Helm's release records and the credentials of proxy
+// pools.
 const valuesSelector = setstore.NotStored + ",owner!=helm,!" + crawl.LabelPool
 
 // ValuesWatcher triggers a reconcile when an add-on's values, variables or decryption key change in a Secret or
-// ConfigMap. It reads only metadata. The next sweep finds any change that it misses.
+// ConfigMap. It reads only metadata. If the watcher misses a change, the next periodic sweep finds it.
 type ValuesWatcher struct {
 	Metadata metadata.Interface
 	// Namespace is Fairlead's system namespace, the default for references without a namespace. If RBAC forbids

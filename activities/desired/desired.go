@@ -1,4 +1,5 @@
-// Package desired derives a provider request from a Proxy, and identifies its cluster.
+// Package desired builds the provider request that describes the instance a Proxy should have. It also supplies
+// the cluster ID that is recorded on instances.
 package desired
 
 import (
@@ -26,8 +27,9 @@ func (c Cluster) ID(ctx context.Context, r client.Reader) (string, error) {
 	return id, err
 }
 
-// Request builds the provider request for p: it reads the Secrets of p and computes the hash. The caller must
-// set Place, Incarnation, InsertNumber and Owner.ClusterID.
+// Request builds the provider request for p. It reads the Secrets of p, and computes the hash that shows whether
+// an existing instance still matches the spec and Secrets. The caller must set the request's Place, Incarnation,
+// InsertNumber and Owner.ClusterID fields.
 func Request(ctx context.Context, r client.Reader, p *crawl.Proxy) (provider.Request, error) {
 	userData, err := secrets.UserData(ctx, r, p)
 	if err != nil {

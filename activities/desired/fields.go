@@ -10,12 +10,13 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// RequestFor is like Request, but removes the fields that prov ignores from the request and its hash. It
-// removes nothing if the current instance has the hash of all fields.
+// RequestFor is like Request, but leaves the spec fields that the provider ignores out of the request and its
+// hash. As an exception, it returns Request's result unchanged if the Proxy's current instance already has that
+// result's hash.
 func RequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
 	req, err := Request(ctx, r, p)
-	// Keep the hash of all fields if the current instance has it. Release 0.1.0 hashed all fields, and an
-	// upgrade must not replace the instances that it created.
+	// Release 0.1.0 included the ignored fields in the hash. If the current instance has such a hash, keep it: a
+	// different hash would replace the instance just because Fairlead was upgraded.
 	if current := p.Status.Current(); err != nil || current != nil && current.Hash == req.Hash {
 		return req, err
 	}

@@ -24,8 +24,9 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
 }
 
-// maxTargetListBytes limits the list of banned targets. The list goes into the replace annotation, which must
-// also hold the address and the count.
+// maxTargetListBytes limits the list of targets that banned a proxy. When the workflow replaces a banned proxy, it
+// records the reason in the Proxy's replace annotation. That value must hold this list as well as the proxy's
+// address and the ban count.
 const maxTargetListBytes = 120
 
 // banTargets lists the targets for which the proxy is cooling down after a ban.

@@ -70,7 +70,8 @@ func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error
 	switch {
 	case err != nil || !known: // An unknown proxy has no leases.
 		return err
-	case proxy.Phase != wire.PhaseDraining: // The API may still grant leases.
+	case proxy.Phase != wire.PhaseDraining:
+		// Until the API sees the Draining phase it may grant new leases, so its lease count is not final.
 		return &outcome.NotYet{After: staleCacheDelay, What: fmt.Sprintf("the API has not yet observed that Proxy %s is draining", in.Proxy)}
 	case *proxy.ActiveLeases > 0:
 		return notYet("instance %d of Proxy %s has active leases: %d", in.Incarnation, in.Proxy, *proxy.ActiveLeases)

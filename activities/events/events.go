@@ -64,8 +64,8 @@ func NewRecorder(c client.Client, log *slog.Logger) *Recorder {
 	return r
 }
 
-// spamKey rate-limits Events per object and reason, so that a flapping object cannot suppress its own failure
-// and deletion Events.
+// spamKey returns the key by which Events are rate-limited: the object and the reason. With one limit per object,
+// a flood of Events from a flapping object would suppress the Events for its failure or deletion.
 func spamKey(e *corev1.Event) string {
 	return string(e.InvolvedObject.UID) + "/" + e.Reason
 }
@@ -81,8 +81,8 @@ func (r *Recorder) Tell(o client.Object, events ...Event) {
 	}
 }
 
-// flushMarker is the object of a sentinel Event that Close queues and that is never written. When the sink
-// receives that Event, all earlier Events have been written or dropped.
+// flushMarker identifies the sentinel Event that Close queues. The sink does not write that Event. Receiving it
+// tells the sink that all earlier Events have been written or dropped.
 var flushMarker = corev1.ObjectReference{Kind: "Flush"}
 
 // Close waits until the queued Events are written or ctx is done, and stops the Recorder.

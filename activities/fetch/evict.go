@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// Unfinished prefixes the names of entries that are being written.
+	// Unfinished is the name prefix of cache entries that are still being written.
 	Unfinished = "unfinished-"
 	// abandonedAfter is the age at which an unfinished entry is deleted.
 	abandonedAfter = time.Hour
@@ -23,7 +23,8 @@ type Room struct {
 	// Max is the capacity in bytes.
 	Max int64
 	Now func() time.Time
-	// Owns selects the cache's entries. Other files are never deleted.
+	// Owns reports whether a name in Dir is one of the cache's entries. Other files are never deleted, unless
+	// their name starts with Unfinished.
 	Owns func(name string) bool
 }
 

@@ -23,8 +23,8 @@ type flight[V any] struct {
 	err     error
 }
 
-// Join calls get and returns its result. If a call with the same key is already running, Join waits for that
-// call instead. total is the timeout of a new call. A panic in get is returned as an error.
+// Join calls the function get and returns its result. If a call with the same key is already running, Join waits
+// for that call instead. The parameter total is the timeout of a new call. A panic in get is returned as an error.
 func (f *Flights[K, V]) Join(ctx context.Context, key K, total time.Duration, get func(context.Context) (V, error)) (V, error) {
 	shared := f.startOrJoin(ctx, key, total, get)
 	defer f.leave(key, shared)
@@ -90,7 +90,7 @@ func (f *Flights[K, V]) finish(key K, shared *flight[V]) {
 	close(shared.done)
 }
 
-// leave cancels the call if it has no waiters left.
+// leave removes one waiter from the call, and cancels the call if that waiter was the last.
 func (f *Flights[K, V]) leave(key K, shared *flight[V]) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -36,9 +36,9 @@ type slot struct {
 	// fetching is a semaphore that allows one fetch at a time. Reading a cached commit does not acquire it.
 	fetching chan struct{}
 	clone    atomic.Pointer[clone]
-	// oversized is the last history request that exceeded a size limit, and oversizedErr is its error. They are
-	// cached so that each add-on of a GitSync does not download that history again. The fetching semaphore
-	// guards both.
+	// oversized is the last request for a commit's ancestors that exceeded a size limit, and oversizedErr is its
+	// error. A GitSync can make the same request for each of its add-ons, so caching the failure avoids repeating
+	// the download. The fetching semaphore guards both fields.
 	oversized    request
 	oversizedErr error
 }
@@ -61,8 +61,9 @@ func (r *Reader) fetchTree(ctx context.Context, at location, want request, c *Cr
 	})
 }
 
-// cleanOnce removes the private clones and unfinished downloads of earlier processes, the first time that it
-// succeeds. Private clones cannot be reused, because their names depend on a per-process key.
+// cleanOnce removes the private clones and unfinished downloads that earlier processes left. After it has
+// succeeded once, it does nothing. Private clones cannot be reused, because their names depend on a per-process
+// key.
 func (r *Reader) cleanOnce() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -88,9 +89,10 @@ func (r *Reader) cleanOnce() error {
 	return nil
 }
 
-// cacheKey returns the cache key of a repository. The key includes the credentials, so that a caller cannot
-// read what only another caller's credentials could fetch. It is an HMAC, so that directory names reveal
-// nothing about them. A GitHub App's token is not included, because it changes every hour.
+// cacheKey returns the cache key of a repository. The key includes the credentials, so that one caller cannot read
+// a clone that was fetched with another caller's credentials. Such a key is an HMAC, so that directory names
+// reveal nothing about the credentials. For a GitHub App, the key includes the App's settings but not its token,
+// which changes every hour.
 func (r *Reader) cacheKey(at location) string {
 	url, a := at.url.String(), at.access
 	if a == (Access{}) {
@@ -126,8 +128,8 @@ func (r *Reader) hold(c *clone) (release func()) {
 	}
 }
 
-// checkout returns the files of a commit in c, which the caller must hold. It protects c from eviction until
-// the result is garbage-collected.
+// checkout returns the files of a commit in the clone c. The caller must already protect c from eviction with
+// Reader.hold. checkout extends that protection until the result is garbage-collected.
 func (r *Reader) checkout(c *clone, at location, want request) (*tree, error) {
 	files, err := r.filesOf(c.objects, at, want.commit.String())
 	if err != nil {
@@ -209,7 +211,8 @@ func (r *Reader) emptyClone(key string) *clone {
 	return &clone{dir: filepath.Join(r.Dir, fmt.Sprintf("%s-%x", key, suffix[:20]))}
 }
 
-// extend fetches what base lacks, and stores the result in the slot.
+// extend fetches the requested objects that are missing from the given clone. It stores the extended clone in the
+// slot, and returns the files of the commit.
 func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, want request, c *Credentials) (*tree, error) {
 	defer r.hold(base)()
 	incoming, err := os.MkdirTemp(r.Dir, fetch.Unfinished)

@@ -16,7 +16,7 @@ import (
 const (
 	// maxPacks bounds the cost of looking up an object. Each fetch adds one pack.
 	maxPacks = 500
-	// maxHaves bounds the commits that are offered to a server as a base.
+	// maxHaves bounds the "have" list of a fetch, which tells the server which commits the clone already has.
 	maxHaves = 64
 )
 
@@ -62,8 +62,8 @@ func openClone(dir string) (*clone, error) {
 	return c, c.readCommits(dir)
 }
 
-// withPack moves the pack of the repository at incoming, if it has one, into the clone's directory, and returns
-// the new snapshot.
+// withPack moves a newly fetched pack into the clone's directory, and returns the new snapshot. The parameter
+// incoming is the temporary repository that received the fetch. It has no pack if the server sent no objects.
 func (c *clone) withPack(incoming string, fetched request) (*clone, error) {
 	next := &clone{dir: c.dir, objects: newObjects(c.dir), commits: map[plumbing.Hash]commitNode{}, lastFetched: fetched}
 	maps.Copy(next.commits, c.commits)
@@ -140,9 +140,11 @@ func (c *clone) intact() bool {
 	})
 }
 
-// outgrown reports whether the clone has so many packs or bytes that a new one should replace it. Packs are
-// never pruned, so obsolete objects are freed only with the whole clone. A repository that exceeds the capacity
-// on its own may grow to twice its largest pack, so that it is not cloned again on every fetch.
+// outgrown reports whether the clone has so many packs or bytes that a fresh clone should replace it. Packs are
+// never pruned, so deleting the whole clone is the only way to free obsolete objects.
+//
+// The size limit is the cache's capacity or twice the clone's largest pack, whichever is greater. With the
+// capacity alone, a repository that is larger than the cache would be cloned again on every fetch.
 func (c *clone) outgrown(capacity int64) bool {
 	var total, largest int64
 	for _, f := range c.files {

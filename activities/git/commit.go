@@ -19,9 +19,9 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Errors of Commit. After ErrRejected, the branch does not contain the change. After ErrMoved it usually does
-// not, but it may: the push can succeed, lose its response and be followed by another commit. Read the branch
-// again before retrying.
+// Errors of Commit. After ErrRejected, the branch does not contain the change. After ErrMoved, the branch usually
+// lacks the change, but it can contain it: the push may have succeeded, with its response lost and another commit
+// pushed on top. Read the branch again before retrying.
 var (
 	ErrMoved    = errors.New("the branch has moved")
 	ErrRejected = errors.New("push rejected")
@@ -75,7 +75,8 @@ type builder struct {
 	added *memory.Storage
 }
 
-// tree returns the tree that results from applying files to the tree old, which may be zero.
+// tree applies file changes to the git tree with the hash old, and returns the hash of the new tree. A zero hash
+// stands for a directory that does not exist yet.
 func (b builder) tree(old plumbing.Hash, files map[string][]byte) (plumbing.Hash, error) {
 	var entries []object.TreeEntry
 	if !old.IsZero() {
@@ -113,8 +114,8 @@ func (b builder) tree(old plumbing.Hash, files map[string][]byte) (plumbing.Hash
 	return b.add(&object.Tree{Entries: entries})
 }
 
-// update applies changes to the tree entry e. below maps paths relative to e to their new content; the empty
-// path is e itself.
+// update applies changes to the tree entry e. The keys of the map below are paths relative to e, and its values
+// are their new content. The empty path is e itself.
 func (b builder) update(e *object.TreeEntry, below map[string][]byte) (err error) {
 	content, isFile := below[""]
 	mode := filemode.Dir

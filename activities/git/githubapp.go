@@ -104,7 +104,8 @@ func findInstallation(ctx context.Context, asApp *ghinstallation.AppsTransport, 
 	if err != nil {
 		return 0, fetch.Permanent("find the GitHub App installation: %w", err)
 	}
-	resp, err := asApp.RoundTrip(req) // follow no redirects, because the request carries the App's signed token
+	// Call RoundTrip directly, so that no redirect is followed: the request carries the App's signed token.
+	resp, err := asApp.RoundTrip(req)
 	if err != nil {
 		return 0, fetch.Temporary("find the GitHub App installation: %w", err)
 	}

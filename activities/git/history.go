@@ -58,9 +58,9 @@ func (r *Repo) Describe(ctx context.Context, commit string) (Summary, error) {
 	return Summary{h.tip.Author.Name, strings.TrimSpace(subject), h.tip.Author.When}, nil
 }
 
-// IsAncestor reports whether ancestor is commit or one of its ancestors, looking back about 200 generations. It
-// fetches history at increasing depths, because the ancestor is usually recent. It returns false if a fetch
-// exceeds a size limit before the ancestor is found.
+// IsAncestor reports whether the first commit is the second commit or one of its ancestors, looking back about 200
+// generations. It fetches history at increasing depths, because the ancestor is usually recent. It returns false
+// if a fetch exceeds a size limit before the ancestor is found.
 func (r *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
 	if ancestor == commit || !commitForm.MatchString(ancestor) {
 		return ancestor == commit, nil
@@ -122,7 +122,8 @@ func (r *Repo) history(ctx context.Context, commit string, depth int) (*History,
 	return h, nil
 }
 
-// Reaches reports whether ancestor is commit or one of its ancestors within the history.
+// Reaches reports whether the second commit is the first commit or one of its ancestors. It considers only the
+// commits in h.
 func (h *History) Reaches(commit, ancestor string) bool {
 	want, seen := plumbing.NewHash(ancestor), map[plumbing.Hash]bool{}
 	for queue := []plumbing.Hash{plumbing.NewHash(commit)}; len(queue) > 0; queue = queue[1:] {
@@ -191,7 +192,7 @@ func (h *History) Removal(file string) (Removal, error) {
 	return r, nil
 }
 
-// Coexisted reports whether the file named other existed alongside the removed file, just before its removal.
+// Coexisted reports whether the given file existed alongside the removed file, just before the removal.
 func (r Removal) Coexisted(other string) bool {
 	defer runtime.KeepAlive(r.files)
 	return slices.ContainsFunc(r.before, func(c *object.Commit) bool {
@@ -220,8 +221,9 @@ func (h *History) partitionParents(c *object.Commit, file string) (with []*objec
 	return with, without, nil
 }
 
-// parentToFollow returns the first parent of c in which the file has the given blob, or else the first parent.
-// same is true if c did not change the file.
+// parentToFollow picks the parent of c at which Log continues. The parameter blob is the file's hash in c. A
+// parent in which the file has the same hash is preferred; otherwise the first parent is used. The result same is
+// true if c did not change the file.
 func (h *History) parentToFollow(c *object.Commit, file string, blob plumbing.Hash) (parent *object.Commit, same bool, err error) {
 	for _, id := range c.ParentHashes {
 		candidate := h.commits[id]

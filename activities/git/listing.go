@@ -53,7 +53,8 @@ func (r *Reader) resolveName(ctx context.Context, at location, name string, c *C
 	return Resolved{}, nil
 }
 
-// list returns a listing that was requested no earlier than since.
+// list returns the repository's references. It uses a cached listing only if that listing was requested from the
+// server at or after the given time.
 func (r *Reader) list(ctx context.Context, at location, c *Credentials, since time.Time) (listing, error) {
 	key := r.cacheKey(at)
 	for {

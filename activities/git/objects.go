@@ -22,8 +22,9 @@ type objects struct {
 
 func newObjects(dir string) *objects { return &objects{EncodedObjectStorer: store(dir)} }
 
-// EncodedObject returns an object that is fully loaded into memory. go-git would read a large one lazily
-// through shared state, after the lock is released. Object sizes were limited when they were fetched.
+// EncodedObject returns an object that is fully loaded into memory. go-git returns a large object as a lazy
+// reader, which would use the store's shared state after o.mu is released. Loading the whole object is safe,
+// because the fetch rejected oversized objects.
 func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plumbing.EncodedObject, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -41,8 +42,8 @@ func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plu
 	return loaded, errors.Join(err, content.Close())
 }
 
-// EncodedObjectSize returns the size of an object. It bypasses go-git's method of the same name, which first
-// looks for a loose object although a clone has only packs.
+// EncodedObjectSize returns the size of an object. It avoids go-git's method of the same name, which first looks
+// for a loose object. That lookup would be wasted, because a clone has only packs.
 func (o *objects) EncodedObjectSize(id plumbing.Hash) (int64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -59,8 +59,9 @@ type packContents struct {
 	bases map[plumbing.Hash]bool
 }
 
-// receivePack writes a self-contained pack and its index into an empty directory. It writes nothing
-// for a pack without objects.
+// receivePack downloads a pack, and writes it and its index into an empty directory. If the pack is thin, meaning
+// that its deltas refer to objects outside it, receivePack adds those objects from the given clone. It writes
+// nothing for a pack without objects.
 func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from io.Reader) (err error) {
 	dir = filepath.Join(dir, packDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -90,7 +91,9 @@ func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from 
 		return err
 	}
 	if contents.count > received && distinct != int64(contents.count) {
-		return errors.New("the thin pack contains one of its own bases") // its deltas may form a cycle
+		// fixThinPack appended an object that the pack already had. Reject the pack, because with an object stored
+		// twice its deltas could refer to each other in a cycle.
+		return errors.New("the thin pack contains one of its own bases")
 	}
 	return os.Rename(pack.Name(), name)
 }
@@ -127,8 +130,8 @@ func verifyChecksum(path string) error {
 	return nil
 }
 
-// checkSizes checks the declared sizes of a pack's objects before any is built, because a few bytes of delta
-// can expand to gigabytes.
+// checkSizes checks the sizes that a pack's objects declare against the limits. It must run before any delta is
+// applied, because a few bytes of delta can expand to gigabytes.
 func (r *Reader) checkSizes(ctx context.Context, pack io.ReadSeeker) (contents packContents, err error) {
 	if _, err := pack.Seek(0, io.SeekStart); err != nil {
 		return contents, fetch.Temporary("read the pack: %w", err)

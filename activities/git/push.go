@@ -47,7 +47,8 @@ func (r *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects 
 }
 
 func (r *Repo) pushRemote(ctx context.Context, update *packp.Command, objects *memory.Storage) error {
-	ctx, cancel := context.WithCancel(ctx) // go-git does not close the response body
+	// go-git does not close the response body, so cancel the context on return to release the connection.
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s, err := r.reader.connect(ctx, r.location, r.credentials, transport.ReceivePackServiceName)
 	if err != nil {
@@ -100,8 +101,8 @@ func pushLocal(path string, update *packp.Command, objects *memory.Storage) erro
 	return swapReference(store, update)
 }
 
-// swapReference updates a branch if it is still at update.Old. It takes git's .lock file, which go-git does
-// not, so it is safe during a concurrent git push.
+// swapReference updates a branch if it is still at update.Old. Unlike go-git, it takes git's .lock file for the
+// branch, so it is safe during a concurrent git push.
 func swapReference(store *filesystem.Storage, update *packp.Command) (err error) {
 	dir, name := store.Filesystem(), update.Name.String()
 	lock, err := dir.OpenFile(name+".lock", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)

@@ -98,7 +98,8 @@ type negotiationError struct{ error }
 
 func (e negotiationError) Unwrap() error { return e.error }
 
-// fetchInto writes a pack with the objects that base lacks into an empty directory.
+// fetchInto fetches the requested objects that are missing from the given clone. It writes them as a pack into dir,
+// which must be empty.
 func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at location, want request, c *Credentials) error {
 	s, err := r.connect(ctx, at, c, transport.UploadPackServiceName)
 	if err != nil {
@@ -123,8 +124,9 @@ func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at loca
 	return err
 }
 
-// uploadRequest builds the request for a shallow fetch on top of base. If the commit is not a tip and the
-// server does not serve arbitrary commits, it requests the full history instead.
+// uploadRequest builds the request for a shallow fetch that adds to an existing clone. Some servers serve a commit
+// by its ID only if a branch or tag points to it. If the wanted commit cannot be requested for that reason,
+// uploadRequest requests the full history of all branches and tags instead.
 func uploadRequest(refs *packp.AdvRefs, base *clone, want request) (*packp.UploadPackRequest, error) {
 	req := packp.NewUploadPackRequestFromCapabilities(refs.Capabilities)
 	req.Wants, req.Depth = []plumbing.Hash{want.commit}, packp.DepthCommits(1+want.ancestors)
@@ -132,7 +134,7 @@ func uploadRequest(refs *packp.AdvRefs, base *clone, want request) (*packp.Uploa
 	if !servesCommit(refs, want.commit) {
 		req.Wants, req.Depth = allTips(refs), packp.DepthCommits(0)
 		if len(req.Shallows) > 0 {
-			req.Depth = packp.DepthCommits(math.MaxInt32) // git fetch --unshallow
+			req.Depth = packp.DepthCommits(math.MaxInt32) // the depth that git fetch --unshallow sends
 		}
 	}
 	if refs.Capabilities.Supports(capability.Shallow) {

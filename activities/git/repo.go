@@ -70,7 +70,8 @@ func (r *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
 	case found.Commit != "":
 		return found, nil
 	case shortCommitForm.MatchString(id):
-		// Servers do not expand abbreviations, and one can become ambiguous later.
+		// The name looks like an abbreviated commit ID. Those are not supported: servers do not expand them, and
+		// an abbreviation can become ambiguous later.
 		name += "; to select a commit, give all 40 digits of its ID (git rev-parse " + name + ")"
 	}
 	return Resolved{}, &NotFoundError{Repo: r.location.String(), What: "branch or tag " + name}
@@ -127,8 +128,8 @@ func (r *Repo) references(ctx context.Context) (names map[string]string, head pl
 	if all, err := s.refs.AllReferences(); err == nil && all[plumbing.HEAD] != nil {
 		head = all[plumbing.HEAD].Target()
 	}
-	// Cache the listing. Otherwise an Addon that is reconciled because the caller saw a new commit could still
-	// resolve its revision from an older cached listing.
+	// Update the cached listing that Resolve uses. A caller that sees a new commit here may trigger the reconcile
+	// of an Addon. That reconcile must not resolve the branch to the previous commit from an older listing.
 	names = namesOf(s.refs)
 	r.reader.cacheListing(r.reader.cacheKey(r.location), listing{names, requested})
 	return names, head, nil

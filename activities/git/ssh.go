@@ -46,7 +46,7 @@ func (r *Reader) connectSSH(ctx context.Context, at location, service string) (*
 		return nil, err
 	}
 	return &session{refs: refs, upload: s.upload, receive: s.receive, close: func() {
-		_, _ = s.in.Write(pktline.FlushPkt) // lets an unused service exit cleanly
+		_, _ = s.in.Write(pktline.FlushPkt) // if no request was sent, this tells the remote git to exit cleanly
 		hangUp()
 	}}, nil
 }

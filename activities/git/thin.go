@@ -16,8 +16,9 @@ import (
 // countOffset is the position of the object count in a pack's header.
 const countOffset = 8
 
-// fixThinPack makes a thin pack self-contained, like git index-pack --fix-thin: it appends the delta
-// bases that the server left out because the clone has them. It updates the count in contents.
+// fixThinPack makes a thin pack self-contained, like git index-pack --fix-thin. In a thin pack, the server leaves
+// out the delta bases that the clone already has. fixThinPack appends them from the clone, and updates
+// contents.count.
 func (c *clone) fixThinPack(pack *os.File, contents *packContents) error {
 	if c.isEmpty() || len(contents.bases) == 0 {
 		return nil

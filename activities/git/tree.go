@@ -175,13 +175,13 @@ func (e *entry) Size() int64 {
 	defer e.tree.mu.Unlock()
 	size, err := e.tree.store.EncodedObjectSize(e.hash)
 	if err != nil {
-		return 0 // a read fails too, and reports the cause
+		return 0 // Size cannot return an error; reading the file will report it
 	}
 	return size
 }
 
-// list returns the entries of a directory. A submodule is an error: reading it as empty would
-// prune the objects it defines.
+// list returns the entries of a directory. It returns an error for a submodule, whose content is not fetched. If a
+// submodule read as an empty directory, a sync would prune the Kubernetes objects that its manifests define.
 func (e *entry) list() ([]fs.DirEntry, error) {
 	if e.mode == filemode.Submodule {
 		return nil, fetch.Permanent("%s is a %w; use its repository as the source instead", e.name, ErrSubmodule)

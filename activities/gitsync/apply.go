@@ -21,8 +21,8 @@ import (
 
 const parallelWrites = 8
 
-// conflictBackoff retries for longer than the burst of status writes that an Addon's workflow makes, each of
-// which can cause a conflict.
+// conflictBackoff is the retry schedule for an Addon update that hits a conflict. An Addon's workflow writes the
+// status in bursts, and each write can cause a conflict, so the retries must outlast a burst.
 var conflictBackoff = wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 
 // apply executes the plan and records the outcome in it. If the write of an Addon fails, apply skips the writes
@@ -49,8 +49,9 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 	}
 }
 
-// writeAll performs writes concurrently and records their outcomes in p. It adds to failed the Addons whose
-// write failed and will be retried; a definition that the API server rejects is recorded as invalid instead.
+// writeAll performs the writes concurrently and records their outcomes in p. If the API server rejects a
+// definition as invalid, writeAll adds it to p.invalid. After any other error, it adds the Addon's name to the map
+// failed, and that write is retried later.
 func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, failed map[string]bool) {
 	errs := make([]error, len(writes))
 	var writers errgroup.Group
@@ -111,8 +112,8 @@ func (a *Activities) remove(ctx context.Context, r removal) error {
 	})
 }
 
-// withLatest calls change with the latest version of an Addon, and retries on conflicts. It fails if the
-// Addon's UID, owning GitSync or source annotation changed since the plan was made.
+// withLatest reads the latest version of an Addon and passes it to the callback, retrying on conflicts. It fails
+// if the Addon's UID, owning GitSync or source annotation changed since the plan was made.
 func (a *Activities) withLatest(ctx context.Context, planned *addons.Addon, change func(*addons.Addon) error) error {
 	origin := func(a *addons.Addon) [4]string {
 		return [4]string{string(a.UID), a.Labels[addons.LabelGitOps], a.Labels[addons.LabelGitSync], a.Annotations[addons.AnnotationSource]}

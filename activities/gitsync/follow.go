@@ -9,20 +9,22 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// followPrefix starts the value of annotationPin when the source names its own branch or tag. The value then
-// only records that revision's content, and does not pin a commit.
+// followPrefix marks the form of annotationPin that is used when an add-on's git source names a branch or tag.
+// Such a source is not pinned to a commit. The rest of the value only identifies the current content of the branch
+// or tag, so that the annotation changes when the content does.
 const followPrefix = "follows:"
 
-// completeSource fills in a git source that is in the GitSync's own repository. It pins the source to a commit,
-// or follows the revision if the source names one.
+// completeSource fills in an add-on's git source if that source is in the GitSync's own repository. A source
+// without a revision is pinned to a commit. A source that names a branch or tag keeps that revision, and
+// plan.follow records its current content.
 func (p *plan) completeSource(ctx context.Context, w *write) error {
 	source, own := w.spec.Source.Git, p.sync.Spec.Repo
 	if source != nil && source.Repo != own && p.source.SameRepository(source.Repo, own) {
 		source.Repo = own
 		if p.sync.Spec.Branch != "" {
-			// The source spelled the URL differently, so its empty revision meant the repository's default
-			// branch. Set HEAD to preserve that. Otherwise it would be pinned to the GitSync's branch, which
-			// may be another one.
+			// The source named the GitSync's repository by a different URL. In such a source, an empty revision
+			// means the repository's default branch, so make that explicit with HEAD. If the revision stayed
+			// empty, p.pin would pin the source to the GitSync's branch, which may not be the default branch.
 			source.Revision = cmp.Or(source.Revision, "HEAD")
 		}
 	}
@@ -32,9 +34,9 @@ func (p *plan) completeSource(ctx context.Context, w *write) error {
 	return p.follow(ctx, w)
 }
 
-// follow records the content of the source's branch or tag in w.pin, which becomes annotationPin. A change of
-// that annotation triggers a reconcile of the Addon, which would otherwise not notice the push until the next
-// sweep.
+// follow sets w.pin to a commit ID or digest that identifies the current content of the source's branch or tag.
+// The value is written to the Addon as annotationPin, and a change of that annotation triggers a reconcile.
+// Without it, the Addon would not notice a push until the next periodic sweep.
 func (p *plan) follow(ctx context.Context, w *write) error {
 	revision := w.spec.Source.Git.Revision
 	commit, err := p.resolve(ctx, revision)

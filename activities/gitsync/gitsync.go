@@ -47,8 +47,9 @@ func New(c client.Client, source *checkout.Source) *Activities {
 	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans)}
 }
 
-// Sync runs Fetch and Apply as one activity, for workflow runs that were started by a release without those
-// two. A git failure or an invalid definition is reported in the status, not returned.
+// Sync does the work of Fetch and Apply in one activity. It exists for workflow runs that were started by an older
+// release, which lacks those two activities. A git failure or an invalid definition is reported in the status, not
+// returned.
 func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncResult, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
@@ -62,9 +63,11 @@ func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyn
 	return result, a.publish(ctx, g, status)
 }
 
-// AwaitChange polls git through activity retries, and completes when a sync has something to write. Until then,
-// each attempt polls once and fails with outcome.NotYet. The first attempt does not poll; it only schedules the
-// second after delay. A delay of zero selects the interval that is used after a failure.
+// AwaitChange polls git until a sync would change an Addon or the GitSync's status. Temporal's activity retries
+// drive the polling: an attempt that finds no change fails with outcome.NotYet, which schedules the next attempt.
+//
+// The first attempt does not poll. It only schedules the second attempt after the given delay. If the delay is
+// zero, it uses the GitSync's poll interval, capped at retryInterval.
 func (a *Activities) AwaitChange(ctx context.Context, ref wire.GitSyncRef, delay time.Duration) error {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)

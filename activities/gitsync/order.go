@@ -21,8 +21,9 @@ func (p *plan) dependencies() dependencies {
 	return d
 }
 
-// waves groups writes so that an Addon is written after its dependencies. The sync need not wait between waves:
-// an updated dependency is not Ready until it has synced, and the dependent Addon waits for that.
+// waves groups the writes into batches, so that an Addon is written in a later batch than its dependencies. The
+// caller need not wait for one batch to become Ready before writing the next. An updated dependency is not Ready
+// until it has synced, and the dependent Addon itself waits for its dependencies to be Ready.
 func (d dependencies) waves(writes []write) (waves [][]write) {
 	depths, byDepth := map[string]int{}, map[int][]write{}
 	for _, w := range writes {

@@ -14,13 +14,14 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// annotationPin records, as digest@commit, the content that a folder had at its pinned commit. See followPrefix
-// for its other form.
+// annotationPin is set on an Addon whose source is in the GitSync's own repository. Its value is digest@commit: a
+// hash of the files that the add-on renders, and the commit that the source is pinned to. A source that names a
+// branch or tag has a different value; see followPrefix.
 const annotationPin = "rendimiento.ai/pin"
 
 // pin fills in the repository, credentials and revision of a source in the GitSync's own repository. A source
-// without a revision is pinned to the tip. It stays at its previous commit instead if its content is unchanged
-// and that commit is still on the branch.
+// without a revision is pinned to a commit, normally the tip of the branch. The previously pinned commit is kept
+// instead if the add-on's files are unchanged and that commit is still on the branch.
 func (p *plan) pin(ctx context.Context, w *write) error {
 	source := w.spec.Source.Git
 	if source == nil || source.Repo != "" && source.Repo != p.sync.Spec.Repo {
@@ -53,7 +54,9 @@ func (p *plan) pin(ctx context.Context, w *write) error {
 func (p *plan) fetchable(ctx context.Context, w *write, pinned string) (bool, error) {
 	last := p.sync.Status
 	skipped := slices.ContainsFunc(last.Invalid, func(f addons.InvalidFile) bool { return f.File == w.file })
-	if !skipped && last.PendingRemoval == nil && p.owns(w.current) { // the last sync verified this pin
+	if !skipped && last.PendingRemoval == nil && p.owns(w.current) {
+		// The last sync verified that the pinned commit was on the branch. If the branch has only moved forward
+		// since then, the commit is still on it.
 		if ok, err := p.fastForward(); ok || err != nil {
 			return ok, err
 		}

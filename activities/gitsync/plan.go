@@ -32,17 +32,20 @@ type plan struct {
 	// ancestor of the tip. Both fetch from git on first use.
 	history     func() (*git.History, error)
 	fastForward func() (bool, error)
-	// findUnread searches the whole commit for unread definitions, on first use.
+	// findUnread returns the definition files that this GitSync does not read, such as those outside its folder.
+	// It searches the whole commit on first use.
 	findUnread func() ([]checkout.Unread, error)
 
 	writes   []write
 	removals []removal
 	pending  *addons.PendingRemoval
 	invalid  []addons.InvalidFile
-	// retained and unread list the definitions that are in the repository but that the sync does not read, such
-	// as those in an excluded folder. Those in retained have an existing Addon, which is not removed.
+	// retained and unread both list definition files that are in the repository but that the sync does not read,
+	// such as those in an excluded folder. A file is in the retained list if its Addon already exists; the file
+	// then prevents the removal of that Addon.
 	retained, unread []addons.InvalidFile
-	// deleting lists the definitions that wait for their previous Addon to be deleted.
+	// deleting names the definitions that cannot be applied yet, because an Addon of the same name is still being
+	// deleted.
 	deleting []string
 	// reverts are the Addons that are being uninstalled although their definition has been restored. Their
 	// uninstall must be stopped.
@@ -50,8 +53,8 @@ type plan struct {
 
 	// applied, removed and reverted name the writes, removals and reverts that succeeded.
 	applied, removed, reverted []string
-	// reason and err describe why the sync failed: planning failed, or a change did. If several changes failed,
-	// they describe the last one.
+	// reason and err describe why the sync failed, either during planning or while applying a change. If several
+	// changes failed, they describe the last one.
 	reason string
 	err    error
 }
@@ -105,7 +108,9 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	p.history = sync.OnceValues(func() (*git.History, error) {
 		h, err := p.tip.Repo.History(ctx, p.tip.Commit)
 		if large := new(git.TooLargeError); errors.As(err, &large) {
-			return &git.History{}, nil // without history, no uninstall trailer is found, so the objects of a removed Addon are retained
+			// Continue with an empty history. Uninstalling requires a trailer in the message of the commit that
+			// deleted the definition. No such commit will be found, so a removed Addon's objects are retained.
+			return &git.History{}, nil
 		}
 		return h, err
 	})
@@ -132,8 +137,8 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	return err
 }
 
-// addonOf returns the name of the add-on that a skipped file defines. An invalid file may have no readable
-// name, so it prefers the Addon that was created from that file.
+// addonOf returns the name of the add-on that a skipped file defines. An invalid file may have no readable name,
+// so for such a file addonOf prefers the name of the existing Addon that was created from it.
 func (p *plan) addonOf(f *checkout.File) string {
 	for name, a := range p.existing {
 		if file, _ := a.DefinedIn(); f.Err != nil && file == f.Path && p.owns(a) {
