@@ -112,8 +112,8 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 }
 
 // checkCurrentPlan returns an error unless hash equals status.sync.planHash, the plan of the sync in progress.
-// The hashes differ if the status was edited, or if the workflow was reset to a step of an earlier sync, whose
-// approval has already been used.
+// The hashes differ if someone edited the status, or reset the Temporal workflow to a step of an earlier sync.
+// The earlier sync's plan must not be applied again, because its approval has already been used.
 func checkCurrentPlan(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
 	case s == nil:
@@ -133,8 +133,10 @@ func classifyLost(err error) error {
 	return err
 }
 
-// part returns the objects to apply in the given part of a sync, and those that the preceding part has applied.
-// The early part consists of the CRDs from the chart's crds folder and the add-on's Namespace.
+// part returns the objects to apply in the given part of a sync. A sync applies its objects either all at once or
+// in two parts. The early part consists of the CRDs from the chart's crds folder and the add-on's Namespace, and
+// the second part is everything else. For the second part, it also returns the early objects, which have already
+// been applied.
 func (p *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
 		return p.set.Objects, nil

@@ -23,9 +23,10 @@ type commitDescriber interface {
 	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
 }
 
-// attributeSync records what caused the sync that has just ended. It writes the cause to the last history entry
-// of now, the new status. The cause is a purpose (uninstall, rollback or heal), a commit with its author and
-// subject, or empty if neither applies.
+// attributeSync records what caused the sync that has just ended. The parameter now is the new status, and the
+// cause is written to its last history entry. For an uninstall, a rollback or a drift correction (a heal), it
+// sets the entry's Purpose. Otherwise it sets the commit that caused the sync, if there is one, with the commit's
+// author and subject.
 func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
@@ -58,10 +59,10 @@ func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.Sync
 	return ""
 }
 
-// causingCommit returns the commit that caused a sync. There are two candidates: first revision, if it is a
-// commit ID, and then the commit that last changed the Addon's definition in git. A candidate is skipped if a
-// successful sync in old.History has already applied it. The result is "" if no candidate remains, as when a
-// version range resolves to a new chart.
+// causingCommit returns the commit that caused a sync. The first candidate is the revision that was synced, if it
+// is a commit ID. The second is the commit that last changed the Addon's definition in git. A candidate is
+// skipped if a successful sync in old.History has already applied it. The result is "" if no candidate remains,
+// as when a version range resolves to a new chart.
 func causingCommit(o *addons.Addon, old *addons.AddonStatus, revision string) string {
 	applied := func(is func(addons.HistoryEntry) bool) bool {
 		return slices.ContainsFunc(old.History, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && is(e) })

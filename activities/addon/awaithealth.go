@@ -22,9 +22,10 @@ import (
 // of the health status are always reported.
 const messageDelay = 15 * time.Second
 
-// AwaitHealth checks the applied objects once. It returns their health if that differs from in.Told, the health
-// that was last published. Otherwise it returns an *outcome.NotYet, whose retry delay grows with the time since
-// the sync. A change of the message alone counts only after messageDelay.
+// AwaitHealth checks the health of the applied objects once, and returns it if it differs from the health that
+// was last published (in.Told). Otherwise it returns an *outcome.NotYet, so that Temporal retries the activity
+// after a delay that grows with the time since the sync. If only the health message differs, that counts as a
+// change once messageDelay has passed since the sync.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 	o, err := a.getForPoll(ctx, in)
 	if err != nil {
@@ -39,7 +40,8 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	if since < messageDelay && a.hasHealthStatus(ctx, inventory, in.Told.Status) {
 		return wire.AddonHealth{}, unchanged
 	}
-	// The first attempt runs right after a status write, so it ignores a change of the message alone.
+	// The first attempt runs right after the status was written. A new message alone does not justify writing the
+	// status again so soon.
 	withMessage := since >= messageDelay && attempt(ctx) > 1
 	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
 		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message
@@ -72,9 +74,11 @@ func (a *Activities) hasHealthStatus(ctx context.Context, inventory kept.Invento
 	return err == nil && string(now) == status
 }
 
-// healthChange checks the health of the inventory. changed is the result of differs; if it is true, now is the
-// health with secrets masked. To save requests, healthChange first calls differs with the unmasked health, and
-// reads the add-on's secrets only if that call returns true.
+// healthChange checks the health of the inventory's objects, and calls the function differs to decide whether the
+// health has changed. If so, it returns the new health with secrets masked.
+//
+// Masking requires reading the add-on's secrets. To save those requests, healthChange first calls differs with
+// the unmasked health and stops if that shows no change. Otherwise it masks the health and calls differs again.
 func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {

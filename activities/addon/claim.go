@@ -92,8 +92,8 @@ func missingInventory(o *addons.Addon) string {
 }
 
 // uninstallHooks returns the hooks that an uninstall of o runs, or a message that explains why the uninstall
-// cannot start. A lost render blocks the uninstall: it may have had delete hooks, and only the user can decide
-// to skip them.
+// cannot start. The hooks come from the stored render. If that render is lost, the uninstall is blocked: the
+// render may have had delete hooks, and only the user can decide to skip them.
 func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list []wire.AddonHook, problem string, err error) {
 	if !o.Uninstalls() || o.Spec.SkipHooks || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return nil, "", nil

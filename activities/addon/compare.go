@@ -5,15 +5,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// sweepable reports whether a sweep should check a. Sweeps skip add-ons that are suspended, being deleted,
-// being reconciled or Pending.
+// sweepable reports whether the periodic sweep should check the add-on. The sweep skips add-ons that are
+// suspended, being deleted, being reconciled or Pending.
 func sweepable(a *addons.Addon) bool {
 	if !a.DeletionTimestamp.IsZero() || a.Suspended() {
 		return false
 	}
 	switch a.Status.Phase {
 	case addons.PhaseSyncing, addons.PhaseUninstalling, // in progress
-		addons.PhasePending, "": // a signal will come: on creation, or when a dependency changes
+		addons.PhasePending, "": // the workflow is signalled anyway, on creation or when a dependency changes
 		return false
 	}
 	return true
@@ -60,8 +60,9 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 	return summary
 }
 
-// contentChanged reports whether the content hash of a Synced add-on differs from the applied one. This can
-// happen although no object needs a write. In other phases, the plan hash reveals the change.
+// contentChanged reports whether a Synced add-on renders different content than it last applied, by comparing
+// hashes. The content can differ even if no object needs a write, so the plan may not show the change. In other
+// phases, the plan hash reveals it.
 func contentChanged(s *addons.AddonStatus, hash string) bool {
 	return s.Phase == addons.PhaseSynced && s.AppliedHash != hash
 }
@@ -72,8 +73,8 @@ func warningChanged(s *addons.AddonStatus, warning string) bool {
 	return s.Phase == addons.PhaseSynced && (s.Warning != "") != (warning != "")
 }
 
-// blockedChanged reports whether the plan became blocked or unblocked. The plan hash does not show this,
-// because it does not cover the ownership of objects.
+// blockedChanged reports whether the plan became blocked or unblocked. Comparing plan hashes would miss this: a
+// plan can be blocked by who owns an object, and the hash does not cover ownership.
 func blockedChanged(phase addons.Phase, observed *look.Look) bool {
 	if phase == addons.PhaseBlocked {
 		return observed.Blocked == "" && observed.Adopts == ""

@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// composeStatus builds the status that replaces old. The returned statusLists has the sets that the new status
-// refers to, and the warning Events for its plan.
+// composeStatus builds the status that replaces old. The returned statusLists holds the digests of the stored
+// data (renders, plans and inventories) that the new status refers to, and the warning Events for its plan.
 func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *statusLists, error) {
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)

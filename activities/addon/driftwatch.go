@@ -89,9 +89,10 @@ type cachedInventory struct {
 	objects map[schema.GroupKind][]string
 }
 
-// updateWatches starts and stops watches, so that exactly the kinds in the add-ons' inventories are watched.
-// When a watch becomes ready, updateWatches schedules a check of all objects of that kind, because they may
-// have changed before the watch started. before is the result of the previous call.
+// updateWatches starts and stops watches, so that exactly the kinds in the add-ons' inventories are watched. When
+// a watch becomes ready, updateWatches schedules a check of all objects of that kind, because they may have
+// changed before the watch started. It returns the current inventories, which the caller passes to the next call
+// as the parameter before.
 func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
@@ -118,8 +119,10 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 		return cached
 	}
 	owned, err := w.Look.Store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
+	// A lost inventory is cached as empty below, so that it is not read again. After any other error, the old
+	// entry is retained and the next poll retries.
 	if err != nil && !setstore.IsLost(err) {
-		return cached // the next poll retries; a lost inventory is not retried, and is cached as empty below
+		return cached
 	}
 	out := cachedInventory{a.Status.Sets.Inventory, map[schema.GroupKind][]string{}}
 	for _, o := range owned {
@@ -177,8 +180,9 @@ func (w *DriftWatcher) work(ctx context.Context) {
 	}
 }
 
-// check signals the add-on's workflow if one of objects has drifted. The delayed objects are in backoff, and
-// are checked only for rotated values.
+// check signals the add-on's workflow if any of the given objects has drifted. The parameter delayed lists
+// further objects, which are in backoff after repeated repairs. Those are checked only for a rotated value, such
+// as a changed password; see reportRotation.
 func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed []string) error {
 	if len(objects)+len(delayed) == 0 {
 		return nil
@@ -186,8 +190,8 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	a := &addons.Addon{}
-	// Read the cache first, because it is cheap, and then the API server: the changes may come from a sync that
-	// the cache does not show yet.
+	// Postpone the check while a sync is running, because the sync may have caused the changes. Read the cache
+	// first, because it is cheap, and then the API server, because the cache may not show the sync yet.
 	for _, reader := range []client.Reader{w.Cache, w.Live} {
 		*a = addons.Addon{}
 		if err := reader.Get(ctx, client.ObjectKey{Name: name}, a); err != nil {
@@ -207,8 +211,9 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	return w.compare(ctx, a, objects)
 }
 
-// reportRotation signals the workflow, despite the backoff, if a delayed object has a rotated value such as a
-// new password (see Looker.Rotated). Until the workflow stores that value, the cluster has the only copy.
+// reportRotation signals the workflow if an object that is in backoff has a rotated value: a new live value, such
+// as a changed password, that the chart reads back with Helm's lookup function (see Looker.Rotated). This must
+// not wait for the backoff, because the cluster has the only copy of the value until the workflow stores it.
 func (w *DriftWatcher) reportRotation(ctx context.Context, a *addons.Addon, delayed []string) error {
 	if len(delayed) == 0 {
 		return nil

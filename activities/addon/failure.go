@@ -25,9 +25,9 @@ import (
 const (
 	// maxFailureBytes bounds a failure message in a workflow history, in bytes.
 	maxFailureBytes = 2 << 10
-	// maxServerErrorAttempts is the number of attempts after which transient error responses from the API
-	// server fail the sync. The attempts take about 30 seconds, which allows for an API server that is
-	// starting, or for a webhook that the add-on itself installs.
+	// maxServerErrorAttempts is the number of attempts after which transient error responses from the API server
+	// fail the sync. The attempts take about 30 seconds. That gives a restarting API server, or a webhook that
+	// the add-on itself installs, time to become ready.
 	maxServerErrorAttempts = 6
 )
 
@@ -51,17 +51,17 @@ func classify(err error) error {
 
 // failure is the classified error of an apply or removal.
 type failure struct {
-	// moved describes the objects that changed since the plan was computed, and failed describes a persistent
-	// failure. Retrying with the same plan resolves neither.
+	// moved and failed are messages for errors that a retry with the same plan cannot resolve. The field moved
+	// describes the objects that changed after the plan was computed; failed describes a persistent failure.
 	moved, failed string
 	// retry is a transient error, which the activity returns so that Temporal retries it.
 	retry error
 }
 
-// failureOf classifies the error of an apply or removal. If the API server answers for an object with a
-// transient error, the activity is retried until attempt reaches maxServerErrorAttempts. The error then becomes
-// a failure that the user sees. Network errors have no such limit, since no status could be written anyway.
-// They are retried until the activity times out.
+// failureOf classifies the error of an apply or removal. If the API server returns a transient error for an
+// object, the activity is retried up to attempt number maxServerErrorAttempts. The error then becomes a failure
+// that the user sees. Network errors are retried until the activity times out, because a failure could not be
+// written to the status anyway while the API server is unreachable.
 func failureOf(err error, secrets mask.Mask, attempt int) failure {
 	var out failure
 	var moved *apply.MovedError
@@ -128,8 +128,8 @@ func isTransient(err error) bool {
 		utilnet.IsConnectionReset(err) || utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err)
 }
 
-// isObjectFault reports whether message describes a permanent fault of the object, although the API server
-// returns it as an internal error: the object is too large for etcd, or does not fit the schema.
+// isObjectFault reports whether message says that the object is too large for etcd or does not fit the schema.
+// The API server returns these as internal errors, which look transient, but a retry cannot resolve them.
 func isObjectFault(message string) bool {
 	return slices.ContainsFunc([]string{
 		"request is too large", "message larger than max", "failed to create typed patch object", "to proper version",

@@ -45,17 +45,17 @@ type Done struct {
 	UID types.UID
 	// Written is false if the object was already in the planned state.
 	Written bool
-	// Warns is set if the object has a warning that the plan does not show, or was skipped because of
-	// plan.Item.Failed.
+	// Warns is set if there is a warning to report: either replanning the object produced a different warning
+	// than the plan shows, or the plan skips the object because of an error (see plan.Item.Failed).
 	Warns bool
 }
 
-// Apply creates, updates and replaces the objects in part, a subset of r.Set. It follows Helm's order: stages
-// run in sequence, and the objects of a stage concurrently. The completed objects are returned even with an
-// error.
+// Apply creates, updates and replaces the given objects, which are a subset of r.Set. It groups them into stages
+// by kind, in Helm's install order. The stages run in sequence, and the objects within a stage are written
+// concurrently. Even on an error, Apply returns the objects that it completed.
 //
-// An existing object is replanned just before its write. If the result differs from the reviewed plan, the
-// error wraps a *MovedError. Objects that the plan leaves unchanged are not checked again.
+// An existing object is replanned just before its write. If the result differs from the reviewed plan, the error
+// wraps a *MovedError. Objects that the plan leaves unchanged are not checked again.
 func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan, part []manifest.Object) ([]Done, error) {
 	items := map[manifest.ID]plan.Item{}
 	for _, item := range planned.Items {
@@ -179,16 +179,17 @@ func isDone(item plan.Item) bool {
 	return item.Action == plan.Unchanged && !item.Unmarked && item.Blocked == ""
 }
 
-// matchesPlan reports whether the reviewed item, planned, still covers the replanned item, fresh. It does if
-// the change is the same or is already complete. It also does for a half-finished replacement, whose old object
-// is already deleted.
+// matchesPlan reports whether an object may still be written after it was replanned. The parameter planned is the
+// item that was reviewed, and fresh is the result of replanning. They match if the change is the same or is
+// already complete. A planned replacement also matches a creation, because an interrupted replacement may have
+// deleted the old object already.
 func matchesPlan(planned, fresh plan.Item) bool {
 	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
 		planned.Action == plan.Replace && fresh.Action == plan.Create
 }
 
-// write writes body, the object of the replanned item fresh. It fails with a conflict if the live object
-// changed since fresh was planned.
+// write sends body to the API server and returns the object's UID. The parameter fresh is the object's most
+// recent plan item. The write fails with a conflict if the live object changed after that item was computed.
 func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, body *unstructured.Unstructured) (types.UID, error) {
 	resource, err := a.resource(fresh.ID, fresh.Version)
 	if err != nil {
@@ -220,8 +221,9 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 	return written.GetUID(), nil
 }
 
-// put writes body with server-side apply. A shared object that does not exist yet is written with Create
-// instead, so that the write fails if another add-on has created it in the meantime.
+// put writes body with server-side apply. The exception is a new shared object, meaning one that only has to
+// exist, whoever owns it. put uses Create for it, so that the write fails if another add-on has created it in the
+// meantime.
 func put(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, body *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	if fresh.Shared && fresh.Action == plan.Create {
 		return resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})

@@ -18,16 +18,17 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// inheritFields transfers the fields of the object's former managers (see plan.Former) to the add-on's field
-// manager. The apply that follows then removes those that are not rendered, and becomes the sole owner of the
-// rest. inheritFields returns the resourceVersion for that apply.
+// inheritFields makes the add-on's field manager the owner of the fields that were set by the tools which managed
+// the object before, such as Helm or kubectl (see plan.Former). The server-side apply that follows then removes
+// the inherited fields that the add-on does not render, and the add-on is the sole owner of the rest.
+// inheritFields returns the resourceVersion to use for that apply.
 func (a *Applier) inheritFields(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) (string, error) {
 	live, err := resource.Get(ctx, fresh.ID.Name, metav1.GetOptions{})
 	if err != nil {
 		return "", err
 	}
 	if live.GetResourceVersion() != fresh.ResourceVersion {
-		return fresh.ResourceVersion, nil // the write then fails with a conflict
+		return fresh.ResourceVersion, nil // return the stale version, so that the caller's write fails with a conflict
 	}
 	return takeFields(ctx, resource, live, plan.Former)
 }
@@ -56,8 +57,9 @@ func rewrite(ctx context.Context, resource dynamic.ResourceInterface, fresh plan
 	})
 }
 
-// takeFields moves the fields of the matching managers to the add-on and returns the new
-// resourceVersion. It fails with a conflict if the object is newer than live.
+// takeFields transfers fields from other field managers to the add-on's, and returns the new resourceVersion. The
+// last parameter selects the managedFields entries to transfer. takeFields fails with a conflict if the object
+// changed after the caller read it.
 func takeFields(ctx context.Context, resource dynamic.ResourceInterface, live *unstructured.Unstructured, from func(metav1.ManagedFieldsEntry) bool) (string, error) {
 	entries, changed, err := mergeManagers(live.GetManagedFields(), live.GetAPIVersion(), from)
 	if err != nil || !changed {

@@ -24,8 +24,8 @@ const (
 	pollInterval = 250 * time.Millisecond
 	// servedTimeout is how long the API server may take to serve a new kind.
 	servedTimeout = time.Minute
-	// minDeletionWait is the minimum wait for one deletion, so that the object is checked even if others have
-	// used up the stage's deadline.
+	// minDeletionWait is the minimum wait for one deletion. All deletions in a stage share one deadline, and each
+	// object must still be checked if the waits for other objects have already run past that deadline.
 	minDeletionWait = time.Second
 )
 
@@ -118,8 +118,8 @@ func established(live *unstructured.Unstructured) (ok bool, message string) {
 	return false, message
 }
 
-// removeForReplacement deletes the object of fresh and waits for the deletion. A StatefulSet's pods are
-// orphaned, for its replacement to adopt; other dependents, such as a Job's pods, are deleted.
+// removeForReplacement deletes the plan item's object and waits until it is gone. A StatefulSet's pods are
+// orphaned, so that the new StatefulSet adopts them. Other dependents, such as a Job's pods, are deleted.
 func (a *Applier) removeForReplacement(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) error {
 	policy := metav1.DeletePropagationBackground
 	if fresh.ID.GroupKind == (schema.GroupKind{Group: "apps", Kind: "StatefulSet"}) {
@@ -131,7 +131,8 @@ func (a *Applier) removeForReplacement(ctx context.Context, resource dynamic.Res
 	return a.waitDeleted(ctx, resource, fresh.ID, fresh.UID, time.Now().Add(a.deletionTimeout()))
 }
 
-// remove deletes the object of fresh. It fails with a conflict if the UID or resourceVersion changed.
+// remove deletes the plan item's object. It fails with a conflict if the live UID or resourceVersion differs from
+// the item's.
 func (a *Applier) remove(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, policy metav1.DeletionPropagation) error {
 	err := resource.Delete(ctx, fresh.ID.Name, metav1.DeleteOptions{
 		Preconditions: &metav1.Preconditions{UID: &fresh.UID, ResourceVersion: &fresh.ResourceVersion}, PropagationPolicy: &policy,

@@ -69,8 +69,9 @@ func open(file *os.File, digest string) (*Archive, error) {
 	return &Archive{Digest: digest, Size: info.Size(), file: file}, nil
 }
 
-// eachURL calls try with r.URL and then each mirror, and returns the first success. If all fail, it returns the
-// first temporary error, so that the caller retries, or else the first error.
+// eachURL calls the function try with r.URL and then with each mirror, and returns the first success. If all URLs
+// fail, it returns the first temporary error, so that the caller retries. If no error is temporary, it returns
+// the first error.
 func eachURL(r Resolved, try func(*url.URL) (string, error)) (string, error) {
 	var reported error
 	for _, raw := range append([]string{r.URL}, r.Mirrors...) {

@@ -15,8 +15,9 @@ import (
 // registryClient wraps the ORAS auth client and classifies its errors as temporary or permanent.
 type registryClient struct{ auth.Client }
 
-// registryClient returns a client for the registry whose base URL is base. The client carries the session's
-// credentials only if they belong to that origin, because an index may point to any registry.
+// registryClient returns a client for the registry at the given base URL. The client gets the session's
+// credentials only if they are meant for that URL's origin. A repository's index may point to any registry, and
+// other registries must not receive the credentials.
 func (s *session) registryClient(base *url.URL) *registryClient {
 	c := &registryClient{auth.Client{
 		Client: &http.Client{Transport: registryTransport{s.client.Transport}, CheckRedirect: s.redirect},
@@ -46,8 +47,8 @@ func (c *registryClient) Do(req *http.Request) (*http.Response, error) {
 	return checkResponse(req.Context(), resp)
 }
 
-// registryTransport validates the URL of every request, including that of the token service that a registry
-// names, and refuses to send credentials unencrypted except to loopback.
+// registryTransport validates the URL of every request. This includes requests to the token service, whose URL
+// the registry chooses. It also refuses to send credentials unencrypted, except to loopback.
 type registryTransport struct{ next http.RoundTripper }
 
 func (t registryTransport) RoundTrip(req *http.Request) (*http.Response, error) {

@@ -28,8 +28,9 @@ type Source struct {
 	// Version is an exact version, with or without a leading v, or a Helm range. Empty selects the
 	// latest stable version.
 	Version string
-	// Pin is the required digest, if any. It overrides the digest in a repository's index. In a
-	// registry it must match the tag's manifest or its chart layer.
+	// Pin is the digest that the chart must have, if any. For a classic repository, it overrides the digest in
+	// the index. For an OCI registry, it must equal the digest of either the tag's manifest or that manifest's
+	// chart layer.
 	Pin string
 }
 
@@ -64,12 +65,12 @@ type Fetcher struct {
 	flights    fetch.Flights[request, string]
 	tocFlights fetch.Flights[string, map[string]*block]
 
-	// responses caches a cachedResponse per request. tocs caches each index's table of contents, by index
-	// digest.
+	// responses maps a request to its cachedResponse. tocs maps the digest of a repository index to its table of
+	// contents, which records where each chart's entries are in the index file.
 	responses, tocs *lru.Cache
 	// layers caches the chart layer of each OCI manifest, by manifest digest.
 	layers *lru.Cache
-	// parsed caches each wholeIndex by digest.
+	// parsed caches, by digest, the indexes that could not be streamed and were parsed in memory. See parseWhole.
 	parsed       *lru.Cache
 	parseFlights fetch.Flights[string, wholeIndex]
 }
@@ -78,7 +79,8 @@ type Fetcher struct {
 type Limits struct {
 	// ArchiveBytes and IndexBytes are maximum download sizes.
 	ArchiveBytes, IndexBytes int64
-	// VersionBytes bounds one version's entry in a streamed index.
+	// VersionBytes bounds the size of one chart version's entry in an index. Indexes are normally parsed one
+	// entry at a time.
 	VersionBytes int64
 	// CacheBytes is the capacity of Dir.
 	CacheBytes int64

@@ -80,8 +80,9 @@ func (f *Fetcher) indexedReleases(ctx context.Context, s *session, index *url.UR
 	return nil, errThrashing
 }
 
-// streamReleases parses only one chart's part of the index. It finds that part with the cached table of
-// contents, or with flowReleases if the index is JSON or flow-style YAML.
+// streamReleases returns the releases of one chart without parsing the rest of the index. It locates the chart in
+// a cached table of contents, which holds the byte range of each chart. An index in JSON or flow-style YAML has
+// no such table, and is read by flowReleases instead.
 func (f *Fetcher) streamReleases(ctx context.Context, index *os.File, digest, chart string) ([]release, error) {
 	info, err := index.Stat()
 	if err != nil {

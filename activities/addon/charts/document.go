@@ -53,9 +53,9 @@ func (f *Fetcher) lastResponse(key request) cachedResponse {
 	return cachedResponse{}
 }
 
-// expireIfOlder expires a cached document if its last validation was earlier than before, and reports whether
-// it did. The next fetch then revalidates the document. It is called when a lookup in a cached index fails
-// permanently, because a missing chart or version may have been published since.
+// expireIfOlder expires a cached document that was last validated before the given time, so that the next fetch
+// revalidates it. It reports whether it expired the document. It is called when a lookup in a cached index fails
+// permanently, because the missing chart or version may have been published after the index was cached.
 func (f *Fetcher) expireIfOlder(key request, before time.Time) bool {
 	last := f.lastResponse(key)
 	if last.digest == "" || !last.validated.Before(before) {
@@ -105,7 +105,7 @@ func (f *Fetcher) revalidate(ctx context.Context, s *session, u *url.URL, limit 
 // decodeBody returns the decompressed body of a response. The caller must limit how much it reads.
 func decodeBody(resp *http.Response, requested string) (io.Reader, error) {
 	if requested == encodingNone {
-		return resp.Body, nil // some servers label every .tgz as gzip-encoded
+		return resp.Body, nil // ignore Content-Encoding: some servers label every .tgz as gzip-encoded
 	}
 	switch encoding := resp.Header.Get("Content-Encoding"); encoding {
 	case "", encodingNone:

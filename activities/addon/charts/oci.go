@@ -71,7 +71,9 @@ func registryURL(u *url.URL, creds Credentials) *url.URL {
 	return &url.URL{Scheme: scheme, Host: ref.Host()}
 }
 
-// tags returns the candidate tags of a version. Only a range requires listing the tags.
+// tags returns the tags to try for the requested version, in order. For an exact version, these are its spellings
+// with and without a leading "v", and the registry is not contacted. For a range, it lists the registry's tags
+// and returns the best match.
 func (f *Fetcher) tags(ctx context.Context, s *session, ref *url.URL, want string) ([]string, error) {
 	bareVersion := strings.TrimPrefix(want, "v")
 	if _, err := semver.StrictNewVersion(bareVersion); err == nil {

@@ -63,8 +63,9 @@ func (f *Fetcher) record(r Resolved) {
 	}
 }
 
-// recall finds the cached archive of an exact version. A pinned source also matches a resolution that was
-// recorded without a pin, if the digests agree.
+// recall resolves an exact version offline, from the file that the method record wrote. It succeeds only if the
+// archive is still cached. If src pins a digest, a file that was written without a pin is accepted too, provided
+// that it names the pinned digest.
 func (f *Fetcher) recall(src Source) (Resolved, bool) {
 	if _, err := semver.StrictNewVersion(strings.TrimPrefix(src.Version, "v")); err != nil {
 		return Resolved{}, false

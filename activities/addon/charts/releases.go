@@ -72,8 +72,8 @@ func parseSection(index io.ReaderAt, part section, withName bool, limit int64) (
 // errorLine extracts the line number and the message from an error of the YAML parser.
 var errorLine = regexp.MustCompile(`(?s)line (\d+): (.*)`)
 
-// yamlError converts the parser's error for a section, which starts at line first, to an error whose line
-// number is relative to the whole index.
+// yamlError converts the YAML parser's error for one section of an index to an error whose line number refers to
+// the whole index. The parameter first is the line on which the section starts.
 func yamlError(err error, first int) error {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	if strings.HasPrefix(text, "unknown anchor") {

@@ -90,8 +90,8 @@ func (s *scanner) skipBlockScalar() {
 // skipFlow skips a collection in flow style, whose lines may have any indentation.
 func (s *scanner) skipFlow() error {
 	line, depth := s.line, 0
-	// start is true where a token can start. Only there does a quote open a string; a # opens a comment there
-	// or after whitespace.
+	// The variable start is true at a position where a token can start. A quote opens a string only at such a
+	// position. A # opens a comment at such a position or after whitespace.
 	start, afterBlank := true, true
 	for !s.ended() {
 		c := s.peek()
@@ -118,7 +118,8 @@ func (s *scanner) skipFlow() error {
 	return errorAt(line, "a bracket is never closed")
 }
 
-// startsAfter reports whether a token can start after the next byte, c. start is whether one can start at c.
+// startsAfter reports whether a token can start after c, which is the next unread byte. The parameter start says
+// whether a token can start at c itself.
 func (s *scanner) startsAfter(c byte, start bool) bool {
 	switch {
 	case isAny(c, "{}[],?"):

@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// kind is the type of a mark.
+// kind is the type of a mark, which is a structural YAML token such as a key or a list dash.
 type kind int
 
 const (
@@ -42,7 +42,7 @@ type mark struct {
 type scanner struct {
 	input
 
-	// parent is the column of the most recent key or dash, or -1 before the document's first.
+	// parent is the column of the most recent key or dash, or -1 if the document has had neither yet.
 	parent int
 	// keyLine is the line of the most recent key, or 0.
 	keyLine int

@@ -23,7 +23,7 @@ type section struct {
 	line       int
 }
 
-// block is one chart's section, starting at its name.
+// block is the section of an index that holds one chart: the line with its name, followed by its versions.
 type block struct {
 	section
 
@@ -68,7 +68,7 @@ type splitter struct {
 	open *block
 }
 
-// consume processes one mark, and reports whether the index has ended.
+// consume processes one token from the scanner, and reports whether the index has ended.
 func (c *splitter) consume(m mark) (done bool, err error) {
 	switch m.kind {
 	case documentStart:

@@ -33,8 +33,8 @@ func (s *store) path(digest string) string {
 	return filepath.Join(s.dir, strings.TrimPrefix(digest, sha256Prefix))
 }
 
-// put stores the content of r and returns its digest. It fails if the content is larger than limit bytes, or if
-// want is set and differs from the digest.
+// put stores the content of r and returns its digest. It fails if the content is larger than limit bytes. The
+// parameter want is the expected digest; unless it is empty, put also fails if the content has another digest.
 func (s *store) put(r io.Reader, limit int64, want string) (digest string, err error) {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return "", fetch.Temporary("create the chart cache: %w", err)
@@ -128,7 +128,7 @@ func (s *store) touch(digest string) error {
 	return s.cacheDir().Use(strings.TrimPrefix(digest, sha256Prefix))
 }
 
-// evict trims the cache to its capacity, but never removes the file with digest keep.
+// evict trims the cache to its capacity, but never removes the file with the given digest.
 func (s *store) evict(keep string) error {
 	return s.cacheDir().Make(func(name string) bool { return sha256Prefix+name == keep })
 }

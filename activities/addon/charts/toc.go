@@ -5,14 +5,14 @@ import "errors"
 // maxCachedIndexes bounds the number of indexes cached in memory.
 const maxCachedIndexes = 16
 
-// tableOfContents returns the block of each chart in an index. The map is cached, so callers must not modify
-// it.
+// tableOfContents returns the location of each chart in a repository index, by chart name. The map is cached, so
+// callers must not modify it.
 func (f *Fetcher) tableOfContents(digest string) (blocks map[string]*block, err error) {
 	if cached, ok := f.tocs.Get(digest); ok {
 		return cached.(map[string]*block), nil
 	}
-	// Open the file again instead of using the caller's: this call is shared by concurrent callers, and the
-	// first may be cancelled and close its file.
+	// Open the file here instead of using the caller's handle. Concurrent callers share one run of this function,
+	// and the caller that started it may be cancelled and close its handle while the others still wait.
 	file, err := f.files.open(digest)
 	if errors.Is(err, errNotStored) {
 		return nil, errThrashing

@@ -33,9 +33,9 @@ type Cluster struct {
 	core      typed.CoreV1Interface
 }
 
-// Open returns clients that impersonate identity. If identity is empty, they use config's own identity. For a
-// service account (system:serviceaccount:NAMESPACE:NAME), the API server adds the groups; setting them here would
-// require permission to impersonate groups.
+// Open returns clients that impersonate the user named by identity. If identity is empty, they use config's own
+// identity. Open sets no groups to impersonate, which would require an extra permission. For a service account
+// (system:serviceaccount:NAMESPACE:NAME), the API server adds the account's groups itself.
 func Open(config *rest.Config, identity string) (*Cluster, error) {
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // rely on API Priority and Fairness instead

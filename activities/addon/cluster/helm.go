@@ -32,8 +32,8 @@ func (c *Cluster) HelmRelease(ctx context.Context, namespace, name string) (*rel
 	return records[0], nil
 }
 
-// HelmReleases returns the records of a release from the newest back to the last one that was
-// deployed. Unlike Helm's driver, it fails on a damaged record and bounds the size of each.
+// HelmReleases returns the records of a release, newest first. The list ends at the most recent record whose
+// status is "deployed". Unlike Helm's storage driver, it fails on a damaged record and limits each record's size.
 func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*release.Release, error) {
 	var secrets corev1.SecretList
 	if err := c.Client.List(ctx, &secrets, client.InNamespace(namespace), client.MatchingLabels{"owner": "helm", "name": name}); err != nil {

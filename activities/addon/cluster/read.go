@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// Capabilities returns the API server's version and APIs, cached for up to 30 seconds. partial describes the
-// groups whose discovery failed, if any.
+// Capabilities returns the API server's version and APIs, cached for up to 30 seconds. If discovery failed for
+// some API groups, the result named partial is a message that describes them.
 func (c *Cluster) Capabilities(ctx context.Context) (caps render.Capabilities, partial string, err error) {
 	now, err := c.discovery.get(ctx, discoveryTTL)
 	if err != nil {

@@ -119,9 +119,11 @@ func (in inspector) checkField(name string, content any) error {
 // remotePath matches the paths that kustomize treats as git repositories.
 var remotePath = regexp.MustCompile(`(?i)^(git::|ssh://|https?://|file://|github\.com[/:]|[a-z][a-z0-9-]*@)`)
 
-// requireLocal rejects a remote path, and a path that leaves the kustomization's repository unless it is in
-// buildFS.granted. name may also be inline content, such as a patch. A multi-line name is therefore accepted
-// even if it does not form a valid path in the repository.
+// requireLocal rejects a remote path. It also rejects a path that leaves the kustomization's repository, unless
+// it points to content that was downloaded or generated for this build (see buildFS.granted).
+//
+// Some fields hold either a path or inline content, such as a patch. A name with several lines may be inline
+// content, so it need not form a valid path in the repository.
 func (in inspector) requireLocal(name string) error {
 	switch clean := path.Clean(name); {
 	case isRemote(name):

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/activities/addon/internal/standin"
 )
 
-// kustomize sees the repository at mount, and remote content below remoteMount. Neither is /, so a path that
-// escapes with ".." can be detected.
+// mount is the directory in which kustomize sees the repository, and remoteMount is the one for remote content.
+// Neither is the root directory, where ".." has no effect, so a path that escapes with ".." can be detected.
 const (
 	mount       = "/repository"
 	remoteMount = "/remote"
@@ -31,12 +31,14 @@ type buildFS struct {
 	// granted are the absolute paths of remote and generated content. A kustomization may refer to them
 	// although they are outside its own tree.
 	granted map[string]bool
-	// versions maps the path of a kustomization to one entry for each time the build uses it, in build order.
-	// An entry is the rewritten text, or nil if the file is unchanged. The text of a base can differ between
-	// uses, because its charts inherit the namespace of the including kustomization.
+	// versions holds the kustomizations that were rewritten before the build, to apply overrides and to replace
+	// remote paths and Helm charts with local files. It maps the path of a kustomization to a list with one entry
+	// for each time the build uses it, in build order. An entry is the rewritten text, or nil if the file is
+	// unchanged. The text of a base can differ between uses, because its charts inherit the namespace of the
+	// including kustomization.
 	versions map[string][][]byte
-	// refusal is the first rejection. Every later call fails with it, because after a file error kustomize
-	// would try the path as a git URL.
+	// refusal is the first error with which this file system rejected a path or a file. Later lookups fail with
+	// the same error, to stop the build. Otherwise kustomize would go on to try the rejected path as a git URL.
 	refusal     error
 	builds      int
 	aliasValues int
@@ -119,8 +121,8 @@ func (b *buildFS) ReadFile(name string) ([]byte, error) {
 	return data, nil
 }
 
-// content returns the text of a file. For a kustomization it consumes the next entry in versions, and returns
-// that entry unless it is nil.
+// content returns the text of a file. For a kustomization, it consumes the next entry in b.versions and returns
+// that rewritten text. If the entry is nil or there is none, it returns the file as it is in the repository.
 func (b *buildFS) content(t *tree, rel string) ([]byte, error) {
 	name := path.Join(t.mount, rel)
 	if versions := b.versions[name]; len(versions) > 0 {
