@@ -96,9 +96,12 @@ func (p *plan) previouslySkipped(name string) (files []string) {
 	return files
 }
 
-// readIntent looks for the uninstall trailer in the commits that deleted a file, and updates r. A commit counts
-// only if it descends from the commit that defined the Addon, or reached the branch after the last synced
-// commit (since). Otherwise a force push could expose the uninstall commit of an earlier installation.
+// readIntent updates r from the commits that deleted a file. Their messages may have the uninstall trailer, a git
+// trailer that asks to delete the add-on's objects too.
+//
+// A commit counts only if it descends from the commit that defined the Addon, or reached the branch after the
+// last synced commit (the parameter since). Without this check, a force push could bring back the commit that
+// uninstalled an earlier Addon of the same name, and uninstall the current one.
 func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since string) {
 	_, defined := r.addon.DefinedIn()
 	for _, c := range deleted.Commits {

@@ -39,8 +39,9 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	if p.tip == nil {
 		return s
 	}
-	// A partial failure does not advance s.Commit. The retry must therefore not reset Applied and Removed,
-	// which list the changes that already succeeded.
+	// Applied and Removed are reset for each new commit. A partial failure does not advance s.Commit, so its
+	// retry also looks like a new commit. The retry must not reset the lists, because they hold the changes that
+	// already succeeded.
 	resumed := slices.ContainsFunc(p.sync.Status.Conditions, func(c metav1.Condition) bool { return c.Reason == reasonApplyFailed })
 	if s.Commit != p.tip.Commit && !resumed {
 		s.Applied, s.Removed = nil, nil

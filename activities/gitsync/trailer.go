@@ -8,7 +8,8 @@ import (
 	"example.com/fairlead/internal/gitops/checkout"
 )
 
-// intent is what a commit message requests for the objects of a removed add-on.
+// The intent type says whether a commit that removes an add-on also asks to uninstall its objects. A commit asks
+// for that with the uninstall trailer (checkout.UninstallTrailer), a git trailer that names the add-on.
 type intent int
 
 const (
@@ -19,8 +20,8 @@ const (
 	intentUninstall
 )
 
-// undoCommits is how many commits it takes to withdraw a trailer and still delete the file: one
-// restores the file, and one deletes it again.
+// undoCommits is the fewest later commits that can withdraw an uninstall trailer and still leave the add-on's
+// file deleted. The first restores the file, and the second deletes it again without the trailer.
 const undoCommits = 2
 
 var (
@@ -60,8 +61,8 @@ func mayBeWithdrawn(lines []string, trailer int) bool {
 	case count(above, squashBullet) > 0:
 		return count(below, squashBullet) >= undoCommits
 	}
-	// There are no markers above the trailer. The message may still join several messages, in either order, so
-	// look for other signs of later commits.
+	// No squashHeader or squashBullet precedes the trailer. The message may still be a squash of several
+	// messages, newest or oldest first, so look for other signs of later commits.
 	return count(below, squashBullet) >= undoCommits || paragraphs(lines[trailer:]) >= undoCommits || count(lines[1:], revertLine) > 0
 }
 

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/internal/gitops/checkout"
 )
 
-// misplaced returns the definition of the Addon in r if it is still in the repository, in a file that the sync
-// does not read. It returns nil if the definition was really deleted.
+// misplaced checks whether the Addon that r would remove is still defined in the repository, in a file that the
+// sync does not read. It returns that file, or nil if the definition was really deleted.
 func (p *plan) misplaced(r removal, deletion git.Removal) (*checkout.Unread, error) {
 	file, _ := r.addon.DefinedIn()
 	_, err := fs.Lstat(p.tip.FS, file)
@@ -26,8 +26,10 @@ func (p *plan) misplaced(r removal, deletion git.Removal) (*checkout.Unread, err
 		if u.Name != r.addon.Name || p.readByOther(u.Path) {
 			return false
 		}
-		// A file that existed alongside the original is a separate definition, such as another cluster's. It
-		// prevents the removal only if it is under the GitSync's folder and no uninstall was requested.
+		// The file u defines an Addon of the same name, so the definition may have moved there. But if u and the
+		// Addon's original file existed at the same time, u is a separate definition, such as another cluster's.
+		// A separate definition prevents the removal only if it is under the GitSync's folder and no uninstall
+		// was requested.
 		separate := present || deletion.Coexisted(u.Path)
 		return !separate || p.tip.Contains(u.Path) && r.intent != intentUninstall
 	})

@@ -23,9 +23,10 @@ const (
 
 // Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier if:
 //   - the deadline in.Until has passed;
-//   - it has waited for in.Patience, and the instance's message differs from in.Told, the last one that the
-//     workflow saw;
-//   - the provider has failed for reportAfter, or has recovered from a reported failure (see poll).
+//   - the timeout in.Patience has passed, and the instance's message differs from the last one that the workflow
+//     saw (in.Told);
+//   - provider calls have been failing for longer than reportAfter, or succeed again after such a failure was
+//     reported (see poll).
 func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
@@ -43,8 +44,9 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 }
 
 // Vanish waits for the deletion of an instance. The deletion is confirmed when the provider has twice reported
-// the instance as not found, with no create call or operation in progress. If the instance or its insert
-// operation is still there after the timeout in.Patience, the result has the state Unknown.
+// the instance as not found, while nothing is still creating it: neither a Create call nor an asynchronous insert
+// operation at the provider. If the instance or such an operation still exists after the timeout in.Patience, the
+// result has the state Unknown.
 func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
@@ -57,8 +59,8 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 		}
 	}
 	for range 2 {
-		// Check the operations before the instance, so that find sees the instance of an operation that
-		// finishes between the two calls.
+		// Check for a pending insert operation first, and for the instance second. In the opposite order, an
+		// operation could finish between the two calls, and both would miss the new instance.
 		if pending, err := a.createPending(ctx, in); err != nil {
 			return wire.Instance{}, retryable(fmt.Errorf("check the operations of instance %s: %w", in.Entry.Name, err))
 		} else if pending {

@@ -93,7 +93,8 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 func attemptDeadline(ctx context.Context, e wire.Entry) time.Time {
 	info := activity.GetInfo(ctx)
 	deadline := info.StartedTime.Add(callTimeout)
-	// The slack allows for clock skew.
+	// The workflow assumes that no create call runs after e.AttemptUntil. Stop AttemptSlack earlier than that, to
+	// allow for clock skew.
 	if latest := e.AttemptUntil.Add(-wire.AttemptSlack); !e.AttemptUntil.IsZero() && latest.Before(deadline) {
 		return latest
 	}
@@ -116,9 +117,9 @@ func (a *Activities) request(ctx context.Context, in wire.InstanceInput) (provid
 	return a.resolve(ctx, &p, in)
 }
 
-// recorded reports whether the status records an attempt to create e that lasts at least until e.AttemptUntil.
-// This check is needed because resetting a workflow repeats old activities, whose attempt may since have ended
-// or been removed from the status.
+// recorded reports whether the status lists the instance e and allows a create call to run until e.AttemptUntil.
+// Resetting a Temporal workflow runs old activities again, with their old input. By then, the status may allow no
+// more create calls for that instance, or may not list it at all.
 func recorded(status *crawl.ProxyStatus, e wire.Entry) bool {
 	return slices.ContainsFunc(status.Instances, func(r crawl.InstanceRecord) bool {
 		return e.Same(wire.Entry{Provider: r.Provider, Place: r.Place, Name: r.Name, Incarnation: r.Incarnation}) &&
@@ -152,7 +153,8 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 // before a restore. In the second case, an existing instance must also record this Proxy's namespace and name
 // as its owner.
 func (a *Activities) isOwnInstance(ctx context.Context, in wire.InstanceInput) (bool, error) {
-	if a.ClusterID != "" && in.ClusterID != a.ClusterID { // The provider would wrongly report the instance as not found.
+	// A provider that was built for another cluster would wrongly report the instance as not found.
+	if a.ClusterID != "" && in.ClusterID != a.ClusterID {
 		return false, fmt.Errorf("this worker manages cluster %s, not %s: %w", a.ClusterID, in.ClusterID, provider.ErrTransient)
 	}
 	switch in.Entry.Name {

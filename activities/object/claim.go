@@ -44,11 +44,15 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	storedUID := p.Status.InstanceUID
 	restored := a.restore(ctx, p, id)
 	if spared, err := a.spareInstance(ctx, p, restored); spared || err != nil {
-		claim.Gone, claim.Origin = true, id // Gone ends the workflow. Origin is this cluster, so that the workflow does not wait in WrongCluster.
+		// Gone ends the workflow, but only if the Proxy belongs to this cluster. Report this cluster as the
+		// Origin, or the workflow of another cluster's Proxy would keep waiting with the reason WrongCluster.
+		claim.Gone, claim.Origin = true, id
 		return claim, err
 	}
 	claim.Stored = fromStatus(&p.Status)
-	claim.Stored.InstanceUID = storedUID // Report the stored value, so that the workflow publishes a UID that restore has just found.
+	// a.restore may have just set p.Status.InstanceUID, in memory only. claim.Stored must have the value from the
+	// API server, so that the workflow sees the difference and writes the new UID to the status.
+	claim.Stored.InstanceUID = storedUID
 	claim.InstanceUID, claim.InstanceName = p.Status.InstanceUID, provider.InstanceName(p.InstanceUID())
 	versions := map[string]string{}
 	if !claim.Deleting {
@@ -97,8 +101,9 @@ func runID(ctx context.Context) string {
 	return activity.GetInfo(ctx).WorkflowExecution.RunID
 }
 
-// clusterID returns the cluster ID. After the ID changes, it fails until the providers are rebuilt, because the
-// old providers would report every restored instance as gone.
+// clusterID returns the cluster ID. If the ID has changed, as after a restore, clusterID fails until the
+// providers have been rebuilt for the new ID. Providers that still use the old ID would report every restored
+// instance as gone.
 func (a *Activities) clusterID(ctx context.Context) (string, error) {
 	id, err := a.Cluster.ID(ctx, a.Client)
 	if registry, ok := a.Providers.(*provider.Registry); ok && err == nil && !registry.Serves(id) {
@@ -107,7 +112,8 @@ func (a *Activities) clusterID(ctx context.Context) (string, error) {
 	return id, err
 }
 
-// ensureFinalizer adds the finalizer to a Managed Proxy and records its origin.
+// ensureFinalizer adds the finalizer to a Managed Proxy. It also sets the origin annotation, by which a copy of
+// the Proxy is recognized after a restore from a backup.
 func (a *Activities) ensureFinalizer(ctx context.Context, p *crawl.Proxy, r restoration) error {
 	if p.Spec.Mode != crawl.ModeManaged {
 		return nil
@@ -181,9 +187,9 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 	return nil
 }
 
-// saveLogin copies the running instance's login, so that the instance can be leased
-// between a change of its Secret and its replacement. A failure, such as an
-// exceeded Secret quota, must not stop the reconcile.
+// saveLogin copies the running instance's credentials to a separate Secret. If the original Secret changes, the
+// instance still expects the old credentials until it is replaced, and the copy keeps it leasable meanwhile. A
+// failure to save the copy, such as an exceeded Secret quota, must not stop the reconcile.
 func (a *Activities) saveLogin(ctx context.Context, p *crawl.Proxy, req provider.Request) {
 	if current := p.Status.Current(); current == nil || current.Hash != req.Hash {
 		return

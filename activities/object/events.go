@@ -77,10 +77,12 @@ func statusEvents(old, now *crawl.ProxyStatus) []events.Event {
 	return append(out, healthEvents(old, now)...)
 }
 
-// sameCause reports whether two statuses have the same cause. It ignores the message text, which can change
-// with a release or contain per-request details. A message that the workflow composed is identified by
-// MessageHash. An error that the workflow passed on verbatim has no hash, and is identified by its reason, the
-// Proxy's inputs and the place of the instance.
+// sameCause reports whether the Provisioned conditions of two statuses have the same cause. It does not compare
+// their messages, whose text can change with a release or contain per-request details.
+//
+// If the workflow composed the message, MessageHash identifies the cause. If the message is an error that the
+// workflow passed on verbatim, there is no hash. The cause is then the same if the reason, the Proxy's inputs,
+// and the instance's provider and place (its zone or host) are all unchanged.
 func sameCause(old, now *crawl.ProxyStatus) bool {
 	if old.MessageHash != "" || now.MessageHash != "" {
 		return old.MessageHash == now.MessageHash

@@ -9,10 +9,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// adopt adds the instance of a Proxy that the legacy operator managed to the claim's ledger (the list of
-// recorded instances). The legacy operator's status has a providerID, but no sequence and no place. The
-// instance name derives from the UID, but the place is unknown, so adopt adds an entry for every possible
-// place.
+// adopt takes over a Proxy from the legacy operator, which managed Proxies before Fairlead. It adds the Proxy's
+// instance to the claim's ledger (the list of recorded instances).
+//
+// The legacy operator's status has a providerID, but no sequence number and no place (the instance's zone or
+// host). The instance's name derives from the Proxy's UID. Its place is unknown, so adopt adds an entry for every
+// possible place.
 func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
 	if !p.Foreign() || p.Spec.Mode == crawl.ModeExternal {
 		return

@@ -1,5 +1,6 @@
-// Package object holds the activities on Proxy objects: reading the desired state,
-// writing status and Events, granting replacement turns and removing the finalizer.
+// Package object holds the activities on Proxy objects: reading the desired state, writing status and Events,
+// granting replacement turns and removing the finalizer. A turn is the permission to replace an instance, which
+// limits how many proxies of a provider are replaced at once.
 package object
 
 import (

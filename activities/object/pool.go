@@ -14,9 +14,9 @@ import (
 // labelPoolRevision has the same value on the Managed members of a pool that were built from the same template.
 const labelPoolRevision = "crawl.example.com/pool-revision"
 
-// poolUnproven reports whether p is a pool member whose latest instance has never passed a probe, while no
-// member of the same revision is healthy. The workflow then does not replace the instance for being
-// unresponsive, because the template is probably at fault.
+// poolUnproven reports whether p is a pool member whose template may be broken: p's latest instance has never
+// passed a probe, and no member built from the same template is healthy. The workflow then does not replace an
+// unresponsive instance, because a new one would probably fail in the same way.
 func (a *Activities) poolUnproven(ctx context.Context, p *crawl.Proxy) (bool, error) {
 	pool := p.Labels[crawl.LabelPool]
 	if pool == "" || p.Status.UnprovenInstances == 0 {

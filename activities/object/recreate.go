@@ -20,16 +20,17 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=create
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get
 
-// recreateTimeout bounds the creation of the copy in recreate. That creation continues after the activity is
-// canceled, because the original Proxy is already deleted and a later attempt could not copy it.
+// recreateTimeout limits how long the recreate method tries to create the copy of a Proxy. The method keeps
+// trying even if the activity is canceled, because the original Proxy is already deleted and a later attempt
+// would have nothing to copy.
 const recreateTimeout = 2 * time.Minute
 
 var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, Factor: 2}
 
 // spareInstance lets the deletion of a restored Proxy finish without deleting its instance, and reports whether
 // it did so. There are two cases:
-//   - p is a pool member with a stale owner reference, so the garbage collector deleted it. spareInstance
-//     recreates p. This case does not apply if p has the skip-cleanup annotation.
+//   - p is a pool member, and the garbage collector deleted it because its owner reference has the pool's UID
+//     from before the restore. spareInstance recreates p, unless p has the skip-cleanup annotation.
 //   - p is a copy of another cluster's Proxy. spareInstance only removes the finalizer.
 func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
 	restored := origin.IsCopy(p) || p.Status.InstanceUID != "" || r.problem != nil

@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// AskForReplacement sets the replace annotation, so that the request survives the
-// workflow.
+// AskForReplacement requests a new instance by setting the Proxy's replace annotation. Because the request is
+// stored on the Proxy, it is not lost if the workflow ends.
 func (a *Activities) AskForReplacement(ctx context.Context, in wire.ReplaceInput) error {
 	key := types.NamespacedName{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name}
 	requester := "a Temporal workflow update"

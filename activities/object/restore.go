@@ -17,7 +17,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// providerTimeout lets two provider calls fit in one attempt of Claim.
+// providerTimeout limits one provider call. It is short enough for two calls to fit in one attempt of the Claim
+// activity.
 const providerTimeout = 5 * time.Second
 
 // restoration describes where a Proxy came from, in case it was restored from a backup.
@@ -26,7 +27,8 @@ type restoration struct {
 	cluster string
 	// foreign means that cluster is not this cluster's ID.
 	foreign bool
-	// problem is set if the instance cannot be verified. The workflow must not create a second one.
+	// problem is set if the lookup of the original Proxy's instance failed. That instance may still exist, so the
+	// workflow must not create another.
 	problem *wire.Problem
 }
 
@@ -48,8 +50,9 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 		r.problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("cannot look up the instance of the restored Proxy: %s", err)}
 		return r
 	}
-	// The instance belongs to this cluster if it was just inherited or has yet to be created. For an instance
-	// that predates the origin annotation, the cluster stays unknown until a sweep lists the instance.
+	// The instance belongs to this cluster if p has just inherited it, or if it has yet to be created. Otherwise
+	// r.cluster keeps the value from p's origin annotation. If the instance is older than that annotation, the
+	// value is empty until a periodic sweep lists the instance and sets the annotation.
 	if inherit(p, candidates, clusterID) || len(p.Status.Instances) == 0 && p.Spec.Mode == crawl.ModeManaged {
 		r.cluster = clusterID
 	}
@@ -73,7 +76,8 @@ func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) b
 		p.Status.Instances = []crawl.InstanceRecord{{Provider: p.Spec.Provider, Place: inst.Place, Name: inst.Name, Hash: inst.Hash}}
 		p.Status.ObservedReplace = p.ReplaceAsked()
 	}
-	// Incarnations derive from the status sequence, and must not repeat for one instance name.
+	// An incarnation number distinguishes successive instances with the same name, so it must never repeat. The
+	// next instance gets the number Status.Sequence + 1, so raise the sequence to the inherited number too.
 	p.Status.Current().Incarnation = max(p.Status.Current().Incarnation, inst.Incarnation)
 	p.Status.Sequence = max(p.Status.Sequence, inst.Incarnation)
 	return true
@@ -90,7 +94,8 @@ func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]p
 	case origin.IsCopy(p):
 		return a.lookUp(ctx, p, p.Spec.Provider, provider.InstanceName(string(origin.Of(p).UID)))
 	case copiedWithoutOrigin(p):
-		// A failed listing does not block creation, because p may not be a restored Proxy at all.
+		// Ignore an error from List, because p may not be a restored Proxy at all. Returning the error would
+		// block the creation of its instance.
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
 			listing, _ := bounded.Call(ctx, providerTimeout, prov.List)
 			return listing.Instances, nil
@@ -105,8 +110,8 @@ func copiedWithoutOrigin(p *crawl.Proxy) bool {
 	return p.Status.Sequence == 0 && !p.Foreign() && origin.Of(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
 }
 
-// lookUp finds the named instance in places, or in every place that p's spec allows if places is empty. An
-// error from one place is returned only if no other place has the instance.
+// lookUp searches the given places (zones or hosts) for the named instance. If none are given, it searches every
+// place that p's spec allows. An error from one place is returned only if no other place has the instance.
 func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, name string, places ...string) ([]provider.Instance, error) {
 	prov, err := a.Providers.Get(providerName)
 	if err != nil {

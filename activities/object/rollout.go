@@ -28,9 +28,10 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=providerhealth,verbs=get;create;patch
 
 const (
-	// annotationTurns, on a ProviderHealth, maps the UID of each Proxy that was granted
-	// a turn to its status sequence at the time. Optimistic locking of that one object
-	// makes grants atomic across workers.
+	// annotationTurns is an annotation on a ProviderHealth that records the turns granted by AwaitTurn. A turn is
+	// the permission to replace an instance. The value maps the UID of each Proxy to its status.sequence when its
+	// turn was granted. All of a provider's turns are in this one object, so optimistic locking makes grants
+	// atomic across workers.
 	annotationTurns = "crawl.example.com/replacement-turns"
 	// maxTurns keeps the annotation well below the size limit.
 	maxTurns = 2000

@@ -16,8 +16,8 @@ var ErrLost = errors.New("lost")
 // ErrPermanent means that retrying cannot succeed until the input changes.
 var ErrPermanent = errors.New("permanent")
 
-// NotYet ends an attempt of a polling activity and schedules the next one after the delay After. It adds no
-// event to the workflow history.
+// NotYet is the error with which a polling activity asks to be run again. Temporal starts the next attempt after
+// the delay in the After field, and adds no event to the workflow history.
 type NotYet struct {
 	After time.Duration
 	What  string
@@ -25,8 +25,8 @@ type NotYet struct {
 
 func (e *NotYet) Error() string { return "not yet: " + e.What }
 
-// Failing ends a polling activity that keeps failing, so that the error can be
-// reported.
+// Failing wraps an error that persists across the attempts of a polling activity. Temporal does not retry it, so
+// the activity ends and the workflow can report the error.
 type Failing struct {
 	Since time.Time
 	Err   error

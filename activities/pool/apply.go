@@ -111,8 +111,8 @@ func (a *Activities) write(ctx context.Context, m member) error {
 	return nil
 }
 
-// upsert creates want. If the object exists, upsert reads it into stored, calls edit and
-// patches the difference.
+// upsert creates the object in the parameter want. If the object already exists, upsert reads it into the
+// parameter stored, calls edit to modify that copy, and patches the difference.
 func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edit func()) error {
 	if want.GetUID() == "" {
 		if err := a.Client.Create(ctx, want); !apierrors.IsAlreadyExists(err) {
@@ -125,8 +125,9 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 // update reads the object into stored, calls edit, copies the labels and owner references of want, and patches
 // the difference. It fails if the object does not have the pool's label.
 //
-// It skips an object that is being deleted. A restored member that is being deleted must keep its stale owner
-// reference, or its workflow would delete the instance.
+// It skips an object that is being deleted. This matters after a restore, when the garbage collector deletes
+// members whose owner reference has the pool's old UID. The member's workflow recognizes that case by the stale
+// reference, and retains the instance. If update corrected the reference, the workflow would delete the instance.
 func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
 	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
 		return err

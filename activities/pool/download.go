@@ -24,8 +24,8 @@ const (
 	// maxShrinkPercent is how much a single download may reduce the size of a pool. A larger reduction must be
 	// confirmed by another download.
 	maxShrinkPercent = 30
-	// suspectShrinkDelay is how long such a reduction is held back if the body may be truncated and this worker
-	// has no accepted download to compare it with.
+	// suspectShrinkDelay is how long a reduction above maxShrinkPercent is delayed in the most doubtful case: the
+	// body may be truncated, and this worker has no earlier accepted download to compare it with.
 	suspectShrinkDelay = time.Hour
 )
 
@@ -42,8 +42,8 @@ type download struct {
 type guard struct {
 	url      string
 	accepted *download
-	// held is the number of entries in a download that awaits confirmation. A download of that size was first
-	// seen at heldSince.
+	// held is the number of entries in a suspicious download that was rejected until another download confirms
+	// it. heldSince is when a download of that size was first seen.
 	held      int
 	heldSince time.Time
 }
@@ -103,9 +103,9 @@ func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 // confirm rejects a suspicious download until a second download has the same number of entries, within 10%.
 // Sizes are compared instead of entries, because vendors may replace every entry at once.
 //
-// A download is suspicious if it shrinks the pool by more than maxShrinkPercent, or if it is open-ended and the
-// last accepted one was not. If it is open-ended and no download has been accepted yet, its size must also stay
-// the same for suspectShrinkDelay.
+// A download is suspicious if it shrinks the pool by more than maxShrinkPercent, or if it is open-ended (possibly
+// truncated) and the last accepted one was not. If a suspicious download is open-ended and there is no accepted
+// download to compare it with, its size must also stay the same for suspectShrinkDelay.
 func (g *guard) confirm(d *download, members int, now time.Time) error {
 	size := len(d.list.Entries)
 	shrinks := (members-size)*100 > members*maxShrinkPercent
@@ -126,8 +126,9 @@ func (g *guard) confirm(d *download, members int, now time.Time) error {
 	return nil
 }
 
-// isCutFrom reports whether d looks like previous, truncated in the middle of a line. A cut in the last line
-// could also be an edit, so it counts only if d is open-ended.
+// isCutFrom reports whether d looks like a copy of the previous body that was truncated in the middle of a line.
+// If only the end of the last line is missing, the vendor may have edited that line, so this counts as truncation
+// only if d.openEnded is set.
 func (d *download) isCutFrom(previous []byte) bool {
 	rest, isPrefix := bytes.CutPrefix(previous, d.body)
 	if !isPrefix || len(rest) == 0 || bytes.ContainsAny([]byte{d.body[len(d.body)-1], rest[0]}, "\r\n;, ") {

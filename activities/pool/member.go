@@ -28,8 +28,8 @@ const (
 	defaultUnhealthyAfter = 10 * time.Minute
 	// maxAttributes is the limit in the Proxy CRD.
 	maxAttributes = 32
-	// bulkAbove is the list length above which members get the bulk label, because starting all their workflows
-	// at once would delay other work.
+	// bulkAbove is the list length above which members get the label crawl.LabelBulk. The label lowers the
+	// priority of their workflows, because starting them all at once would delay other work.
 	bulkAbove = 32
 )
 
@@ -64,9 +64,10 @@ func sameInstance(a, b crawl.ProxySpec) bool {
 	return equality.Semantic.DeepEqual(a, b)
 }
 
-// listMembers returns the members for entries, by name. A name depends on the scheme, address and user name, so
-// a new password updates a member in place. If several entries share those three, their names also depend on
-// the password, because some vendors select the exit address by password alone.
+// listMembers returns one member for each list entry, keyed by the member's name. The name is derived from the
+// entry's scheme, address and user name, so a new password updates a member in place. If several entries share
+// all three, their names also depend on the password, because some vendors select the exit address by password
+// alone.
 func listMembers(pool *crawl.ProxyPool, entries []proxylist.Entry) map[string]listedMember {
 	identity := func(e proxylist.Entry) string { return fmt.Sprintln(e.Scheme, e.Host, e.Port, e.Username) }
 	uses := map[string]int{}

@@ -12,8 +12,10 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// The batch size of a step is the pool's size divided by batches, but at least minBatch. A large pool therefore
-// takes about ten steps: its status shows progress, and the total cost of planning stays linear in its size.
+// A step is one activity that creates, updates, drains or deletes a batch of members. The batch size is a tenth
+// of the pool (the constant batches), but at least minBatch. A large pool therefore takes about ten steps,
+// between which its status shows progress. Each step plans the whole pool again, so a fixed number of steps also
+// keeps the total cost of planning linear in the pool's size.
 const (
 	minBatch = 250
 	batches  = 10
@@ -99,8 +101,9 @@ func (s *snapshot) planReplicas(p *plan) {
 	p.retire = slices.Concat(p.current[:excess], replaceable(outdated, p.current[excess:], p.desired, unavailable))
 }
 
-// planUpdate plans an in-place update of m if edited is true or the pool does not own m. In the second case,
-// the update adopts an orphaned or restored member.
+// planUpdate plans an in-place update of m in two cases. If the parameter edited is true, the template has
+// changed in a way that needs no new instance, and m gets the new spec. If the pool does not own m, which is then
+// an orphaned or restored member, the update adopts it.
 func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
 	if leaving(m) || !edited && s.owns(m) {
 		return
@@ -206,8 +209,8 @@ func (s *snapshot) matches(m *crawl.Proxy, want listedMember) bool {
 		string(secret.Data[crawl.SecretKeyPassword]) == want.entry.Password
 }
 
-// planRemoval plans the next step in the removal of m. A member is first retired, and is deleted once its
-// leases have ended or its drain has timed out.
+// planRemoval plans the next step in the removal of m. A member is first retired: it gets an annotation that
+// stops new leases and starts its drain. It is deleted once its leases have ended or the drain has timed out.
 func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	since, err := retiredAt(m)
 	// The drain is complete only if the member has no leases and the API no longer considers it leasable.

@@ -51,7 +51,8 @@ type Activities struct {
 	Options
 	Events *events.Recorder
 
-	// sources maps a pool's UID to the last source that this worker read.
+	// sources caches the result of this worker's last read of each pool's proxy list. It maps the pool's UID to a
+	// value of type source.
 	sources sync.Map
 }
 
@@ -60,8 +61,9 @@ type snapshot struct {
 	pool *crawl.ProxyPool
 	// members and secrets may share memory with the cache, and must not be modified.
 	members []crawl.Proxy
-	// inputs is a hash of the pool, its members, and the versions of the Secrets that hold its list and its
-	// probe verdicts. It is computed before the verdicts are applied to members.
+	// inputs is the value for status.observedInputs. It is a hash of the pool, its members, and the versions of
+	// the Secrets that hold its list and its probe results. It covers the members as they are stored, before
+	// applyVerdicts adds those results to them.
 	inputs string
 	// source is set for a pool that has a list and is not being deleted. secrets holds the Secrets with the
 	// pool's label, by name.
@@ -143,8 +145,9 @@ func (a *Activities) readMembers(ctx context.Context, s *snapshot) error {
 	return err
 }
 
-// applyVerdicts hashes the inputs, and then overlays the prober's verdicts on the members whose workflows have
-// not published them yet.
+// applyVerdicts sets s.inputs, and then adds the prober's results (verdicts) to the members' statuses, in memory.
+// The members of a long list are probed well before their workflows write a status, so the prober stores those
+// early results in one Secret per pool.
 func (s *snapshot) applyVerdicts() {
 	secret, versions := s.secrets[probestate.VerdictsName(s.pool.Name)], s.source.secretVersion
 	if secret != nil {

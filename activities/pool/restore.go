@@ -13,9 +13,11 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// ensureFinalizer adds the finalizer and the origin annotation to a pool, in memory. A pool that has the
-// finalizer but neither an origin nor a status was restored from a backup of an earlier release, so its origin
-// is recorded as unknown.
+// ensureFinalizer adds the finalizer and the origin annotation to a pool, in memory. The annotation records the
+// pool's UID. A pool that is restored from a backup gets a new UID, so the mismatch reveals the restore.
+//
+// A pool that has the finalizer but neither the annotation nor a status was also restored, from a release that
+// did not set the annotation. Its original UID is recorded as unknown.
 func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
 	switch {
@@ -27,9 +29,9 @@ func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	return origin.Set(pool, pool.UID, "")
 }
 
-// awaitRestore decides whether a restored pool must still wait for its members, because creating new ones would
-// duplicate their instances. When the wait ends, it records the pool's own UID as its origin, so that the pool
-// no longer counts as restored.
+// awaitRestore sets s.restoring if the pool was restored from a backup and must still wait for its members to be
+// restored too. Creating new members meanwhile would duplicate their instances. When the wait ends, awaitRestore
+// writes the pool's own UID to its origin annotation, so that the pool no longer counts as restored.
 func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	if !origin.IsCopy(s.pool) || deleting(s.pool) {
 		return nil
@@ -41,9 +43,9 @@ func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return origin.Set(pool, pool.UID, "") })
 }
 
-// expectsMembers reports whether missing members may still appear without being created by the pool. That is
-// the case during a restore, and while a member is being deleted because of a stale owner reference, since its
-// workflow then recreates it.
+// expectsMembers reports whether missing members may still appear without being created by the pool. That is the
+// case during a restore. It is also the case while the garbage collector is deleting a restored member whose
+// owner reference has the pool's old UID, because that member's workflow recreates it.
 func (s *snapshot) expectsMembers() bool {
 	return s.restoring || slices.ContainsFunc(s.members, func(m crawl.Proxy) bool {
 		owner := metav1.GetControllerOfNoCopy(&m)

@@ -18,10 +18,11 @@ import (
 const (
 	defaultRefresh = 10 * time.Minute
 	retryInterval  = time.Minute
-	// A worker that lacks the current download of a list fails the activity attempt, so that the retry may
-	// reach the worker that has it. After maxHandovers such handovers in a row, the worker downloads the list
-	// itself. If every worker downloaded immediately, a pool whose vendor varies every response would never
-	// converge.
+	// A downloaded list is cached only in the memory of the worker that downloaded it. A worker that lacks the
+	// current download fails the activity attempt, so that the retry may reach the worker that has it. This is
+	// called a handover. After maxHandovers of them in a row, the worker downloads the list itself. It does not
+	// do so at once, because some vendors return a different list each time, and the workers would keep undoing
+	// each other's changes.
 	maxHandovers  = 20
 	handoverDelay = 250 * time.Millisecond
 	// handoverGap is the pause after which handovers no longer count as consecutive.
@@ -39,10 +40,11 @@ type source struct {
 	// revision identifies the content of the list. secretVersion is the resourceVersion of the list's Secret,
 	// and is set even if parsing failed.
 	revision, secretVersion string
-	// expires is when to read the list again. It is zero for a list in a Secret, because a change of the Secret
-	// triggers a reconcile. The exception is an API error while reading the Secret.
+	// expires is when to read the list again. It is normally zero for a list in a Secret, because a change of the
+	// Secret triggers a reconcile. If an API error prevented reading the Secret, it is the time of the retry.
 	expires time.Time
-	// generation is the pool's generation, and sequence its status.list.sequence, when the list was read.
+	// generation and sequence are the pool's metadata.generation and status.list.sequence at the time when the
+	// list was read.
 	generation, sequence int64
 
 	guard guard
@@ -76,9 +78,9 @@ func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []
 	return s
 }
 
-// reload returns the list for a step, and never downloads it. For a URL, that is the cached download with the
-// given revision, from which the plan was made. For a Secret, it is the current content, and revision is
-// ignored.
+// reload returns the list for the Step activity, which applies part of a plan. It never downloads the list. For a
+// URL, it returns the cached download that has the given revision, which is the one that the plan was made from.
+// For a Secret, it returns the current content and ignores the revision.
 func (a *Activities) reload(ctx context.Context, pool *crawl.ProxyPool, revision string) source {
 	switch s := a.cached(pool); {
 	case pool.Spec.List.SecretRef != nil:

@@ -113,9 +113,9 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 	}
 }
 
-// readAt returns when the list was read, truncated to the whole seconds that a status stores. The result
-// changes only with a new download or a new revision of the Secret, so that it causes no additional status
-// writes.
+// readAt returns when the list was read, truncated to the whole seconds that a status stores. The result changes
+// only with a new download or a new revision of the Secret. A time that changed on every call would make every
+// reconcile write the status.
 func (s *snapshot) readAt(applied crawl.PoolListStatus) metav1.Time {
 	switch spec := s.pool.Spec.List; {
 	case spec.SecretRef == nil:

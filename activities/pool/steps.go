@@ -25,12 +25,14 @@ const (
 	maxNames = 250
 )
 
-// stepOrder adds capacity before it removes any.
+// stepOrder lists the steps of a plan, by activity name, in the order in which they run. Members are created
+// before any are removed, so that the pool keeps its capacity.
 var stepOrder = []string{
 	wire.ActivityCreateMembers, wire.ActivityUpdateMembers, wire.ActivityDrainMembers, wire.ActivityDeleteMembers, wire.ActivityDeleteLogins,
 }
 
-// stepError ends a step without a retry, so that the next plan reports it and the workflow backs off.
+// stepError is an error that Temporal does not retry. The workflow backs off instead, and passes the error to the
+// next call of Plan, which writes it to the pool's status.
 type stepError string
 
 func (e stepError) Error() string { return string(e) }
@@ -40,8 +42,9 @@ func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
 // Steps returns the activity names under which Step must be registered.
 func Steps() []string { return slices.Clone(stepOrder) }
 
-// Plan writes the pool's status and returns its next steps. If there are no steps, the plan's state still
-// equals req.Known and the pool has to be polled, it returns an *outcome.NotYet instead.
+// Plan writes the pool's status and returns its next steps. If the pool has to be polled and there is nothing new
+// to report, Plan returns an *outcome.NotYet, so that Temporal runs it again later. There is nothing new if the
+// plan has no steps and its state equals req.Known, the last state that the workflow saw.
 func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	// Ignore cancellation. A signal cancels this activity while it polls, and frequent signals must not prevent
@@ -123,8 +126,8 @@ func (a *Activities) describe(s *snapshot, p *plan) (steps []wire.PoolStep) {
 			continue
 		}
 		step := wire.PoolStep{Activity: kind, Cause: s.cause(p, kind), Count: len(changes)}
-		// Name the members only if the batch holds all remaining changes. A full batch is a random sample, and
-		// Step draws a different one.
+		// Name the members only if the batch holds all remaining changes. If there are more, the batch may be a
+		// random sample of them. Step computes the plan again, and would pick members other than the named ones.
 		if len(changes) < min(p.batch, maxNames) && changes[0].object.GetName() != "" {
 			for _, c := range changes {
 				step.Names = append(step.Names, c.object.GetName())

@@ -59,8 +59,8 @@ type site struct {
 	directStart, directEnd time.Time
 
 	mu sync.Mutex
-	// witness is the UID of the last proxy that reached the URL, in a probe started at witnessAt. Both are
-	// reset when a later probe through that proxy fails.
+	// witness is the UID of the last proxy that reached the URL, which proves that the URL was up. witnessAt is
+	// when that probe started. Both are reset when a later probe through the same proxy fails.
 	witness   string
 	witnessAt time.Time
 	// downAt is when the URL was last found down, or zero if it has been reached since. recoveredAt is when the
@@ -127,8 +127,8 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 		return failed(TargetDown, "%s; the probe URL has recovered since", at.Message)
 	}
 	r := failed(TargetDown, "the probe URL also fails without the proxy; restore it, or change healthCheck or --default-probe-url. Through the proxy: %s. Directly: %s", at.Message, direct.Message)
-	// Announce the outage only if this proxy has failed before. At its first failure, no other proxy has had
-	// time to show that the URL is up.
+	// Announce the outage only if this proxy's previous probe failed too. The direct check alone is weak
+	// evidence, and at the first failure no other proxy has had time to show that the URL is up.
 	if s.markDown(start, a.clock.Now(), !since.IsZero()) {
 		a.notify(Outage{Origin: origin(u), Down: true, Message: r.Message, Namespace: t.Namespace, Name: t.Name})
 	}
@@ -178,8 +178,9 @@ func (a *arbiter) markUp(s *site, t Target, u string, start time.Time) {
 	s.downAt, s.recoveredAt, s.announced = time.Time{}, a.clock.Now(), false
 }
 
-// markDown records an outage, and reports whether the caller should announce it. An outage is announced once,
-// at the first call with confirmed set. markDown ignores a probe that started before the last recovery.
+// markDown records an outage, and reports whether the caller should announce it. It returns true once per outage,
+// at the first call whose parameter confirmed is true. markDown ignores a probe that started before the last
+// recovery.
 func (s *site) markDown(start, now time.Time, confirmed bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,8 +203,8 @@ func (s *site) observe(uid string, reached bool, start time.Time) {
 	}
 }
 
-// reachedAfter reports whether the witness reached the URL in a probe that started after failure. It returns
-// false if failure is the zero time.
+// reachedAfter reports whether some proxy (s.witness) reached the URL in a probe that started after the given
+// time of a failure. It returns false if that time is zero.
 func (s *site) reachedAfter(failure time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -24,8 +24,9 @@ const (
 // startEvery limits the rate of probes, so that many new targets do not connect all at once.
 const startEvery = 500 * time.Microsecond
 
-// refreshPerTarget bounds the CPU time that is spent on refreshes: if Options.Refresh is set, they are at least
-// this far apart per target. With a Refresh of one second, it takes effect above 10,000 targets.
+// refreshPerTarget limits the CPU time that is spent on reloading the list of targets. If Options.Refresh is set,
+// the time between reloads is at least refreshPerTarget times the number of targets. With a Refresh of one
+// second, this lengthens the interval above 10,000 targets.
 const refreshPerTarget = 100 * time.Microsecond
 
 // Options configure an Engine.
@@ -43,8 +44,8 @@ type Options struct {
 	Metrics Metrics
 	// Tracer, if set, records a span per probe. No trace header is sent.
 	Tracer trace.Tracer
-	// Probe replaces the default, which is the function Probe followed by a check of whether
-	// the probe URL caused the failure.
+	// Probe, if set, replaces the default way to probe a target. The default works like the package-level
+	// function Probe, and also checks whether a failure was caused by the probe URL and not by the proxy.
 	Probe func(context.Context, Target) Result
 	Clock clock.WithTicker
 	// Jitter returns a number in [0, 1).
@@ -68,10 +69,11 @@ type Engine struct {
 
 	mu     sync.Mutex
 	states map[key]*state
-	// pacers has an entry for each host of an External proxy.
+	// pacers has an entry for each host of an External proxy. A pacer spaces out the probes of the proxies that
+	// share that host.
 	pacers map[string]*pacer
-	// detailAt is when a detailChange was last reported. The engine reports at most one per second, across all
-	// targets.
+	// detailAt is when the engine last reported a minor change (a detailChange), such as a new latency or exit
+	// address. It reports at most one per second, across all targets.
 	detailAt time.Time
 }
 
@@ -217,7 +219,8 @@ func (e *Engine) startDue(ctx context.Context) {
 	now := e.Clock.Now()
 	// Round to the nearest tick, or ticker jitter would add a whole tick to an interval.
 	horizon := now.Add(e.Tick / 2)
-	// Bulk targets have a budget of their own.
+	// budget is the most probes to start in one tick. Bulk targets, the members of long proxy lists, are counted
+	// separately, so that they cannot use up the budget of the other targets.
 	budget, started := max(1, int(e.Tick/startEvery)), map[bool]int{}
 	for _, s := range e.states {
 		if s.inFlight || !s.due(horizon) || started[s.target.Bulk] == budget {

@@ -82,7 +82,9 @@ func (resp response) echoed() (e echoed) {
 		}
 	}
 	for _, header := range forwardingHeaders {
-		// A chain that starts with the exit address is not a leak, because the target's load balancer added it.
+		// The first address in the header is the claimed client. It is a leak if it is our own address, or any
+		// address other than the proxy's exit address. The exit address itself is harmless, because the target's
+		// load balancer adds it.
 		chain := parseAddresses(fields[fieldName(header)])
 		if len(chain) > 0 && (chain[0] == resp.local || e.exit.IsValid() && chain[0] != e.exit) {
 			e.leak = header
