@@ -18,10 +18,10 @@ import (
 )
 
 // addFinalizer adds the finalizer, and records the UID of o in the origin annotation. An Addon that is restored
-// from a backup gets a new UID, so the annotation identifies it as a copy.
+// from a backup keeps the annotation but gets a new UID, so the mismatch identifies it as a restored copy.
 //
-// If o or its GitSync is such a copy, addFinalizer first waits for the rest of the backup. Otherwise the next
-// sync would be a fresh install, which runs hooks and generates new passwords.
+// If o or its GitSync is such a copy, addFinalizer first waits for the rest of the backup. Otherwise the next sync
+// would be a fresh install, which runs hooks and generates new passwords.
 func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	finalized := slices.Contains(o.Finalizers, addons.Finalizer)
 	if finalized && origin.Of(o).UID == o.UID {
@@ -80,9 +80,10 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 	return nil, nil
 }
 
-// awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still arrive. When the
-// wait expires, it resumes the release history even if the add-on's objects are still missing, so that
-// generated passwords are retained.
+// awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still arrive. If the wait
+// expires and the release history has arrived, awaitRestore copies the history into o's status, even if the
+// add-on's objects are still missing. The next sync then continues that release, and retains its generated
+// passwords.
 func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored metav1.Object) error {
 	status, found := o.Status, hasInventory(&o.Status)
 	if !found {
@@ -111,8 +112,8 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 	return nil
 }
 
-// missingPart describes the first stored set or live object of a release that is missing. It returns "" if the
-// release is complete.
+// missingPart describes the first missing part of a release: its stored inventory or render, or one of its objects
+// in the cluster. It returns "" if the release is complete.
 func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons.Sets) (string, error) {
 	inventory, err := a.Store.Inventory(ctx, addon, setstore.Digest(sets.Inventory))
 	if err == nil && sets.Render != "" {
@@ -129,7 +130,9 @@ func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons
 
 func (a *Activities) missingObject(ctx context.Context, inventory kept.Inventory) (string, error) {
 	for _, owned := range inventory {
-		if owned.New || owned.Retired || owned.Content != "" { // these need not exist
+		// An object need not exist if it was never written (New), is about to be pruned (Retired), or is a Job
+		// that may have finished (Content).
+		if owned.New || owned.Retired || owned.Content != "" {
 			continue
 		}
 		if live, err := a.Look.Metadata(ctx, owned.ID); live.UID == "" {

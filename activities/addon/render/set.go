@@ -49,7 +49,8 @@ func (r *Result) set() (manifest.Set, error) {
 
 func hooksOf(all []*release.Hook, withTests bool) ([]manifest.Hook, error) {
 	inOrder := slices.Clone(all)
-	slices.SortStableFunc(inOrder, func(a, b *release.Hook) int { // already sorted by kind
+	// The hooks arrive sorted by kind, and the stable sort preserves that order for equal weights and names.
+	slices.SortStableFunc(inOrder, func(a, b *release.Hook) int {
 		return cmp.Or(cmp.Compare(a.Weight, b.Weight), cmp.Compare(a.Name, b.Name))
 	})
 	var hooks []manifest.Hook
@@ -78,8 +79,8 @@ var supportedEvents = []manifest.Event{
 	manifest.PreRollback, manifest.PostRollback,
 }
 
-// policiesOf returns the delete policies of h, or the default if it has none. As in Helm, an unknown policy is
-// preserved, and so suppresses the default.
+// policiesOf returns the delete policies of h, or the default if it has none. As in Helm, an unknown policy still
+// counts as a policy, so a hook that has one does not get the default.
 func policiesOf(h *release.Hook) []manifest.DeletePolicy {
 	if len(h.DeletePolicies) == 0 {
 		return []manifest.DeletePolicy{manifest.BeforeHookCreation}

@@ -12,15 +12,16 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// minExactInteger is the smallest integer that Helm prints with an exponent: 1e+06.
+// minExactInteger is the smallest integer that Values does not convert to a float. Helm parses all numbers as
+// floats, and from this value on a float prints with an exponent: 1e+06.
 const minExactInteger = 1_000_000
 
 // errNumberRange does not quote the number, which may be secret.
 var errNumberRange = errors.New("a number is out of range: put it in quotes")
 
 // Values parses chart values. Numbers become floats, as in Helm, except that integers with a magnitude of
-// 1,000,000 or more stay exact. Chart converts those to floats too if a template behaves differently with
-// integers. The error may quote the input, including secrets.
+// 1,000,000 or more stay integers, so that they print without an exponent. If a template turns out to rely on
+// floats, the Chart function converts these integers too. The error may quote the input, including secrets.
 func Values(text []byte) (map[string]any, error) {
 	values := map[string]any{}
 	useNumber := func(d *json.Decoder) *json.Decoder {
@@ -49,7 +50,8 @@ func HelmValues(text []byte) (map[string]any, error) {
 	return values, nil
 }
 
-// Merge returns base overridden by over, as Helm merges values files. Neither is modified.
+// Merge returns a deep merge of two maps, as Helm merges values files. The second map takes precedence. Neither
+// map is modified.
 func Merge(base, over map[string]any) map[string]any {
 	merged := make(map[string]any, len(base)+len(over))
 	maps.Copy(merged, base)

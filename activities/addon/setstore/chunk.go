@@ -24,8 +24,9 @@ const (
 	labelChunks = "sets.rendimiento.ai/chunks"
 	// annotationBytes is the compressed size of the whole set.
 	annotationBytes = "sets.rendimiento.ai/bytes"
-	// annotationUsed is when the set was last stored. Updating it changes the resourceVersion, which protects
-	// the set from a concurrent Evict that listed it as old.
+	// annotationUsed is when the set was last stored. Updating it also changes the Secret's resourceVersion. Evict
+	// deletes only the resourceVersion that it listed, so it cannot delete a set that was stored again in the
+	// meantime.
 	annotationUsed = "sets.rendimiento.ai/used"
 
 	dataField = "set.gz"

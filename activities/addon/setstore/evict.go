@@ -20,8 +20,8 @@ const (
 	// add-on.
 	keepSets  = 10
 	keepBytes = 4 << 20
-	// gracePeriod is the minimum age of an evicted set. It protects a set whose Put is in progress, or whose
-	// digest is not in a status yet.
+	// gracePeriod is how long a newly stored set is safe from eviction. It protects a set whose Put is in
+	// progress, or whose digest is not in an Addon's status yet.
 	gracePeriod = 10 * time.Minute
 )
 

@@ -14,8 +14,9 @@ import (
 // digestLen is the length of a SHA-256 hash in base32.
 const digestLen = 52
 
-// Get returns a stored set, or ErrNotFound or ErrDamaged. A digest comes from a status that users can edit, so
-// a set of another add-on or kind yields ErrNotFound.
+// Get returns a stored set, or ErrNotFound or ErrDamaged. It also returns ErrNotFound if the set belongs to
+// another add-on or is of another kind. Digests come from an Addon's status, which users can edit, so a digest
+// alone must not give access to a set.
 func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
 	if !d.valid() {
 		return nil, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)

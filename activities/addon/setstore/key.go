@@ -71,8 +71,8 @@ func createKey(ctx context.Context, o Options) error {
 
 // KeepKey recreates the key Secret from memory if it was deleted, so that no other process generates a new key.
 //
-// KeepKey returns an error if the Secret holds a key other than the one in memory. The error stops once the
-// store reads a set that matches the Secret's key, because the store then switches to that key.
+// KeepKey returns an error if the Secret holds a key other than the one in memory. Once the store reads a set that
+// was stored with the Secret's key, it switches to that key, and later calls succeed.
 func (s *Store) KeepKey(ctx context.Context) error {
 	o, key := s.Options, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
@@ -83,8 +83,9 @@ func (s *Store) KeepKey(ctx context.Context) error {
 	return err
 }
 
-// verify reports whether d is the digest of a set. If d matches only under the key that is now in the
-// Secret, that key was restored from a backup, and the store switches to it.
+// verify reports whether d is the digest of the given set. If d does not match with the key in memory, verify
+// tries the key in the Secret. A match with that key means that it was restored from a backup, so the store
+// switches to it.
 func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
 	if s.Digest(addon, kind, data) == d {
 		return true, nil

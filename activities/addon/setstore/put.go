@@ -42,7 +42,8 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 }
 
 func (s *Store) put(ctx context.Context, whole *storedSet) error {
-	if whole.chunks() == 1 { // most sets are small and new, and take one request
+	// Fast path: most sets are small and not stored yet, so a single Create is enough.
+	if whole.chunks() == 1 {
 		if err := s.Client.Create(ctx, whole.chunk(s.Namespace, 0, s.Clock.Now()), kube.FieldOwner); err == nil {
 			return nil
 		}
@@ -59,7 +60,7 @@ func (s *Store) put(ctx context.Context, whole *storedSet) error {
 	return nil
 }
 
-// reuse marks a set as recently used, if it is stored and intact.
+// reuse reports whether the set is already stored and intact. If so, it marks the set as recently used.
 func (s *Store) reuse(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
 	_, err = s.get(ctx, addon, kind, d)
 	if err == nil {

@@ -10,9 +10,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AdoptRestoredKey switches to the key in the Secret if a stored set matches that key, which means that both
-// were restored from a backup. Call it before an add-on stores its first set. Otherwise the switch happens
-// later, when a restored set is read, and the sets stored with the old key become unreadable.
+// AdoptRestoredKey switches from the key in memory to the key in the Secret, if any set was stored with the
+// Secret's key. Such a set shows that the key was restored from a backup.
+//
+// Call it before an add-on stores its first set. Otherwise the store switches only when it reads a restored set,
+// and the sets that it stored until then with the old key become unreadable.
 func (s *Store) AdoptRestoredKey(ctx context.Context) error {
 	var secret corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: KeySecret}, &secret); err != nil {

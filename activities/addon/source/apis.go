@@ -10,9 +10,9 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// definedAPIs returns the APIs that the CRDs and APIServices in set define. Each maps to true if served lists
-// it. Keys have the format of .Capabilities.APIVersions. An APIService that is not served also gets the key
-// group/version/*, which stands for all of its kinds.
+// definedAPIs returns the APIs that the CRDs and APIServices in set define, in the format of
+// .Capabilities.APIVersions. An API maps to true if it is in the list of served APIs. An APIService does not name
+// its kinds, so if it is not served, the result also has the key group/version/* to stand for all of them.
 func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	out := map[string]bool{}
 	for _, o := range set.Objects {
@@ -38,9 +38,10 @@ func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	return out
 }
 
-// visibleAPIs returns the API list to show to a chart: served, adjusted for the APIs that the release itself
-// defines. Such an API is listed only if the release's first render saw it, as recorded in own. Installing a
-// chart's CRDs therefore does not change how the chart renders.
+// visibleAPIs returns the API list to show to a chart. That is the list of served APIs, except for the APIs that
+// the release itself defines, which are the keys of the map own. Such an API is listed only if it maps to true,
+// meaning that it was already served at the release's first render. Installing a chart's CRDs therefore does not
+// change how the chart renders.
 func visibleAPIs(served []string, own map[string]bool) []string {
 	out := slices.DeleteFunc(slices.Clone(served), func(api string) bool {
 		_, defined := own[api]

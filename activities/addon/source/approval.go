@@ -39,8 +39,8 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 	return reasons
 }
 
-// unavailableAPIs returns the unavailable APIServices, if API discovery was incomplete (in.partial is set). If
-// all are available, the outage may be over, so it repeats discovery and updates in.
+// unavailableAPIs returns the unavailable APIServices, if API discovery was incomplete (in.partial is set). If all
+// are available, the outage may be over, so it repeats discovery and updates in.capabilities and in.partial.
 func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error) {
 	if in.partial == "" {
 		return nil, nil

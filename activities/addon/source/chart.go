@@ -105,8 +105,8 @@ type rendering struct {
 	// additionsHash is a hash of the folder's objects, spec.images and spec.namespaceMetadata, or "" if there are
 	// none.
 	additionsHash string
-	// stored are the release's last known Secrets and ConfigMaps. Lookups fall back to them if they are missing
-	// from the cluster. See upgradeStored.
+	// stored holds the last known copies of the release's Secrets and ConfigMaps. If one is missing from the
+	// cluster, the chart's lookup calls get the copy instead. See upgradeStored.
 	stored []manifest.Object
 }
 
@@ -171,8 +171,9 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 	return out, output, err
 }
 
-// digest hashes the release's inputs, and the cluster's version and APIs. APIs that the release itself defines
-// are taken from own, so that installing them does not change the digest.
+// digest hashes the release's inputs, and the cluster's version and APIs. For the APIs that the release itself
+// defines, it uses the state recorded in own.APIs instead of the cluster's, so that installing them does not
+// change the digest.
 func (r *rendering) digest(own kept.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)

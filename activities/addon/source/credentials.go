@@ -39,7 +39,7 @@ func dockerCredentials(data []byte, host string) (fetch.Credentials, error) {
 			RegistryToken string
 		}
 	}
-	if json.Unmarshal(data, &config) != nil { // the error may quote a secret
+	if json.Unmarshal(data, &config) != nil { // the error is dropped because it may quote a secret
 		return fetch.Credentials{}, errors.New(".dockerconfigjson is not a valid Docker configuration")
 	}
 	for _, server := range slices.Sorted(maps.Keys(config.Auths)) {

@@ -62,8 +62,8 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if o, kind, found := standin.Find(all); found {
 		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
 	}
-	// Hash the content before splitting off the hooks, as Fairlead 0.1.0 did. A different hash for the same
-	// files would run upgrade hooks.
+	// Compute the content hash while the hooks are still among the objects, as Fairlead 0.1.0 did. Otherwise the
+	// hash of unchanged files would differ from the one that 0.1.0 stored, and upgrade hooks would run.
 	encoded, err := manifest.Encode(all)
 	if err != nil {
 		return Rendered{}, err

@@ -24,13 +24,15 @@ const chartTimeout = 5 * time.Second
 var errOtherRelease = errors.New("the spec describes another release")
 
 // Follow adopts the live changes that `helm upgrade` would not revert, so that drift correction does not revert
-// them either. These are changes to values that the chart reads back with lookup, or that it sets only on
-// install. Follow checks the objects in changed, and returns k updated with such values and with any that the
-// chart derives from them. It returns false if there are none.
+// them either. These are changes to values that the chart reads back with lookup, or that it sets only on install.
 //
-// If k is applied and the release cannot be rendered, Follow provisionally accepts the live data of the Secrets
-// that the chart looks up. That is the safer mistake: a password that is wrongly reverted is lost, whereas a
-// value that is wrongly accepted is corrected later.
+// Follow checks only the changed objects that the caller lists. It returns the render k, updated with the
+// adopted values and with any values that the chart derives from them. It returns false if there is nothing to
+// adopt.
+//
+// The check requires rendering the chart again. If that fails and k has already been applied, Follow provisionally
+// accepts the live data of the Secrets that the chart looks up. That is the safer mistake: a password that is
+// wrongly reverted is lost, whereas a value that is wrongly accepted is corrected later.
 func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
 	drift, err := s.drift(ctx, a, k, changed)
 	if err != nil || len(drift) == 0 {
@@ -42,13 +44,17 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if err == nil {
 		out, err = r.follow(ctx, k, drift, applied)
 	}
-	if err != nil { // if k is not applied yet, its differences from the cluster are pending changes, not drift
+	// If the chart cannot be rendered, accept only the data of Secrets that it looks up. Accept nothing if k is
+	// not applied yet: its differences from the cluster are then pending changes, not drift.
+	if err != nil {
 		out = acceptProvisionally(k, slices.DeleteFunc(drift, func(f render.Field) bool { return !applied || !isLookedUpData(k, f) }))
 	}
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
-	if k.Unpatched == nil && r != nil && r.unmodified(k) { // Set is about to differ from the chart's output, so store that output
+	// With the adopted values in out.Set, the chart's original output cannot be recovered from it, so store that
+	// output separately.
+	if k.Unpatched == nil && r != nil && r.unmodified(k) {
 		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		out.Unpatched, err = manifest.Encode(output)
 		return out, err == nil, err
@@ -56,10 +62,12 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	return out, true, nil
 }
 
-// drift returns the fields whose live values differ from k, for the objects in changed. It checks only objects
-// that an upgrade could render differently: those that the chart looks up, or all of them if k is an applied
-// install. It always skips the chart's crds folder. If k is not applied yet, it also skips objects that have
-// not changed since k looked them up.
+// drift returns the fields whose live values differ from the render k. Among the changed objects, it checks only
+// those that an upgrade could render differently. Normally these are the objects that the chart looks up. If k has
+// been applied and was rendered as an install, any object could differ.
+//
+// Objects from the chart's crds folder are always skipped. If k is not applied yet, an object is also skipped if
+// it has not changed since the chart looked it up.
 func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) ([]render.Field, error) {
 	applied := a.Status.AppliedHash == k.Content
 	installed := applied && k.Release.Revision > 0 && !k.Release.Upgrade
@@ -84,7 +92,7 @@ func LookedUp(k kept.Render, id manifest.ID) bool {
 	return slices.ContainsFunc(k.Answers, func(a render.Answer) bool { return selects(a.Question, id) })
 }
 
-// sawVersion reports whether the templates of k looked up this same resourceVersion of live.
+// sawVersion reports whether the templates of k looked up the live object at its current resourceVersion.
 func sawVersion(k kept.Render, live *unstructured.Unstructured) bool {
 	return slices.ContainsFunc(k.Own.Lookups, func(l kept.OwnLookup) bool {
 		return slices.ContainsFunc(l.Objects, func(o *unstructured.Unstructured) bool {
@@ -129,9 +137,9 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 	return r, err
 }
 
-// reapplyFollowed takes the live values that Follow adopted in the release's previous render, and sets in k
-// those that the chart still preserves. If the render that checks this fails, it accepts all of them
-// provisionally.
+// reapplyFollowed carries over to k the live values that Follow adopted in the release's previous render. It
+// renders an upgrade to check which of them the chart still preserves, and sets only those. If the check fails to
+// render, it accepts all of them provisionally.
 func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
 	if k.Followed = nil; len(fields) == 0 {
 		return k, nil
@@ -149,10 +157,12 @@ func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields [
 	return out, nil
 }
 
-// follow updates k with the live fields that a `helm upgrade` would leave unchanged. If applied is true, that
-// includes a field that the upgrade would omit, provided that it still renders the field's object.
+// follow updates k with those of the given live fields that `helm upgrade` would leave unchanged. Normally that
+// means that the upgrade renders the same value. If the parameter applied is true, a field also qualifies if the
+// upgrade renders its object but omits the field.
 func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
-	// Do not show the chart that a field was removed, because it would generate a new value or fail.
+	// Leave out the fields that were removed from the live objects, so that lookups still find their values from
+	// k. A chart that found them missing would generate a new value or fail.
 	present := slices.DeleteFunc(slices.Clone(fields), func(f render.Field) bool { return f.Value == nil })
 	next, _, err := r.asUpgrade(ctx, k, render.WithFields(k.Set, present))
 	if err != nil {

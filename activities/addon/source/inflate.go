@@ -22,8 +22,8 @@ type inflater struct {
 	*pipeline
 	renderer Renderer
 	hash     func([]byte) string
-	// known holds the outputs of earlier renders, by the digest of their inputs. Reusing one preserves its
-	// random values; a new render on every reconcile would rotate passwords.
+	// known holds the outputs of earlier renders, by the digest of their inputs. Reusing an output preserves its
+	// random values. Without it, every reconcile would render the chart again and rotate passwords.
 	known map[string]string
 }
 
@@ -88,7 +88,7 @@ func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.R
 	}
 	for i, text := range values {
 		file, err := render.HelmValues(text)
-		if err != nil { // the error may quote a secret
+		if err != nil { // the error is dropped because it may quote a secret
 			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)
 		}
 		req.Values = render.Merge(req.Values, file)

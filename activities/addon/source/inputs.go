@@ -39,13 +39,13 @@ type inputs struct {
 	credentials  *fetch.Credentials
 	access       git.Access
 	capabilities render.Capabilities
-	// partial describes the API groups that are missing from capabilities.
+	// partial describes the API groups whose discovery failed, and which the capabilities therefore lack.
 	partial string
 	// secrets are the values to mask.
 	secrets [][]byte
 
-	// skip is set only for offline renders, where a missing object is not an error. It reports a missing source
-	// of values or variables.
+	// skip is set only for offline renders, where a missing Secret or ConfigMap is not an error. It is called to
+	// warn about each missing source of values or variables.
 	skip func(field, kind, name string)
 	// incomplete is set if a source of variables was skipped.
 	incomplete bool
@@ -87,9 +87,9 @@ func isMissing(err error) bool {
 // not exist, the error is a missingError with the given remedy.
 type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error)
 
-// read loads the Secrets and ConfigMaps that a refers to. It continues after an error, so the returned inputs
-// are never nil and hold every secret that could be read. It returns a missingError only if no other error
-// occurred.
+// read loads the Secrets and ConfigMaps that the Addon refers to. It continues after an error, so the returned
+// inputs are never nil and hold every secret that could be read. If there are several errors, any other kind takes
+// precedence over a missingError.
 func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
 	in := &inputs{}
 	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.readData))
@@ -138,8 +138,9 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 	if err == nil && !found {
 		err = &missingError{fmt.Sprintf("%s has no key %s", what, t.ref.Key), createOrSkip}
 	}
-	// If the reference has a namespace, the add-on's own folder may define the missing object.
-	// pipeline.valuesFrom checks that after the build, and reports the error otherwise.
+	// If the reference has a namespace, a missing object is not an error yet, because the add-on's own folder of
+	// manifests may define it. pipeline.valuesFrom looks there after the folder is built, and reports the error if
+	// the object is still missing.
 	if tolerated := t.ref.Optional || t.ref.Namespace != "" || in.skip != nil; err != nil && (!tolerated || !isMissing(err)) {
 		return err
 	}

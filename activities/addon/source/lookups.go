@@ -60,7 +60,8 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	return v.results[q], nil
 }
 
-// assume merges the assumed objects that q selects into live, and appends those that live lacks.
+// assume overlays the objects in v.assumed that match the lookup q on the live objects. Each is merged into its
+// live counterpart, or appended if it has none.
 func (v *view) assume(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
 	for _, o := range v.assumed {
 		if !selects(q, o.ID()) {
@@ -97,7 +98,8 @@ func (v *view) record(ctx context.Context, out *kept.Render, answers []render.An
 	return nil
 }
 
-// unchanged reports whether the objects that v.base looked up, other than the add-on's own, are still the same.
+// unchanged repeats the lookups of the earlier render v.base, and reports whether their results are still the
+// same. It ignores the add-on's own objects.
 func (v *view) unchanged(ctx context.Context) (bool, error) {
 	for _, before := range v.base.Answers {
 		live, err := v.Cluster.Lookup(ctx, before.Question)
@@ -143,7 +145,8 @@ func (v *view) partition(q render.Question, result map[string]any) (own, others 
 	return own, others
 }
 
-// resultOf assembles a lookup result. list supplies the fields of a list other than its items.
+// resultOf builds the result of the lookup q from the given objects. If q names no object, the result is a
+// Kubernetes list, whose fields other than items are copied from the second argument.
 func resultOf(q render.Question, list map[string]any, objects []*unstructured.Unstructured) map[string]any {
 	switch {
 	case len(objects) == 0 && (q.Name != "" || list == nil):

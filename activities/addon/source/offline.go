@@ -45,8 +45,8 @@ type Offline struct {
 	AgeKeys []byte
 	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
 	ShowSecrets bool
-	// Lenient reports invalid objects as a warning instead of an error, provided that the chart's output is
-	// printed unmodified.
+	// Lenient turns the error for an invalid object in a chart's output into a warning. It has no effect if the
+	// output must be patched, extended or masked, because that requires parsed objects.
 	Lenient bool
 }
 
@@ -187,8 +187,8 @@ func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 	return nil
 }
 
-// maskSecrets masks the given secrets everywhere. It also masks every value in a Secret, because short secrets
-// cannot be recognized by their text.
+// maskSecrets masks the given secret values wherever they occur. It also masks all data of Secret objects, because
+// a very short value cannot be found by searching for its text.
 func (o *Output) maskSecrets(secrets mask.Mask) {
 	o.verbatim = nil
 	for _, object := range objectsAndHooks(o.Set) {

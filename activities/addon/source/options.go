@@ -49,7 +49,7 @@ func (r *rendering) contentHash() string { return r.contentHashWith(&r.spec, r.a
 func (r *rendering) contentHashWith(spec *addons.AddonSpec, additions string) string {
 	id := fmt.Appendf(nil, "chart %s createNamespace=%t skipHooks=%t", r.inputDigest, spec.CreateNamespace, spec.SkipHooks)
 	if len(spec.Patches) > 0 {
-		patches, _ := json.Marshal(spec.Patches) // strings cannot fail
+		patches, _ := json.Marshal(spec.Patches) // patches hold only strings, so encoding cannot fail
 		id = append(id, patches...)
 	}
 	if spec.CRDs != "" && spec.CRDs != addons.CRDsApply {
@@ -119,8 +119,8 @@ func (r *rendering) checkStandIns(set manifest.Set) error {
 	return fmt.Errorf("%s in %s: %w", o.ID(), o.Source, kind.Err(origin))
 }
 
-// outputOf returns the chart's raw output that k was built from. exact is false if an earlier version of
-// Fairlead stored only the patched form.
+// outputOf returns the chart's raw output that k was built from. It returns exact=false if the raw output cannot
+// be recovered, because an earlier version of Fairlead stored only the patched form.
 func (r *rendering) outputOf(k kept.Render) (_ manifest.Set, exact bool, err error) {
 	if k.Unpatched != nil {
 		set, err := manifest.Decode(k.Unpatched)
@@ -157,8 +157,9 @@ func removeMetadata(o manifest.Object, field string, keys ...string) {
 	}
 }
 
-// withStringData makes the Secrets in stored addressable by the same paths as those in shape. For each key that
-// shape has in stringData, it copies the value in stored from data to stringData. It does not modify its
+// withStringData lets the Secrets of a stored render be compared, path by path, with those of a new chart output
+// (the parameter shape). A stored render may have stringData folded into data. So for each stringData key in the
+// new output, withStringData copies the stored value from data back to stringData. It does not modify its
 // arguments.
 func withStringData(stored, shape manifest.Set) manifest.Set {
 	plain := map[manifest.ID]map[string]any{}

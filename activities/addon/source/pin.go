@@ -12,12 +12,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Content returns bytes for the caller to hash. They change whenever a commit to repository could change the
-// objects that spec renders. Content builds the folder without a cluster, decryption keys or the network, so it
-// fails for a kustomization with remote resources or helmCharts.
+// Content returns a fingerprint of the add-on's files in the repository, for the caller to hash. It changes with
+// every commit that could change the add-on's rendered objects. Content builds the folder without a cluster,
+// decryption keys or the network, so it fails for a kustomization with remote resources or helmCharts.
 //
-// A GitSync derives the Addon's pinned commit from these bytes, so the result for an existing spec must stay
-// the same across Fairlead releases.
+// A GitSync uses the fingerprint to decide which commit to pin an Addon to, so the result for an existing spec
+// must stay the same across Fairlead releases.
 func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (content []byte, _ error) {
 	chartDir, dir, err := layout(spec.Source, repository)
 	if err != nil {

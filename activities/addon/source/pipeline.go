@@ -23,7 +23,8 @@ import (
 )
 
 // pipeline runs the stages that Sources.Render and Offline.Render share: fetch, decrypt, build, substitute and
-// merge values. The caller then renders the chart, and calls pipelineOutput.patch. Content runs only the build.
+// merge values. The caller then renders the chart, and calls pipelineOutput.patch. The Content function also uses
+// a pipeline, but runs only the build stage.
 type pipeline struct {
 	pipelineOutput
 
@@ -34,8 +35,8 @@ type pipeline struct {
 	fetcher *charts.Fetcher
 	remote  folder.Remote
 	helm    *inflater
-	// redact allows a run without any decryption key. It is then called for each encrypted file, whose values
-	// become placeholders. If redact is nil, a key is required.
+	// redact, if set, allows a run without any decryption key. In such a run, the values of each encrypted file
+	// become placeholders, and redact is called with the file. If redact is nil, a key is required.
 	redact func(name string, ciphertext []byte)
 	// substituted counts the bytes that variables have added.
 	substituted int
@@ -233,8 +234,9 @@ func (p *pipelineOutput) warn(format string, args ...any) {
 	}
 }
 
-// combine adds the folder's objects to set, a chart's output that may be empty. If spec.namespaceMetadata is
-// set, it also ensures that set has the add-on's Namespace, with that metadata.
+// combine adds the folder's objects to the given set, which is the chart's output, or empty if there is no chart.
+// If spec.namespaceMetadata is set, it also ensures that the result has the add-on's Namespace, with that
+// metadata.
 func (p *pipelineOutput) combine(set manifest.Set) manifest.Set {
 	set.Objects = slices.Clone(set.Objects)
 	for _, o := range p.folder.Objects {

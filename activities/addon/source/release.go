@@ -27,7 +27,7 @@ type helmStorage interface {
 type helmRecord struct {
 	revision int
 	set      manifest.Set
-	// clusterUnchanged is true if Helm deployed the chart version and values that the add-on specifies.
+	// sameInputs is true if Helm deployed the chart version and values that the add-on specifies.
 	sameInputs bool
 }
 
@@ -35,9 +35,10 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 	return kept.Release{Name: r.req.Release, Namespace: r.req.Namespace, Revision: revision, Upgrade: upgrade}
 }
 
-// firstRender calls nextRelease. If the release defines APIs, it then refreshes API discovery, and renders
-// again if the cache was wrong about which of them are served. All later renders reuse the first render's view
-// of those APIs, so that view must be current.
+// firstRender renders a release that has no stored render yet, using nextRelease. If the release defines APIs,
+// such as CRDs, this render records which of them the cluster serves, and all later renders reuse that record. The
+// record must not come from a stale discovery cache, so firstRender then refreshes the cache, and renders again if
+// the cache was wrong about those APIs.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
 	cache, cached := r.Cluster.(interface{ Refresh() })
@@ -71,7 +72,9 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 		return r.upgrade(ctx, next)
 	case !status.Adopted || slices.ContainsFunc(known, r.appliedUnderOtherName):
 		return r.install(ctx)
-	case status.AppliedHash == r.contentHash(): // the stored render was lost; an install would reset passwords
+	case status.AppliedHash == r.contentHash():
+		// This content is already applied, but its stored render was lost. Render the current revision as an
+		// upgrade, because an install would reset passwords.
 		return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1), true), known)
 	}
 	return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1)+1, true), known)
@@ -83,8 +86,9 @@ func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 		(k.Release.Name != r.req.Release || k.Release.Namespace != r.req.Namespace)
 }
 
-// install renders revision 1. If the release's Secrets already exist, because its Addon was
-// recreated or Helm's record deleted, it renders an upgrade so that the chart preserves them.
+// install renders revision 1. The release's Secrets may already exist, for example if the Addon was recreated or
+// Helm's release record was deleted. In that case install renders an upgrade instead, so that the chart preserves
+// them.
 func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	out, err := r.renderOnce(ctx, r.release(1, false), kept.Render{})
 	if err != nil || r.addon.Status.Sync != nil { // a failed install is retried as an install
@@ -130,7 +134,7 @@ func (r *rendering) helmRecord(ctx context.Context) (helmRecord, error) {
 	return helmRecord{revision: last.Version, set: set, sameInputs: r.deployedBy(last)}, nil
 }
 
-// deployedBy reports whether last has the wanted chart version and values.
+// deployedBy reports whether the given Helm release has the chart version and values that the add-on specifies.
 func (r *rendering) deployedBy(last *release.Release) bool {
 	version, err := render.ArchiveVersion(r.chart.Archive)
 	if err != nil || last.Chart == nil || last.Chart.Metadata == nil || last.Chart.Metadata.Version != version {
@@ -141,7 +145,7 @@ func (r *rendering) deployedBy(last *release.Release) bool {
 	return bytes.Equal(theirs, ours)
 }
 
-// running reports whether one of objects exists as part of this release. Objects that survive
+// running reports whether any of the objects exists in the cluster as part of this release. Objects that survive
 // an uninstall do not count.
 func (r *rendering) running(ctx context.Context, objects []manifest.Object) (bool, error) {
 	view := r.newView(kept.Render{})

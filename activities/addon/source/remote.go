@@ -22,8 +22,8 @@ const maxRedirects = 10
 type remote struct {
 	hosts []string
 	git   *git.Reader
-	// ownRepo is the URL of the add-on's own repository, and access holds its credentials. They are sent only
-	// to the origin of ownRepo.
+	// ownRepo is the URL of the add-on's own repository, and access holds its credentials. The credentials are
+	// used only for repositories with the same scheme, host and port.
 	ownRepo string
 	access  git.Access
 }

@@ -14,10 +14,12 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// rerender renders the release of base again, preserving its revision and random values. A value counts as
-// random if two renders disagree on it. Random values may depend on each other, so if one cannot be preserved
-// with certainty, the render is marked Uncertain and all are regenerated. The exception is a value that the
-// chart reads back with lookup, which is preserved.
+// rerender renders a release again, preserving the revision and random values of its earlier render, base. A value
+// counts as random if two renders of the same inputs disagree on it.
+//
+// Random values may depend on each other. So if any one of them cannot safely be preserved, all are regenerated,
+// and the result's Uncertain field names the unsafe ones. A value that the chart reads back with lookup is
+// preserved even then.
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
@@ -127,8 +129,9 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
 
-// withChecksums returns carried, the new output with the stored random values. If its Secrets or ConfigMaps
-// differ from the stored ones, its checksum annotations are taken from the new render instead. Pods then
+// withChecksums updates the checksum annotations in the parameter carried, which is the new output with the stored
+// random values copied in. A checksum of random data counts as random, so it was copied too. If any Secret or
+// ConfigMap differs from the stored output, the checksums are taken from the new render instead, so that pods
 // restart as they would after `helm upgrade`.
 func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) manifest.Set {
 	if reflect.DeepEqual(configData(c.stored), configData(carried)) {
@@ -149,8 +152,9 @@ func configData(set manifest.Set) map[manifest.ID]any {
 	return out
 }
 
-// readBack renders an upgrade over the stored objects. It returns that output, and the paths in random whose
-// values the chart reads back instead of regenerating. It returns no paths if the upgrade fails to render.
+// readBack finds out which of the given random values the chart reads back with lookup instead of regenerating. It
+// simulates an upgrade of a cluster that holds the stored objects, and returns the upgrade's output and the paths
+// of those values. It returns no paths if the upgrade fails to render.
 func (c *carrier) readBack(ctx context.Context, random []render.Path) (manifest.Set, []render.Path) {
 	_, first, err := c.asUpgrade(ctx, c.base, c.base.Set)
 	if err != nil || waitForNextSecond(ctx) != nil {
@@ -166,7 +170,8 @@ func (c *carrier) readBack(ctx context.Context, random []render.Path) (manifest.
 	})
 }
 
-// withoutPaths returns the paths that neither equal, contain nor lie below any of others.
+// withoutPaths returns the paths that do not overlap any path in the second list. Two paths overlap if they are
+// equal, or if one is a prefix of the other.
 func withoutPaths(paths, others []render.Path) []render.Path {
 	return slices.DeleteFunc(slices.Clone(paths), func(p render.Path) bool {
 		return slices.ContainsFunc(others, func(q render.Path) bool {
@@ -207,9 +212,9 @@ func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([
 	return render.Random(first.Set, second.Set)
 }
 
-// alignNames renames randomly named objects in place, so that first and second can be compared. Objects are
-// paired by template, kind and order. Each pair takes the name of its counterpart in stored or, if there is
-// none, the name that it has in first.
+// alignNames renames randomly named objects in place, so that the first and second render can be compared. Objects
+// are paired by template, kind and order. Each pair takes the name of its counterpart in the stored render or, if
+// there is none, its name in the first render.
 func alignNames(first, second, stored manifest.Set) {
 	old, other := unmatched(stored, first), unmatched(second, first)
 	for key, objects := range unmatched(first, second) {
@@ -224,7 +229,8 @@ func alignNames(first, second, stored manifest.Set) {
 	}
 }
 
-// unmatched returns the objects and hooks of set that other lacks, by template and kind.
+// unmatched returns the objects and hooks that are in the first set but not in the second, grouped by template and
+// kind.
 func unmatched(set, other manifest.Set) map[string][]manifest.Object {
 	shared := idsOf(other)
 	out := map[string][]manifest.Object{}

@@ -22,8 +22,9 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 		return Rendered{Render: known[i], Known: i}, nil
 	}
 	out, err := r.choose(ctx, known, record)
-	// Report regenerated values only if this release is already applied, because otherwise there are none to
-	// lose. The applied render is last in known.
+	// Report regenerated values only if the result would replace an applied render of the same release. Otherwise
+	// the cluster holds none of this release's random values, so none can be lost. The applied render is the last
+	// element of known.
 	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
 		out.Regenerates = out.Uncertain
 	}
@@ -41,7 +42,9 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 		if current && k.Content == r.contentHash() || err != nil {
 			return Rendered{Render: k, Known: i}, err
 		}
-		if base == nil || base.Uncertain != "" { // prefer a render whose random values are not awaiting approval
+		// Prefer a render whose Uncertain field is empty. Any other has regenerated its random values, and may
+		// still await approval.
+		if base == nil || base.Uncertain != "" {
 			base, unchanged = &known[i], current
 		}
 	}
@@ -83,8 +86,9 @@ func (r *rendering) applied(k kept.Render) bool {
 	return k.Content != "" && (s.AppliedHash == k.Content || s.Sync != nil && s.Sync.Hash == k.Content)
 }
 
-// sameRelease reports whether k is a render of the wanted release. Until the add-on is adopted, an unapplied
-// render counts only if Helm's release is still at the revision that the render was made for.
+// sameRelease reports whether k is a render of the wanted release. Before the add-on's first completed sync
+// (status.adopted), someone may still upgrade the release with Helm. During that time, an unapplied render counts
+// only if Helm's revision has not changed since the render was created.
 func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
 	return k.Input.Content == r.inputDigest && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }

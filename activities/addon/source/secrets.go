@@ -18,8 +18,8 @@ func maskable(secrets [][]byte) [][]byte {
 	return slices.DeleteFunc(slices.Clone(secrets), func(s []byte) bool { return len(s) < minSecretLength })
 }
 
-// secretsIn returns the strings to mask for a values file: its strings and numbers as templates print them, and
-// its lines, which errors quote.
+// secretsIn returns the strings to mask for a values file. These are its strings and numbers, formatted as
+// templates print them, and also its whole lines, because error messages may quote them.
 func secretsIn(text []byte) [][]byte {
 	var all [][]byte
 	add := func(s string) {
@@ -55,7 +55,7 @@ func walkLeaves(v any, add func(string)) {
 		add(strconv.FormatFloat(v, 'f', -1, 64))
 	case int64:
 		add(strconv.FormatInt(v, 10))
-		add(fmt.Sprint(float64(v))) // as printed when the chart is rendered with floats only
+		add(fmt.Sprint(float64(v))) // Helm may decode an integer as a float64, which prints as 1e+06
 	case json.Number:
 		add(v.String())
 	}

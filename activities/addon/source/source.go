@@ -72,30 +72,32 @@ type Rendered struct {
 	Secrets [][]byte
 	// Warning is a message for the user, or empty.
 	Warning string
-	// Partial describes unavailable API groups that the chart may depend on, so that Set may be
-	// incomplete.
+	// Partial describes the unavailable API groups that the chart may depend on. If it is not empty, Set may lack
+	// objects.
 	Partial string
 	// Unread lists the parts of a folder that may hold manifests and were not read.
 	Unread string
 	// Regenerates names the random values of the running release that applying this render would regenerate. It
 	// is a copy of Render.Uncertain, and is empty once the render has been applied.
 	Regenerates string
-	// Known is the index, among the known renders passed to Sources.Render, of the one that was reused, or -1.
-	// A reused render of a folder retains its original commit, because later commits changed only other files.
+	// Known is the index of the reused render among the stored renders passed to Sources.Render, or -1 if none was
+	// reused. A reused render of a folder still reports its original commit, because later commits changed only
+	// other files.
 	Known int
 }
 
-// MaskReplaced adds the secrets of known to r.Secrets, because a plan shows the values that it replaces.
+// MaskReplaced adds the secrets of earlier renders to r.Secrets. They must be masked too, because a plan shows the
+// old values next to the new ones.
 func (r *Rendered) MaskReplaced(known []kept.Render) {
 	for _, k := range known {
 		r.Secrets = append(r.Secrets, k.Set.Sensitive...)
 	}
 }
 
-// Render renders the source of a. known holds the add-on's stored renders, with the applied one last. Their
-// random values are preserved while the chart, values, release name, namespace and spec.helmVersion are
-// unchanged; Rendered.Regenerates reports when a change in the cluster prevents that. Errors have secrets
-// redacted, and wrap fetch.ErrPermanent if the source must be changed.
+// Render renders the Addon's source. The parameter known holds the add-on's stored renders, with the applied one
+// last. Their random values are preserved while the chart, values, release name, namespace and spec.helmVersion
+// are unchanged. If a change in the cluster makes that impossible, Rendered.Regenerates names the values. Errors
+// have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
 	in, err := s.read(ctx, a)
 	if err == nil {
@@ -109,7 +111,7 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 	return Rendered{}, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets)
 }
 
-// Secrets returns the values to mask from the objects that a refers to, without rendering. A missing or
+// Secrets returns the values to mask from the Secrets that the Addon refers to, without rendering. A missing or
 // unusable object is not an error.
 func (s *Sources) Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error) {
 	in, err := s.read(ctx, a)

@@ -31,9 +31,9 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	return r.upgrade(ctx, next)
 }
 
-// lastKnown returns the latest stored state of the release's Secrets and ConfigMaps. In known, a pending render
-// comes before the applied one. A pending render contributes only the objects that it looked up in the cluster,
-// because its own objects were never applied.
+// lastKnown returns the latest stored state of the release's Secrets and ConfigMaps. The first render that has an
+// object wins, and the parameter known lists a pending render before the applied one. A pending render contributes
+// only the objects that it looked up in the cluster, because its own objects were never applied.
 func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
 	var out []manifest.Object
 	found := map[manifest.ID]bool{}
@@ -65,8 +65,8 @@ func lookedUpObjects(k kept.Render) []manifest.Object {
 	return out
 }
 
-// addStored completes live with the stored objects that q selects. It appends those that the cluster lacks, and
-// adds missing data keys to the others.
+// addStored fills gaps in the live result of the lookup q from r.stored. It appends the matching objects that the
+// cluster lacks. To an object that does exist, it adds any missing data keys.
 func (r *rendering) addStored(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
 	for _, o := range r.stored {
 		if !selects(q, o.ID()) {
