@@ -11,7 +11,7 @@ import (
 // AddonRelease is one revision in an add-on's release history.
 type AddonRelease struct {
 	Number int `json:"number"`
-	// Revision is the source revision: chart-version or a commit.
+	// Revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a git commit.
 	Revision string `json:"revision"`
 	// Description is what created the revision, such as "upgrade" or "rollback to 2".
 	Description string    `json:"description"`
@@ -20,11 +20,12 @@ type AddonRelease struct {
 	At          time.Time `json:"at"`
 }
 
-// AddonRollback describes the rollback that makes an add-on differ from its source.
+// AddonRollback describes a rollback of an add-on to an earlier release. After such a rollback, the add-on differs
+// from what its source specifies.
 type AddonRollback struct {
 	// Revision is the number of the restored release.
 	Revision int `json:"revision"`
-	// Automatic is true if spec.remediation started the rollback, because of Reason.
+	// Automatic is true if spec.remediation started the rollback. The Reason field then gives the cause.
 	Automatic bool   `json:"automatic"`
 	Reason    string `json:"reason"`
 }

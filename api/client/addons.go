@@ -78,7 +78,8 @@ type AddonDetails struct {
 	Risk string `json:"risk"`
 	// Releases has the revisions that a rollback can restore, the newest last.
 	Releases []AddonRelease `json:"releases"`
-	// Rollback is set from a rollback until the add-on's source changes or the add-on is synced again.
+	// Rollback is set when a rollback starts. It is cleared when the add-on's source changes or the add-on is
+	// synced again.
 	Rollback *AddonRollback `json:"rollback"`
 	// RollbackRequest is the revision of a requested rollback, or 0. It is set until the rollback succeeds or
 	// is canceled.
@@ -114,7 +115,7 @@ type AddonSync struct {
 	At       time.Time `json:"at"`
 	Outcome  string    `json:"outcome"`
 	Message  string    `json:"message"`
-	// Purpose is Heal, Rollback or Uninstall, or empty for a sync that applied the source.
+	// Purpose is Heal (a drift correction), Rollback or Uninstall. It is empty for a sync that applied the source.
 	Purpose string `json:"purpose,omitempty"`
 	// Commit, Author and Subject describe the git commit that caused the sync, if any.
 	Commit  string `json:"commit,omitempty"`

@@ -96,8 +96,8 @@ func (c *Client) Report(ctx context.Context, id string, report Report) error {
 	return nil
 }
 
-// ReportSession submits a result for the proxy that a session of this token uses. The default
-// target is that of the session's latest lease.
+// ReportSession submits a result for the proxy that a session is bound to. The session must belong to this
+// client's token. If report.Target is empty, the result applies to the target of the session's latest lease.
 func (c *Client) ReportSession(ctx context.Context, session string, report Report) error {
 	_, err := c.do(ctx, call{method: http.MethodPost, path: "/v1/sessions/" + url.PathEscape(session) + "/report", body: report.wire()})
 	if err != nil {

@@ -35,8 +35,8 @@ type call struct {
 	timeout time.Duration
 	// once disables retries.
 	once bool
-	// cancelGrace is how long an attempt ignores cancellation after it was sent, so that the client can receive
-	// a granted lease and release it.
+	// cancelGrace is the minimum time for which an attempt stays open, even if the caller cancels it. If the
+	// server grants a lease in that time, the client still receives the lease and can release it.
 	cancelGrace time.Duration
 }
 
@@ -113,8 +113,9 @@ func isTransient(err error, attempt int) bool {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	}
-	// The key may be held by an earlier attempt of this call, whose connection broke. The server frees the key
-	// when it notices the disconnect, so a retry can succeed.
+	// The server rejects an Idempotency-Key that another request is still using. That request may be an earlier
+	// attempt of this call, whose connection broke. The server frees the key when it notices the disconnect, so a
+	// retry can succeed.
 	return apiErr.Code == codeKeyInUse && attempt > 0
 }
 

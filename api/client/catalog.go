@@ -40,7 +40,8 @@ type HelmChart struct {
 	Version string `json:"version,omitempty"`
 }
 
-// GitFolder locates a folder. An empty Repo is the repository of the definition.
+// GitFolder locates a folder in a git repository. An empty Repo means the repository that holds the add-on's
+// definition file.
 type GitFolder struct {
 	Repo     string `json:"repo,omitempty"`
 	Path     string `json:"path,omitempty"`

@@ -12,8 +12,9 @@ import (
 const maxCooldown = 24 * time.Hour
 
 // StartCooldown starts or extends the cooldown of a proxy for cooldown.Target. The cooldown lasts until
-// cooldown.Until, but at least one second and at most 24 hours. If cooldown.Strikes is positive, the cooldown
-// is recorded as a ban and is followed by a trial lease. StartCooldown requires the operator scope.
+// cooldown.Until, but at least one second and at most 24 hours. If cooldown.Strikes is positive, the cooldown is
+// recorded as a ban, and the first lease after it is a trial that tests whether the ban is over. StartCooldown
+// requires the operator scope.
 func (c *Client) StartCooldown(ctx context.Context, namespace, name string, cooldown Cooldown) error {
 	body := struct {
 		Target  string `json:"target"`

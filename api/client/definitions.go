@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// gitTimeout is the timeout of a request for which the API fetches from and pushes to git.
+// gitTimeout is the timeout of requests that make the API server fetch from or push to a git repository.
 const gitTimeout = 75 * time.Second
 
 // Definition is the file in git that defines an add-on.

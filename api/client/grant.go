@@ -68,7 +68,8 @@ type Grant struct {
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Client is the name of the token that holds the lease. Only AcquireMany sets it.
 	Client string `json:"client,omitempty"`
-	// Budgeted is true if the grant counted against the target's budget. Only AcquireMany sets it.
+	// Budgeted is true if the target has a budget, a limit of leases per minute, which this lease counted against.
+	// Only AcquireMany sets it.
 	Budgeted bool `json:"budgeted,omitempty"`
 }
 

@@ -21,7 +21,7 @@ type Lease struct {
 	// renewerDone is closed when the renewal goroutine exits.
 	renewerDone chan struct{}
 	reports     *reporter
-	// closing is a semaphore that serializes calls of Close and guards released.
+	// closing is a semaphore that serializes calls of Close. It also guards the released field.
 	closing  chan struct{}
 	released bool
 

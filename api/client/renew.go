@@ -13,8 +13,8 @@ const (
 	// attemptsPerTTL limits one renewal attempt to TTL/attemptsPerTTL, so that a hung attempt leaves time for
 	// another.
 	attemptsPerTTL = 5
-	// maxMargin limits how much earlier a lease expires locally than on the server. The margin
-	// covers requests in flight.
+	// maxMargin is the upper limit of the safety margin. The client treats a lease as expired slightly before the
+	// server does, so that requests in flight have time to finish.
 	maxMargin = 2 * time.Second
 )
 
@@ -98,8 +98,8 @@ func (l *Lease) renewOnce() error {
 	return err
 }
 
-// checkActive returns an error if the lease has ended. It checks the clock too, because a suspended process may
-// resume before the renewal goroutine notices.
+// checkActive returns an error if the lease has ended. It also compares the expiry with the clock: after the
+// process was suspended, the lease may have expired without the renewal goroutine having noticed yet.
 func (l *Lease) checkActive() error {
 	if err := l.Err(); err != nil {
 		return err

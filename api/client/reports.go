@@ -26,8 +26,9 @@ type reporter struct {
 
 	mu      sync.Mutex
 	targets map[string]*targetState
-	// trialDecided is set once a result was reported for the lease's own target. That report decides a trial,
-	// so later OK results need not be sent.
+	// trialDecided is set once a result was reported for the lease's own target. On a trial lease, which is the
+	// first lease after a ban's cooldown, that report tells the API whether the ban is over. Later OK results then
+	// need not be sent.
 	trialDecided bool
 	closed       bool
 }

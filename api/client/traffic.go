@@ -46,8 +46,9 @@ type TrafficCounts struct {
 	LatencyMillis float64 `json:"latencyMillis"`
 }
 
-// SuccessRate returns the fraction of requests that succeeded. known is false if there were no requests. It is
-// also false if all of them are failures from lease reports, because most clients do not report successes.
+// SuccessRate returns the fraction of requests that succeeded. The second result is false if there were no
+// requests, or if the only requests are failures that clients reported on their leases. Most clients do not report
+// successes, so a rate of 0 would be misleading.
 func (c TrafficCounts) SuccessRate() (rate float64, known bool) {
 	if c.Succeeded == 0 && c.Requests == c.Reported {
 		return 0, false

@@ -31,10 +31,10 @@ type transport struct {
 	base  *http.Transport
 }
 
-// Transport returns a copy of base, or of http.DefaultTransport if nil, that uses the leased
-// proxy. It reports bans, rate limits, successful trials and an unreachable proxy in the
-// background. Once the lease is over, new requests fail with its error; use Lease.Context to
-// also cancel those in progress.
+// Transport returns a copy of base that sends requests through the leased proxy. If base is nil, it copies
+// http.DefaultTransport. The transport reports bans, rate limits and an unreachable proxy to the API in the
+// background. It reports a success only on a trial lease (see Grant.Trial). Once the lease is over, new requests
+// fail with Lease.Err; use Lease.Context to also cancel requests in progress.
 func (l *Lease) Transport(base *http.Transport) http.RoundTripper {
 	if base == nil {
 		base, _ = http.DefaultTransport.(*http.Transport)
@@ -81,7 +81,8 @@ func (t *transport) observe(req *http.Request, resp *http.Response) {
 	case "":
 		return
 	case OK:
-		// Report a success only on a trial lease, and only for that lease's target.
+		// A success matters only on a trial lease, where it clears the proxy's ban. If the lease has a target, a
+		// response from another host says nothing about that ban.
 		if own := t.lease.host(); !t.lease.grant.Trial || own != "" && own != report.Target {
 			return
 		}

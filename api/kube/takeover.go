@@ -25,7 +25,8 @@ const (
 type Takeover struct {
 	// ClusterID is the other cluster's ID, with which the instances are labeled.
 	ClusterID string `json:"clusterID"`
-	// By is this cluster's Identity, so that a copy of the annotation has no effect elsewhere.
+	// By is the Identity of the cluster that took over. Any other cluster ignores the annotation, so a copy of it
+	// has no effect there.
 	By string `json:"by"`
 	// Finished is when the restore finished, or zero while it is in progress.
 	Finished time.Time `json:"finished,omitzero"`
@@ -51,8 +52,9 @@ func ClusterID(ctx context.Context, r client.Reader) (string, Takeover, error) {
 	return t.ClusterID, t, nil
 }
 
-// TakeOver records a Takeover that makes id this cluster's ID. Pass a zero finished while the restore is in
-// progress. Running workers adopt the ID within seconds, unless they were started with --cluster-id.
+// TakeOver records a Takeover, which sets this cluster's ID to id. The finished parameter is when the restore
+// finished; pass the zero time while it is in progress. Running workers adopt the ID within seconds, unless they
+// were started with --cluster-id.
 func TakeOver(ctx context.Context, c client.Client, id string, finished time.Time) error {
 	own, err := Identity(ctx, c)
 	if err != nil {

@@ -8,9 +8,10 @@ import (
 	"time"
 )
 
-// Acquire leases matching proxies in the order of req.Strategy. If too few are free, it waits up to req.Wait
-// and then returns a *NoMatchError. An exhausted quota or budget yields a *QuotaError or *BudgetError. A
-// canceled request holds no slot.
+// Acquire leases matching proxies in the order of req.Strategy. If too few are free, it waits up to req.Wait and
+// then returns a *NoMatchError. It returns a *QuotaError if the client has reached one of its limits, and a
+// *BudgetError if the target has reached its limit of leases per minute. If ctx is canceled, the request's grant
+// is undone, unless another request with the same idempotency key received that grant too.
 func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return Grant{}, fmt.Errorf("acquire a lease: %w", err)

@@ -27,7 +27,8 @@ type Proxy struct {
 	Username   string            `json:"username,omitempty"`
 	Password   string            `json:"password,omitempty"` // #nosec G117 -- test data
 
-	// Trial makes every lease on this proxy a trial lease.
+	// Trial sets "trial": true on every lease of this proxy, as the real API does on the first lease after a ban's
+	// cooldown.
 	Trial bool `json:"-"`
 	// Unhealthy and Draining prevent new leases and appear in renewals.
 	Unhealthy bool `json:"-"`

@@ -10,8 +10,8 @@ import (
 )
 
 // annotationRequester holds a digest of the replace annotation's value, followed by the requester's name. The
-// digest ties the name to one request, so that a later request made with kubectl annotate is not attributed to
-// the same name.
+// digest ties the name to one request. If someone later changes only the replace annotation, as with kubectl
+// annotate, the digest stops matching and the stored name is ignored.
 const annotationRequester = "crawl.example.com/replace-requester"
 
 // Requester returns who made the latest request: the name passed to AskAs, or else

@@ -14,13 +14,16 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// keySpecHash is a key in the LoginCopy Secret. Its value identifies the instance that accepts the saved login.
+// keySpecHash is a key in the Secret that SaveLogin writes. Its value is the spec hash of the instance that
+// accepts the saved user name and password.
 const keySpecHash = "specHash"
 
-// ForInstance returns the credentials that the running instance of p accepts, or nil if it requires none. They
-// differ from the result of ForProxy after authSecretRef or its Secret has changed, until the instance is
-// replaced. If the previous credentials were not saved, ForInstance returns the new ones; the caller can detect
-// this because their Version differs from status.credentialsVersion.
+// ForInstance returns the credentials that the running instance of p accepts, or nil if it requires none.
+//
+// An instance accepts the credentials that it was created with. After authSecretRef or its Secret changes,
+// ForProxy returns the new credentials, while ForInstance returns the copy that SaveLogin stored, until the
+// instance is replaced. If there is no such copy, ForInstance returns the new credentials. The caller can detect
+// that case because their Version differs from status.credentialsVersion.
 func ForInstance(ctx context.Context, r client.Reader, p *crawl.Proxy) (*Credentials, error) {
 	desired, err := ForProxy(ctx, r, p)
 	version := p.Status.CredentialsVersion

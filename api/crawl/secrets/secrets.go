@@ -19,7 +19,7 @@ import (
 // ErrUnusable is wrapped by errors that persist until the Secret or the Proxy is changed.
 var ErrUnusable = errors.New("secret cannot be used")
 
-// ErrCredentials is the ErrUnusable for the Secret in authSecretRef.
+// ErrCredentials is wrapped by errors about the Secret that authSecretRef names. It wraps ErrUnusable.
 var ErrCredentials = fmt.Errorf("credentials of the proxy: %w", ErrUnusable)
 
 // CAKey is the key that holds the CA certificates in the healthCheck.caSecretRef Secret.
@@ -49,7 +49,8 @@ func CA(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, error) {
 	return readValue(ctx, r, p.Namespace, h.CASecretRef.Name, CAKey)
 }
 
-// Versions returns the resourceVersion of each usable Secret that p references, by name, for Proxy.Inputs.
+// Versions maps the name of each Secret that p references to its resourceVersion. It omits Secrets that are
+// missing or lack the label. The result is the argument of Proxy.Inputs.
 func Versions(ctx context.Context, r client.Reader, p *crawl.Proxy) (map[string]string, error) {
 	versions := map[string]string{}
 	for _, name := range p.SecretNames() {
@@ -73,7 +74,7 @@ func readValue(ctx context.Context, r client.Reader, namespace, name, k string) 
 	return valueOf(s, k, ErrUnusable)
 }
 
-// read returns a Secret. If the Secret is missing or lacks the label, the error wraps sentinel.
+// read returns a Secret. If the Secret is missing or lacks the label, the error wraps the sentinel parameter.
 func read(ctx context.Context, r client.Reader, namespace, name string, sentinel error) (*corev1.Secret, error) {
 	var s corev1.Secret
 	err := r.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, &s)

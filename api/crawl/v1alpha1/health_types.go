@@ -59,8 +59,9 @@ type HealthCheck struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) > duration('0s')",message="healthCheck.slowAfter must be positive and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	SlowAfter *metav1.Duration `json:"slowAfter,omitempty"`
-	// startupGracePeriod is how long unanswered probes do not count as failures after a new instance gets its
-	// address. It ends early when a probe passes. Defaults to 5m for virtual machines, and otherwise to 0s.
+	// startupGracePeriod is the time that a new instance has to start, counted from when it gets its address.
+	// During this time, unanswered probes do not count as failures. It ends early when a probe passes. Defaults to
+	// 5m for virtual machines, and otherwise to 0s.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) <= duration('24h')",message="healthCheck.startupGracePeriod must be between 0s and 24h and use the units h, m, s or ms (days are not supported)"

@@ -44,7 +44,9 @@ func (p *Proxy) Inputs(secretVersions map[string]string) string {
 		Annotations: map[string]string{},
 		Secrets:     map[string]string{},
 	}
-	// A Proxy restored from a backup must hash differently, so that its restored status does not look current.
+	// The origin annotation records the original UID, so a mismatch means that p was restored from a backup. Such
+	// a copy must hash differently from the original. Otherwise its restored status.observedInputs would match,
+	// and the copy would look already reconciled.
 	if origin := p.Annotations[AnnotationOrigin]; origin != "" && !strings.Contains(origin, string(p.UID)) {
 		inputs.Copy = string(p.UID) + origin
 	}
@@ -65,7 +67,8 @@ func (p *Proxy) Inputs(secretVersions map[string]string) string {
 }
 
 // MaxReplaceValue is the length, in bytes, of the longest replace annotation that the status records verbatim.
-// The API does not write longer values. Package wire repeats the constant for workflows.
+// Fairlead's HTTP API never sets a longer value. Workflows cannot import this package, so package wire has a copy
+// of the constant.
 const MaxReplaceValue = 256
 
 // ReplaceAsked returns the value of the replace annotation in the form that status.observedReplace records. A
@@ -91,8 +94,9 @@ func (p *Proxy) Paused() bool { return p.Annotations[AnnotationPaused] == "true"
 // SkipsCleanup reports whether deleting p abandons its instances instead of deleting them.
 func (p *Proxy) SkipsCleanup() bool { return p.Annotations[AnnotationSkipCleanup] == "true" }
 
-// Released reports whether p is being deleted and Fairlead has nothing left to clean up. A Foreign proxy is not
-// released even without Fairlead's finalizer, because its instance may still exist.
+// Released reports whether p is being deleted and Fairlead has nothing left to clean up. It returns false if
+// another controller wrote the status (see Foreign). Such a Proxy may lack Fairlead's finalizer while its instance
+// still exists.
 func (p *Proxy) Released() bool {
 	return !p.DeletionTimestamp.IsZero() && !slices.Contains(p.Finalizers, Finalizer) && !p.Foreign()
 }
@@ -142,8 +146,9 @@ func (p *Proxy) Foreign() bool {
 	return p.Status.Sequence == 0 && len(p.Status.Instances) == 0 && p.Status.ProviderID != ""
 }
 
-// Current returns the entry of status.instances with the highest incarnation, or nil if there are no entries.
-// The instance may not be running yet, or may be in the process of being deleted.
+// Current returns the newest entry of status.instances, which is the one with the highest incarnation number. It
+// returns nil if there are no entries. The instance may not be running yet, or may be in the process of being
+// deleted.
 func (s *ProxyStatus) Current() *InstanceRecord {
 	var newest *InstanceRecord
 	for i := range s.Instances {

@@ -33,8 +33,9 @@ func (p *Proxy) Retired() bool { return p.Annotations[AnnotationRetiredAt] != ""
 // Bulk reports whether p is an External member of a pool with a long proxy list. See LabelBulk.
 func (p *Proxy) Bulk() bool { return p.Labels[LabelBulk] == "true" && p.Spec.Mode == ModeExternal }
 
-// Deferred reports whether p is a bulk member whose workflow has not written a status yet. Only the starter may
-// start that workflow, because the starter limits how many start at a time.
+// Deferred reports whether p is a bulk member whose workflow has not written a status yet. Such a workflow may
+// still be waiting to start, because the starter (the component that watches Proxies and starts their workflows)
+// limits how many start at a time. Other components must not start it, or they would bypass that limit.
 func (p *Proxy) Deferred() bool { return p.Bulk() && p.Status.Sequence == 0 }
 
 // Released reports whether p is being deleted and only other controllers' finalizers remain.
@@ -70,8 +71,8 @@ func (p *ProxyPool) MemberAttributes() map[string]string {
 	return attributes
 }
 
-// Inputs hashes the cluster state that a reconcile of p depends on. secretVersion joins the
-// resourceVersions of the Secrets that the pool reads, and is "" if there is none.
+// Inputs hashes the cluster state that a reconcile of p depends on. The secretVersion parameter holds the joined
+// resourceVersions of the Secrets that the pool reads, or "" if it reads none.
 func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 	states := make([]string, len(members))
 	for i := range members {
@@ -80,7 +81,8 @@ func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 		if m.Stalled() {
 			states[i] += m.Status.Condition(ConditionReady).Reason
 		}
-		// An inconclusive probe stalls a rollout without changing the member's phase.
+		// A probe that counts as neither a success nor a failure leaves a new member's health Unknown. That stalls
+		// a rollout but does not change the member's phase, so the hash must include the reason.
 		if c := m.Status.Condition(ConditionHealthy); c != nil && c.Status == "Unknown" && c.Reason != "NotProbed" && m.Spec.Mode != ModeExternal {
 			states[i] += c.Reason
 		}

@@ -83,13 +83,14 @@ type ProxyStatus struct {
 	// +listType=atomic
 	// +optional
 	Recreations []metav1.Time `json:"recreations,omitempty"`
-	// unprovenInstances counts the consecutive instances, including the current one, that have not passed a
-	// probe. Automatic replacement stops at two. It stops at one in a pool that has no healthy member of the
-	// same revision.
+	// unprovenInstances counts the consecutive instances, including the current one, that have not passed a probe.
+	// Automatic replacement stops when the count reaches 2. For a pool member, it already stops at 1 if no member
+	// created from the same template is healthy.
 	// +optional
 	UnprovenInstances int32 `json:"unprovenInstances,omitempty"`
-	// messageHash identifies the content of the Provisioned condition's message, independent of its wording. It
-	// is empty if there is no message, or if the message is an error that was passed on verbatim.
+	// messageHash identifies the cause that the Provisioned condition's message describes, so that a reworded
+	// message does not count as a change. It is empty if there is no message, or if the message is an error that
+	// was passed on verbatim.
 	// +optional
 	MessageHash string `json:"messageHash,omitempty"`
 	// conditions are Provisioned, Healthy and Ready.
@@ -115,7 +116,8 @@ type InstanceRecord struct {
 	// hash is a hash of the instance's configuration.
 	// +optional
 	Hash string `json:"hash,omitempty"`
-	// insertNumber counts the failed insert operations of this incarnation.
+	// insertNumber counts the provider's operations to create this instance that finished with an error. It gives
+	// each retry a new request ID.
 	// +optional
 	InsertNumber int64 `json:"insertNumber,omitempty"`
 	// attemptUntil is the latest time at which a create call may still be running.
