@@ -87,7 +87,7 @@ func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	case last == w.last || last.PlanHash != w.approved.Plan:
 	case last.Outcome != client.SyncSucceeded:
 		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), sanitize(last.Message))
-	case a.Rollback != nil: // a rollback does not end in phase Synced
+	case a.Rollback != nil: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
 		return true, nil
 	}
 	return w.endedInPhase(a)

@@ -86,9 +86,13 @@ func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
 	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // `addon history` ends a truncated hash with "…"
 	switch {
 	case s.plan == "":
-		return pending, nil // name the hash, so that a retried request cannot approve a newer plan
+		// Send the hash explicitly. Without a hash, the API approves whichever plan is pending, so a retried
+		// request could approve a newer plan.
+		return pending, nil
 	case len(prefix) >= hashLength:
-		return prefix, nil // a full hash need not be pending: the API accepts one that it already approved
+		// Let the API check a full hash. Besides the pending plan, the API accepts a plan that was already
+		// approved and applied, so that the command can be repeated.
+		return prefix, nil
 	case pending == "":
 		return "", fmt.Errorf("add-on %s has no pending plan: it is %s", a.Name, describePhase(a))
 	case len(prefix) < minHash:

@@ -97,8 +97,8 @@ type outage struct {
 	reported bool
 }
 
-// shouldReport reports whether to print the outage now. It returns true only once: for the first retry whose
-// pause makes the outage last at least Quiet.
+// shouldReport reports whether to print the outage now. It returns true only once, as soon as the time since the
+// first failure plus the upcoming pause reaches the constant Quiet.
 func (o *outage) shouldReport(pause time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -112,8 +112,8 @@ func (o *outage) shouldReport(pause time.Duration) bool {
 	return true
 }
 
-// Needs validates positional arguments. missing holds the error message for each required argument, and most is
-// the maximum number of arguments, or 0 for no limit.
+// Needs validates positional arguments. The parameter most is the maximum number of arguments, or 0 for no limit.
+// The parameter missing has one error message for each required argument, to return if that argument is absent.
 func Needs(most int, missing ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {

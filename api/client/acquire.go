@@ -14,9 +14,10 @@ const (
 	maxWait = 60 * time.Second
 	// waitGrace is added to the wait to form the request timeout.
 	waitGrace = 10 * time.Second
-	// cancelGrace is the minimum time for which a lease request stays open, even if it is canceled. This lets
-	// the client receive an immediate grant and release it. A request that takes longer is queued on the
-	// server, which notices the disconnect and grants nothing.
+	// cancelGrace is the minimum time for which a lease request stays open, even if it is canceled. If the server
+	// grants a lease immediately, the client can then receive the lease and release it. A request that is still
+	// unanswered after this time is waiting in the server's queue. It is safe to disconnect then, because the
+	// server notices and grants nothing.
 	cancelGrace = time.Second
 	// releaseTimeout is the timeout for releasing leases that the caller no longer wants.
 	releaseTimeout = 3 * time.Second
@@ -28,7 +29,7 @@ const (
 type Request struct {
 	// Selector names attributes that the proxy must have.
 	Selector map[string]string
-	// Target is the host to crawl. Cooldowns and budgets apply per target.
+	// Target is the host to crawl. Proxy cooldowns and budgets (limits on leases per minute) apply per target.
 	Target string
 	// TTL is the lease duration; 0 uses the API's default. TTL and Wait are rounded up to whole
 	// seconds.
@@ -49,8 +50,8 @@ type Request struct {
 	Strategy Strategy
 	// Schemes limits the proxy to some of "http", "https" and "socks5". Empty allows all.
 	Schemes []string
-	// AnyOf names attributes that must have one of the listed values, and NoneOf attributes that
-	// must not. Both ignore letter case.
+	// AnyOf and NoneOf map attribute names to lists of values. Each attribute in AnyOf must have one of its listed
+	// values, and each attribute in NoneOf must have none of them. Both ignore letter case.
 	AnyOf, NoneOf map[string][]string
 }
 
@@ -89,8 +90,8 @@ func (c *Client) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	return leases[0], nil
 }
 
-// AcquireMany acquires between atLeast and count leases, or none. An atLeast of 0 requires all
-// of them.
+// AcquireMany acquires up to count leases. If it cannot acquire the minimum number, atLeast, it acquires none. An
+// atLeast of 0 sets the minimum to count.
 func (c *Client) AcquireMany(ctx context.Context, r Request, count, atLeast int) ([]*Lease, error) {
 	body := r.wire()
 	body.Count, body.AtLeast = count, atLeast
@@ -205,8 +206,9 @@ func grantsOf(r *reply, many bool) ([]Grant, error) {
 	return grants, nil
 }
 
-// confirmExpiry renews new leases if the client cannot estimate their expiry. That is the case if the API replayed an
-// earlier response, or if the request took longer than the renewal interval. It fails if ctx is canceled.
+// confirmExpiry renews newly granted leases whose expiry the client cannot estimate. The client counts a lease's
+// TTL from the time it sent the request. That estimate is unreliable if the API replayed an earlier response, or
+// if the request took longer than the renewal interval. confirmExpiry fails if ctx is canceled.
 func (c *Client) confirmExpiry(ctx context.Context, leases []*Lease, resp *reply) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

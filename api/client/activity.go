@@ -31,7 +31,7 @@ type Activity struct {
 	// Kind is Addon, GitSync, Proxy, ProxyPool or Provider.
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace,omitempty"`
-	// Name is empty if the entry summarizes Count proxies.
+	// Name is empty if the entry summarizes several proxies. Count is then the number of proxies.
 	Name  string `json:"name,omitempty"`
 	Count int    `json:"count,omitempty"`
 	// Pool is the ProxyPool that the proxies belong to.

@@ -17,7 +17,8 @@ import (
 // maxWho is the maximum length of an approver's name in the history, in bytes.
 const maxWho = 253
 
-// signaturePurpose starts every signed message. It separates approvals from the key's other uses.
+// signaturePurpose starts every signed message. The signing key has other uses, and this prefix prevents a hash
+// that was computed for one of them from passing as an approval's signature.
 const signaturePurpose = "fairlead add-on approval v1"
 
 // record is the value of the approved-by annotation. Anyone who may edit the Addon can write it, but only a
@@ -61,9 +62,10 @@ func (rec record) verified(a *addons.Addon, sign func([]byte) string) bool {
 	return rec.MAC != "" && hmac.Equal([]byte(rec.MAC), []byte(rec.sign(a, sign)))
 }
 
-// Approver returns who approved the sync that a.Spec requests, and whether a valid signature proves it. The
-// name comes from the approved-by annotation, if that refers to spec.approve. Otherwise it is the field manager
-// that wrote spec.approve. If spec.syncRequest triggered the sync, the name is always that field's manager.
+// Approver returns who approved the sync that a.Spec requests, and whether a valid signature proves it. If
+// spec.syncRequest triggered the sync, the name is the field manager that wrote spec.syncRequest. Otherwise the
+// name comes from the approved-by annotation. If that annotation is missing or refers to another plan, the name is
+// the field manager that wrote spec.approve.
 func Approver(a *addons.Addon, sign func([]byte) string) (who string, verified bool) {
 	if bySyncRequest(a) {
 		return lastManager(a, "f:syncRequest"), false
@@ -77,8 +79,8 @@ func Approver(a *addons.Addon, sign func([]byte) string) (who string, verified b
 	return lastManager(a, "f:approve"), false
 }
 
-// bySyncRequest reports whether spec.syncRequest triggered the sync. If so, the author of an older spec.approve
-// is not the approver.
+// bySyncRequest reports whether spec.syncRequest triggered the sync. In that case spec.approve may be left over
+// from an earlier plan, so whoever wrote spec.approve did not approve this sync.
 func bySyncRequest(a *addons.Addon) bool {
 	approvesPending := a.Status.Plan != nil && a.Status.Plan.Hash != "" && a.Status.Plan.Hash == a.Spec.Approve
 	return a.Spec.SyncRequest > a.Status.AppliedSyncRequest && !approvesPending

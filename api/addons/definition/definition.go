@@ -30,8 +30,9 @@ func (d *Definition) Addon() *addons.Addon {
 	}
 }
 
-// content is the schema of a definition file. It has the fields of AddonSpec, except that helm and git replace
-// source, values is a map, and unsupportedFields are rejected.
+// content is the schema of a definition file. It has the fields of AddonSpec, with three differences: helm and git
+// are at the top level instead of under source; values is a map instead of YAML text; and the fields in
+// unsupportedFields are rejected.
 type content struct {
 	Name   string             `json:"name"`
 	Helm   *addons.HelmSource `json:"helm"`
@@ -73,7 +74,8 @@ func Parse(file string, data []byte) (*Definition, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if c.Helm != nil && c.Git == nil && slices.ContainsFunc(c.ValuesFiles, inRepository) {
-		c.Git = &addons.GitSource{} // the repository that holds the definition
+		// The values files need a git source. An empty one means the repository that holds the definition.
+		c.Git = &addons.GitSource{}
 	}
 	c.Source = addons.AddonSource{Helm: c.Helm, Git: c.Git}
 	if c.AddonSpec.Values, err = yamlOf(c.Values); err != nil {

@@ -163,8 +163,8 @@ func (p *problems) checkItems(field string, node *yaml3.Node, list []any, t refl
 	}
 }
 
-// entry returns the key and value nodes for name in a mapping. If the entry comes from a YAML merge, it returns
-// node for both.
+// entry returns the key and value nodes for name in a mapping. An entry that comes from a YAML merge (<<) has no
+// nodes in the mapping, so the mapping's own node is returned as both key and value.
 func entry(node *yaml3.Node, name string) (key, value *yaml3.Node) {
 	in := resolveAlias(node)
 	if in.Kind == yaml3.MappingNode {

@@ -32,7 +32,8 @@ func (p *problems) checkIndentation(data []byte) {
 	}
 }
 
-// checkUnicodeSpaces reports non-ASCII spaces that parse, but silently become part of a key or value.
+// checkUnicodeSpaces reports misplaced non-ASCII spaces that cause no syntax error. YAML silently treats them as
+// part of a key or value.
 func (p *problems) checkUnicodeSpaces(node *yaml3.Node) {
 	if node.Kind == yaml3.ScalarNode && node.Style == 0 && unicodeSpaceInScalar.MatchString(node.Value) {
 		p.items = append(p.items, problem{node.Line, unicodeSpaceMessage})

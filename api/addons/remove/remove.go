@@ -1,8 +1,8 @@
 // Package remove deletes an Addon, with or without uninstalling its objects.
 //
-// Setting the uninstall annotation and deleting are two writes. After a crash between them the
-// annotation remains, and the next deletion uninstalls. Repeat the request to finish, or run
-// kubectl annotate addon NAME rendimiento.ai/uninstall- to cancel.
+// An uninstall takes two writes: one sets the uninstall annotation, and one deletes the Addon. After a crash
+// between them the annotation remains, so a later kubectl delete of the Addon also deletes its objects. To finish
+// the uninstall, repeat the request. To cancel it, run "kubectl annotate addon NAME rendimiento.ai/uninstall-".
 package remove
 
 import (
@@ -113,9 +113,9 @@ func (r *removal) attempt(ctx context.Context) error {
 	if err := r.mark(ctx); err != nil {
 		return err
 	}
-	// The precondition limits the deletion to the resourceVersion that has the intended annotation. Another
-	// writer therefore cannot change whether this deletion uninstalls, and a delayed request cannot take effect
-	// after unmark.
+	// The precondition limits the deletion to the resourceVersion that has the intended annotation. Another writer
+	// therefore cannot change whether this deletion uninstalls. Also, a Delete request that is delayed in transit
+	// fails if unmark has removed the annotation by the time the request arrives.
 	version := r.addon.ResourceVersion
 	return r.client.Delete(ctx, &r.addon, client.Preconditions{UID: &r.uid, ResourceVersion: &version})
 }

@@ -11,7 +11,7 @@ func (a *Addon) Suspended() bool {
 	return a.Spec.Suspend || a.Annotations[AnnotationPaused] == "true"
 }
 
-// Uninstalls reports whether deleting a also deletes its objects.
+// Uninstalls reports whether deleting the Addon also deletes its objects.
 func (a *Addon) Uninstalls() bool { return a.Annotations[AnnotationUninstall] == "true" }
 
 // Release returns the name of the Helm release.
@@ -45,7 +45,7 @@ func (s *AddonSpec) RollbackAfter() time.Duration {
 // Ready reports whether the objects match the source and are healthy.
 func (s *AddonStatus) Ready() bool { return meta.IsStatusConditionTrue(s.Conditions, ConditionReady) }
 
-// ReadyForDependents reports whether add-ons that depend on a may be synced.
+// ReadyForDependents reports whether the add-ons that depend on this one may be synced.
 func (a *Addon) ReadyForDependents() bool {
 	return a.DeletionTimestamp.IsZero() && a.Status.Phase == PhaseSynced && a.Status.Ready() &&
 		a.Status.ObservedGeneration == a.Generation

@@ -186,8 +186,8 @@ type AddonSpec struct {
 	// creates and manages. The namespace is never deleted.
 	// +optional
 	NamespaceMetadata *Metadata `json:"namespaceMetadata,omitempty"`
-	// replacePolicy controls changes to immutable fields. Never blocks the sync; OnApproval
-	// deletes and recreates the object once the plan is approved.
+	// replacePolicy controls changes to immutable fields. With the policy Never, such a change blocks the sync.
+	// With OnApproval, the object is deleted and recreated once the plan is approved.
 	// +kubebuilder:default=Never
 	// +optional
 	ReplacePolicy ReplacePolicy `json:"replacePolicy,omitempty"`

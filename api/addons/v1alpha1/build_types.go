@@ -10,7 +10,8 @@ type Parameter struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +required
 	Name string `json:"name"`
-	// value is read as by helm --set, except that commas outside {a,b} need no escaping.
+	// value is parsed like a value of helm --set, except that commas need no escaping. Commas separate items only
+	// if the whole value is a list in braces, such as {a,b}.
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
 	Value string `json:"value,omitempty"`
@@ -19,8 +20,8 @@ type Parameter struct {
 	ForceString bool `json:"forceString,omitempty"`
 }
 
-// Directory selects the YAML and JSON manifests of a folder. Patterns match the path below the
-// folder, as in Argo CD: * also matches slashes, and {a,b} matches either.
+// Directory selects the YAML and JSON manifests of a folder. Patterns are matched against a file's path relative
+// to the folder. As in Argo CD, * also matches slashes, and {a,b} matches a or b.
 type Directory struct {
 	// recurse reads subfolders too.
 	// +optional
@@ -142,7 +143,7 @@ type Metadata struct {
 // Substitute holds the variables for Flux's ${VAR} substitution. Without any variable, nothing is
 // substituted.
 type Substitute struct {
-	// values maps variable names to values. They override the variables in from.
+	// values maps variable names to values. They override the variables that substitute.from reads.
 	// +optional
 	Values map[string]string `json:"values,omitempty"`
 	// from reads variables from Secrets and ConfigMaps. Later entries override earlier ones.
@@ -160,7 +161,7 @@ type Substitute struct {
 //
 // +kubebuilder:validation:XValidation:rule="has(self.secretRef) != has(self.configMapRef)",message="set exactly one of secretRef and configMapRef in each of substitute.from"
 type VariablesSource struct {
-	// secretRef names a Secret. Its values are masked.
+	// secretRef names a Secret. Its values are masked in plans, diffs, statuses, Events and logs.
 	// +optional
 	SecretRef *DataRef `json:"secretRef,omitempty"`
 	// configMapRef names a ConfigMap.
@@ -173,7 +174,8 @@ type VariablesSource struct {
 
 // Decryption configures SOPS.
 type Decryption struct {
-	// secretRef names a Secret with age identities, under any keys.
+	// secretRef names a Secret that holds age identities (private keys). Every entry of the Secret is read,
+	// whatever its name.
 	// +required
 	SecretRef DataRef `json:"secretRef"`
 }

@@ -49,9 +49,9 @@ func (g *GitSync) PollInterval() time.Duration {
 	return g.Spec.Interval.Duration
 }
 
-// ProblemOf returns the error that may prevent the named Addon from matching git, or "". A sync that did not
-// complete is a problem of every Addon. A skipped file or a pending removal is a problem only of the Addons
-// that it names.
+// ProblemOf returns the error that may prevent the named Addon from matching git, or "". If the sync did not
+// complete, its error is returned for every Addon. The error of a skipped file or a pending removal is returned
+// only for the Addons that it affects.
 func (s *GitSyncStatus) ProblemOf(addon string) string {
 	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
 	if ready == nil {

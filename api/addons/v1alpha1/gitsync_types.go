@@ -89,7 +89,7 @@ type GitSyncStatus struct {
 	// observedInputs identifies the generation and refresh request that this status reflects.
 	// +optional
 	ObservedInputs string `json:"observedInputs,omitempty"`
-	// sequence increases with every status write, and fences stale writers.
+	// sequence increases with every status write, so that an outdated write cannot overwrite a newer status.
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`
 	// branch is the branch that was read.
@@ -116,9 +116,9 @@ type GitSyncStatus struct {
 	// +listType=atomic
 	// +optional
 	Invalid []InvalidFile `json:"invalid,omitempty"`
-	// unread lists the first 100 definition files below path that the sync does not read, for example because
-	// they are in a subfolder and recursive is not set. If an Addon is retained because of such a file, the
-	// file is listed in invalid instead.
+	// unread lists the first 100 definition files under spec.path that the sync does not read, for example because
+	// they are in a subfolder and spec.recursive is not set. If such a file prevents the removal of an existing
+	// Addon, the file is listed in status.invalid instead.
 	// +listType=atomic
 	// +optional
 	Unread []InvalidFile `json:"unread,omitempty"`

@@ -9,8 +9,9 @@ import (
 )
 
 // Inputs hashes everything that triggers a reconcile: the generation, the deletion state, the rendimiento.ai
-// annotations, and the existence and readiness of each dependency. ready has an entry for each dependency that
-// exists. The content of Secrets and sources is not included; sweeps detect those changes.
+// annotations, and the existence and readiness of each dependency. The parameter ready maps the name of each
+// existing dependency to its readiness. The content of Secrets and sources is not included; periodic sweeps detect
+// those changes.
 func (a *Addon) Inputs(ready map[string]bool) string {
 	inputs := struct {
 		Generation  int64
@@ -41,8 +42,8 @@ func (a *Addon) Inputs(ready map[string]bool) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// Released reports whether a is being deleted and only other controllers' finalizers remain. Its workflow has
-// then finished permanently.
+// Released reports whether the Addon is being deleted and only other controllers' finalizers remain. Its workflow
+// has then finished permanently.
 func (a *Addon) Released() bool {
 	return !a.DeletionTimestamp.IsZero() && !slices.Contains(a.Finalizers, Finalizer)
 }

@@ -25,7 +25,7 @@ type ReleaseRecord struct {
 	// number identifies the revision. As in Helm, failed upgrades and rollbacks get a number too.
 	// +required
 	Number int32 `json:"number"`
-	// revision is the source revision: chart-version or a commit.
+	// revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a commit.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`
@@ -46,7 +46,8 @@ type ReleaseRecord struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	Hash string `json:"hash,omitempty"`
-	// render is the digest of the stored render.
+	// render is the digest of the revision's rendered manifests, which are stored so that a rollback can restore
+	// them.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`
@@ -121,5 +122,5 @@ func (a *Addon) RollbackRequest() (number int32, requested bool) {
 	return int32(n), true
 }
 
-// Ejects reports whether deleting a hands its release over to Helm. An uninstall takes precedence.
+// Ejects reports whether deleting the Addon hands its release over to Helm. An uninstall takes precedence.
 func (a *Addon) Ejects() bool { return a.Annotations[AnnotationEject] == "true" && !a.Uninstalls() }

@@ -9,7 +9,8 @@ type AddonSource struct {
 	// helm is a chart in a Helm repository or an OCI registry.
 	// +optional
 	Helm *HelmSource `json:"helm,omitempty"`
-	// git is a folder in a git repository. With helm, it supplies manifests and valuesFiles.
+	// git is a folder in a git repository. If source.helm is also set, the repository supplies additional
+	// manifests and the files in spec.valuesFiles.
 	// +optional
 	Git *GitSource `json:"git,omitempty"`
 }
@@ -44,8 +45,9 @@ type HelmSource struct {
 	// +kubebuilder:validation:Pattern=`^(sha256:[0-9a-f]{64})?$`
 	// +optional
 	Digest string `json:"digest,omitempty"`
-	// versionMetadata replaces the build metadata of .Chart.Version, the part after "+". Flux sets
-	// it to 12 digits of the digest for a chart from an OCIRepository.
+	// versionMetadata replaces the build metadata of .Chart.Version, the part after "+". For a chart from an
+	// OCIRepository, Flux puts 12 digits of the digest there. Charts copy the version into labels, so set this
+	// field to preserve those labels when migrating from Flux.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^([-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*)?$`
 	// +optional
@@ -76,7 +78,8 @@ type GitSource struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Path string `json:"path,omitempty"`
-	// manifests is a folder of manifests that is applied together with the chart in path.
+	// manifests is a folder of additional manifests, for use when source.git.path is a Helm chart. They are
+	// applied together with that chart.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Manifests string `json:"manifests,omitempty"`
@@ -110,8 +113,8 @@ type ValuesSource struct {
 	// configMapRef names a ConfigMap.
 	// +optional
 	ConfigMapRef *ValuesRef `json:"configMapRef,omitempty"`
-	// targetPath sets this one value, such as auth.password, to the content of the key. It has the
-	// syntax of helm --set, and overrides spec.values.
+	// targetPath is the path of a single chart value, such as auth.password, in the syntax of helm --set. That
+	// value is set to the content of the Secret's or ConfigMap's key, and overrides spec.values.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	TargetPath string `json:"targetPath,omitempty"`

@@ -51,8 +51,8 @@ type AddonStatus struct {
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
 
-	// revision is the source revision: chart-version or a commit. While a plan is pending, it is the revision
-	// that the plan would apply.
+	// revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a commit. While a
+	// plan is pending, it is the revision that the plan would apply.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`
@@ -80,11 +80,12 @@ type AddonStatus struct {
 	// objectsTotal is the number of applied objects.
 	// +optional
 	ObjectsTotal int32 `json:"objectsTotal,omitempty"`
-	// sets holds the digests of the plan, render and inventory, which are stored in Secrets.
+	// sets holds the digests of the data that is stored in Secrets: the plan, the rendered manifests and the
+	// inventory of objects.
 	// +optional
 	Sets *Sets `json:"sets,omitempty"`
-	// missingSets names the entries of status.sets whose Secrets are missing or damaged. The status lists that
-	// are derived from those Secrets are empty.
+	// missingSets names the entries of status.sets whose Secrets are missing or damaged. If the plan is missing,
+	// status.plan and status.preview list no items. If the inventory is missing, status.objects is empty.
 	// +kubebuilder:validation:MaxItems=3
 	// +kubebuilder:validation:items:MaxLength=16
 	// +listType=atomic
@@ -174,7 +175,8 @@ type SyncProgress struct {
 	// post is the number of post hooks, such as post-install, that have succeeded.
 	// +optional
 	Post int32 `json:"post,omitempty"`
-	// tidied is the last hook event whose delete policies were processed.
+	// tidied is the last hook event, such as pre-install, for which the hooks' objects were cleaned up according
+	// to their delete policies.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	Tidied string `json:"tidied,omitempty"`
@@ -260,7 +262,8 @@ type Sets struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`
-	// inventory is the digest of the list of objects that the add-on may have created.
+	// inventory is the digest of the list of the add-on's objects. Objects are listed before they are created, so
+	// some of them may not exist.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Inventory string `json:"inventory,omitempty"`
