@@ -17,8 +17,8 @@ import (
 
 const (
 	// orderWait is how long a gateway's reservation request (a reservation.Order) waits for a free proxy. It is
-	// short, so that the gateway never has to cancel a request, which could lose a reservation that was just
-	// granted.
+	// short so that the gateway never has to cancel a request. If a request were canceled just as it was granted,
+	// the gateway would never learn of the reservation.
 	orderWait = time.Second
 	// feedWait is how long a gateway's long poll waits for an update. It must be below forwardTimeout.
 	feedWait = 5 * time.Second
@@ -159,8 +159,9 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		return
 	}
 	if update.Snapshot {
-		// Sending the ban rules only with snapshots is enough. Each reload of the targets file calls
-		// Engine.SetBudgets, which triggers a snapshot.
+		// A snapshot carries the full state, and other updates carry only changes. Gateways still receive every
+		// change to the ban rules: each reload of the targets file calls Engine.SetBudgets, which triggers a
+		// snapshot.
 		update.Bans = s.Targets.banRules()
 	}
 	respond(w, r, http.StatusOK, update)

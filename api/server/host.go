@@ -2,7 +2,7 @@ package server
 
 import "example.com/fairlead/internal/pkg/hostname"
 
-// targetOf normalizes the target in a request body. It is empty if the body names none.
+// targetOf normalizes the target host that a request body names. It returns "" if the body names no target.
 func targetOf(text string) (string, error) {
 	host, err := hostname.Normalize(text)
 	if err != nil {

@@ -18,7 +18,8 @@ var (
 // metrics holds the metrics of lease requests.
 type metrics struct {
 	requests *prometheus.CounterVec
-	// granted caches the most frequently incremented child of requests.
+	// granted is the counter in the requests vector for the outcome "granted". It is the most frequent outcome, so
+	// its counter is looked up only once.
 	granted prometheus.Counter
 	wait    prometheus.Histogram
 	grant   prometheus.Histogram
@@ -64,7 +65,8 @@ func (m *metrics) count(err error) {
 	m.requests.WithLabelValues(outcomeOf(err)).Inc()
 }
 
-// observe records the latency of a grant. took includes waited, the time spent waiting for a free proxy.
+// observe records the latency of a grant. The parameter took is the total time, and waited is the part of it that
+// was spent waiting for a free proxy.
 func (m *metrics) observe(waited, took time.Duration) {
 	m.wait.Observe(waited.Seconds())
 	m.grant.Observe(max(0, took-waited).Seconds())

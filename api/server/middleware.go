@@ -22,8 +22,8 @@ const (
 
 var requestIDPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-// call wraps the ResponseWriter of one request and records the request ID, the caller, and the status and size
-// of the response. It is stored in the request's context under callKey.
+// call is the per-request state. It wraps the ResponseWriter and records the request ID, the caller, and the
+// status and size of the response. It is stored in the request's context under callKey.
 type call struct {
 	http.ResponseWriter
 
@@ -153,7 +153,9 @@ func (s *server) recoverPanics(next http.Handler) http.Handler {
 
 func limitBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength < 0 || r.ContentLength > maxBody { // net/http already limits other bodies to their Content-Length
+		// A body with a small declared length needs no limit, because net/http stops reading at its
+		// Content-Length.
+		if r.ContentLength < 0 || r.ContentLength > maxBody {
 			r.Body = http.MaxBytesReader(w, r.Body, bodyLimit(r))
 		}
 		next.ServeHTTP(w, r)

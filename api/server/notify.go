@@ -13,8 +13,9 @@ type Teller interface {
 	Lease(ctx context.Context, ref wire.ProxyRef) error
 }
 
-// Notify forwards a notice from the lease engine to the proxy's workflow. It drops the notice if the Proxy no
-// longer exists. A notice that the last lease has ended is also dropped unless the proxy is draining.
+// Notify forwards a notice from the lease engine to the proxy's workflow. A notice means either that the proxy
+// reached its ban limit, or that its last lease has ended. The second kind is forwarded only while the proxy is
+// draining. Both kinds are dropped if the Proxy no longer exists.
 func (a *API) Notify(ctx context.Context, n lease.Notice) error {
 	if p := a.server.fleet.get(n.Proxy.UID); p == nil || !n.Banned && !draining(p) {
 		return nil

@@ -22,7 +22,7 @@ func (p *Plan) writeText(out *bufio.Writer, a *addons.Addon) error {
 		_, _ = fmt.Fprintf(out, "  %s %s, weight %d\n", strings.Join(h.Events, ","), nameOf(h.ObjectRef), h.Weight)
 	}
 	_, err := fmt.Fprintf(out, "\n%s\n", nextStep(a, p.Hash))
-	return err // bufio.Writer returns the first write error again
+	return err // a bufio.Writer's first error is sticky, so err also covers the earlier writes
 }
 
 // nextStep tells the user what to do about the plan, given the add-on's phase.

@@ -36,7 +36,7 @@ const (
 
 // Pools holds the dependencies of the pool routes.
 type Pools struct {
-	// Client reads and writes pools and the Secrets of their lists, without a cache.
+	// Client reads and writes ProxyPools and the Secrets that hold their imported proxy lists. It has no cache.
 	Client client.Client
 	// Namespaces limits the pools that are served. Empty means all.
 	Namespaces []string
@@ -186,9 +186,10 @@ func (s *server) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	return poolViewOf(pool), nil
 }
 
-// scaleAs patches the pool's replicas, and records the caller's name in an annotation for the activity
-// timeline. The chart's RBAC rules allow that patch only in the namespaces that the API imports lists into. In
-// other namespaces, scaleAs uses the scale subresource and does not record the caller.
+// scaleAs sets the pool's replicas. It first tries to patch the pool itself, so that it can also record the
+// caller's name in an annotation for the activity timeline. The Helm chart's RBAC rules allow that patch only in
+// the namespaces where the API may import proxy lists. In other namespaces, scaleAs falls back to the scale
+// subresource, which cannot record the caller.
 func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size int32, who string) error {
 	by, _ := json.Marshal(timeline.ScaledBy(pool, size, who)) // cannot fail for a string
 	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":{%q:%s}},"spec":{"replicas":%d}}`, pool.UID, timeline.AnnotationScaledBy, by, size)

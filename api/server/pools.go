@@ -30,9 +30,9 @@ type knownPool struct {
 	requested bool
 }
 
-// WatchPools keeps the API up to date with the ProxyPools in a cache. It also watches the Secrets in which the
-// prober publishes the results for many members of a pool at once (see probestate.Verdicts). The ProxyPool CRD
-// must be installed.
+// WatchPools keeps the API up to date with the ProxyPools in a cache. It also watches the pools' verdicts Secrets.
+// The prober uses such a Secret to publish the probe results (verdicts) of many pool members in one write; see
+// probestate.Verdicts. The ProxyPool CRD must be installed.
 func (a *API) WatchPools(ctx context.Context, informers Informers) error {
 	f := a.server.fleet
 	if err := watchObjects(ctx, informers, &corev1.Secret{}, f.setVerdicts); err != nil {
@@ -110,9 +110,10 @@ func (f *fleet) poolAttributes() (all []map[string]string) {
 	return all
 }
 
-// noteRequest sets the requested flag of the autoscaled pools that sel matches. The flag captures demand that
-// the lease engine's usage figures miss: a request that does not wait, a lease that ends between two autoscaler
-// checks, or a selector that matches an empty pool without naming it.
+// noteRequest sets knownPool.requested on each autoscaled pool that sel matches. The autoscaler needs this flag
+// because the lease engine's usage figures miss three kinds of demand: a request that is refused without waiting,
+// a lease that starts and ends between two autoscaler checks, and a request that matches an empty pool by
+// attributes other than the pool's name.
 func (f *fleet) noteRequest(sel map[string]string) {
 	f.pools.mu.Lock()
 	defer f.pools.mu.Unlock()
@@ -134,8 +135,9 @@ func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {
 	defer f.mu.Unlock()
 	before := f.verdicts[key]
 	if !exists {
-		// The prober deletes the Secret once the members' statuses contain the results. The Proxy cache may not
-		// have those statuses yet, so each member keeps its applied verdict until its next update.
+		// The prober deletes the Secret once the results are in the members' statuses. This replica's Proxy cache
+		// may not have received those statuses yet. So the members are not updated here, and each keeps the result
+		// from the Secret until its Proxy next changes.
 		delete(f.verdicts, key)
 		return
 	}

@@ -100,7 +100,9 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 		return
 	}
 	facts, err := e.Facts(r.Context(), string(p.UID))
-	if err != nil && !errors.Is(err, lease.ErrUnknownProxy) { // the engine has already dropped a proxy that is being deleted
+	// ErrUnknownProxy is not a failure: the engine drops a proxy as soon as its deletion starts, while the Proxy
+	// object still exists.
+	if err != nil && !errors.Is(err, lease.ErrUnknownProxy) {
 		s.fail(w, r, err)
 		return
 	}

@@ -20,7 +20,8 @@ type proxyList struct {
 	Summary *proxySummary `json:"summary,omitempty"`
 }
 
-// proxySummary describes the proxies in a filter's scope (see proxyFilter).
+// proxySummary holds totals over the proxies that match the namespace, attr.* and healthy query parameters. Only
+// Matches also takes the other filters into account.
 type proxySummary struct {
 	// Matches counts the proxies that pass the whole filter, on all pages.
 	Matches      int                 `json:"matches"`
@@ -50,7 +51,9 @@ type proxyFilter struct {
 
 func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	want, err := parseProxyFilter(r)
-	proxies := s.fleet.sorted() // read before the counts, so that no object is newer than its count
+	// Read the Proxies before the lease counts, so that each count is at least as recent as the Proxy it is shown
+	// with.
+	proxies := s.fleet.sorted()
 	var counts map[string]int
 	var cooldowns map[string][]lease.Cooldown
 	if err == nil {

@@ -42,7 +42,9 @@ type parameters struct {
 	err error
 }
 
-// parametersOf rejects repeated and unknown parameters. A known name that ends in a dot is a prefix.
+// parametersOf returns a parser for the query of r, and records an error if a parameter is repeated or unknown.
+// The argument known lists the accepted names. An entry that ends in a dot, such as "attr.", accepts every name
+// with that prefix.
 func parametersOf(r *http.Request, known ...string) *parameters {
 	p := &parameters{Values: r.URL.Query()}
 	for _, name := range slices.Sorted(maps.Keys(p.Values)) {
@@ -110,7 +112,8 @@ func (p *parameters) paging(defaultLimit int) paging {
 	return paging{p.number("offset", 0), p.number("limit", defaultLimit)}
 }
 
-// pageOf returns the page p of all. It never returns nil, which JSON would encode as null.
+// pageOf returns the part of the slice that p's offset and limit select. It never returns nil, which JSON would
+// encode as null.
 func pageOf[T any](all []T, p paging) []T {
 	all = all[min(p.offset, len(all)):]
 	return append([]T{}, all[:min(p.limit, len(all))]...)

@@ -56,8 +56,9 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// recordReport adds an accepted report on l.Target to the access log and the traffic statistics. It does not
-// count a report that a gateway has already counted. It also requests a probe if the proxy was unreachable.
+// recordReport adds a report that the lease engine accepted to the access log and to the traffic statistics of
+// l.Target. It leaves the statistics alone if the report comes from a gateway that already includes the request in
+// the traffic it uploads. It also requests a probe if the proxy was unreachable.
 func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
 	now, counted := s.Clock.Now(), traffic.Result(result)
 	if result == lease.ResultUnreachable {

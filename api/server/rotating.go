@@ -16,8 +16,9 @@ import (
 // loginTimeout bounds a read from the Secret cache, which blocks until it has synced.
 const loginTimeout = 30 * time.Second
 
-// candidate is like candidateOf, but also sets Managed, Rotating and Placeholders. It reads the placeholders
-// from the Secret that holds a rotating proxy's credentials.
+// candidate converts p to the lease engine's view of a proxy. It adds Managed, Rotating and Placeholders to the
+// result of candidateOf. Placeholders are the variables in a rotating proxy's credentials, such as {country} in
+// the user name "bob-country-{country}", so finding them requires reading the proxy's Secret.
 func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	c := candidateOf(p)
 	c.Managed = p.Spec.Mode != crawl.ModeExternal
@@ -37,7 +38,8 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 // fillLogins replaces the placeholders in the logins of rotating proxies.
 func (s *server) fillLogins(g granted, terms selector.Terms) {
 	for i, l := range g.Leases {
-		// Check the Proxy instead of l.Proxy.Rotating, which the journal does not store.
+		// Read Rotating from the Proxy object. The lease journal does not store l.Proxy.Rotating, so that field is
+		// unset in a lease that was restored from the journal.
 		if p, c := s.fleet.get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
 			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit))
 			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}

@@ -45,7 +45,7 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	return firstOf(onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "bans"), n.Decode((*plain)(e)))
 }
 
-// onlyFields rejects a node that is not a mapping or has other fields.
+// onlyFields returns an error unless n is a mapping whose keys are all among the given fields.
 func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	known := strings.Join(fields, " and ")
 	if n.Kind != yaml.MappingNode {

@@ -71,8 +71,9 @@ func OpenTokens(path string, log *slog.Logger, c clock.PassiveClock) (*Tokens, e
 	return OpenTokensWithDiscovery(path, "", log, c)
 }
 
-// OpenTokensWithDiscovery is like OpenTokens, but also accepts a non-empty discoveryToken, with the crawler
-// scope. Such a token enables authentication even without a tokens file.
+// OpenTokensWithDiscovery is like OpenTokens. In addition, if discoveryToken (the value of DiscoveryTokenEnv) is
+// not empty, clients may present it as a bearer token with the crawler scope. Setting it enables authentication
+// even without a tokens file.
 func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
 	t := &Tokens{file: watched[[]entry]{kind: "tokens file", path: path, parse: readTokens, log: log, clock: c}}
 	if discoveryToken != "" {
@@ -90,8 +91,8 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 	if len(t.file.value) == 0 && t.discovery == nil {
 		return nil, nil
 	}
-	// From now on, treat a file without tokens as invalid. If the file is truncated, the previous tokens then
-	// stay in effect, and clients are not locked out.
+	// On later reloads, treat a file without tokens as invalid. An invalid file leaves the previous tokens in
+	// effect, so truncating the file by accident does not lock clients out.
 	t.file.parse = func(data []byte) ([]entry, error) {
 		entries, err := readTokens(data)
 		if err == nil && len(entries) == 0 {

@@ -38,8 +38,9 @@ func (s *server) trafficRoutes(r chi.Router) {
 	r.Get("/v1/sites/{host}", s.onLeader(serveTraffic(s, s.getSite)))
 }
 
-// trafficOf returns the traffic store for e. Each leadership term has a new engine and starts with an empty
-// store. The previous store would lack the traffic that other leaders counted in between.
+// trafficOf returns the traffic store for e. A replica gets a new engine each time it becomes the leader, and then
+// starts with an empty store. Reusing its old store would leave a gap for the time when another replica was the
+// leader.
 func (s *server) trafficOf(e *lease.Engine) *traffic.Store {
 	s.statistics.mu.Lock()
 	defer s.statistics.mu.Unlock()

@@ -39,8 +39,8 @@ func credentialsCurrent(p *crawl.Proxy, c *secrets.Credentials) bool {
 	return c == nil || p.Spec.Mode == crawl.ModeExternal || c.Version == p.Status.CredentialsVersion
 }
 
-// transient reports whether reading the Secret failed, as opposed to the Secret being invalid or rotated. A
-// failed read says nothing about the proxy, so the request fails instead of skipping the proxy.
+// transient reports whether the Secret could not be read, as opposed to being invalid or rotated. A failed read
+// says nothing about the proxy, so the proxy is not skipped. The lease request fails instead.
 func (e *credentialsError) transient() bool {
 	return !errors.Is(e, secrets.ErrUnusable) && !errors.Is(e, errRotated)
 }
@@ -57,7 +57,8 @@ func (e *credentialsError) remedy() string {
 		e, crawl.LabelCloudInit, crawl.SecretKeyUsername, crawl.SecretKeyPassword)
 }
 
-// skippedProxies records why proxies are being skipped, to explain requests that match only such proxies.
+// skippedProxies records the proxies that are excluded from leasing because of their credentials. If a lease
+// request matches only such proxies, its error message can then give the cause.
 type skippedProxies struct {
 	clock clock.PassiveClock
 

@@ -98,7 +98,8 @@ func (h *webhooks) verify(r *http.Request, proof webhookProof) (names []string, 
 	} else if err != nil {
 		return nil, badRequest("invalid_body", "the request body is incomplete")
 	}
-	// Digests are compared instead of the values, so that the timing does not reveal the token's length either.
+	// Compare SHA-256 digests instead of the raw values. hmac.Equal returns early if the lengths differ, so its
+	// timing could otherwise reveal the token's length.
 	got := sha256.Sum256([]byte(r.Header.Get(proof.header)))
 	for i, s := range secrets {
 		want := sha256.Sum256(s.token)

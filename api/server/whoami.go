@@ -10,8 +10,8 @@ import (
 
 type quietKey struct{}
 
-// Quiet returns a context for in-process requests, such as the console's polling, that are
-// logged at debug level when they succeed.
+// Quiet returns a context that makes the API log a successful request at debug level. It is for frequent
+// in-process requests, such as the console's polling.
 func Quiet(ctx context.Context) context.Context { return context.WithValue(ctx, quietKey{}, true) }
 
 func isQuiet(r *http.Request, code int) bool {

@@ -20,8 +20,8 @@ const (
 	secondVersion = "1.1.0"
 )
 
-// repository serves one chart per lifecycle, at /NAME/index.yaml. Lifecycles cannot share a chart, because its
-// CRD is cluster-scoped and belongs to one add-on.
+// repository is a Helm repository that serves a separate chart for each add-on under test, at /NAME/index.yaml.
+// The add-ons cannot share a chart, because its CRD is cluster-scoped and can belong to only one add-on.
 type repository struct{}
 
 func (repository) ServeHTTP(w http.ResponseWriter, r *http.Request) {

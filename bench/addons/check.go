@@ -106,8 +106,9 @@ func (l *lifecycle) checkUninstalled(ctx context.Context) error {
 	return l.checkJobs(true)
 }
 
-// checkJobs verifies that each hook that should have run succeeded exactly once, and that the other hooks
-// created no Job. It also verifies that no hook run created two Jobs.
+// checkJobs verifies that each hook that should have run succeeded exactly once, and that the other hooks created
+// no Job. It also verifies that no two Jobs of a hook have the same hook-run annotation, which would mean that one
+// attempt created both.
 func (l *lifecycle) checkJobs(uninstalled bool) error {
 	created := l.cluster.jobsIn(l.name)
 	for _, h := range hookJobs {
@@ -168,8 +169,8 @@ func (l *lifecycle) checkObjects(ctx context.Context, want []string) error {
 	return nil
 }
 
-// compare returns a violation unless got has the same entries as want, without duplicates. missing and extra
-// are the verdicts for a missing and an unexpected entry.
+// compare returns a violation unless the lists got and want have the same entries, without duplicates. The
+// parameters missing and extra give the kind of violation to report for an absent and for an unexpected entry.
 func (l *lifecycle) compare(where string, want, got []string, missing, extra verdict) error {
 	lacks := slices.DeleteFunc(slices.Clone(want), func(o string) bool { return slices.Contains(got, o) })
 	more := slices.DeleteFunc(slices.Clone(got), func(o string) bool { return slices.Contains(want, o) })
@@ -187,7 +188,8 @@ func (l *lifecycle) compare(where string, want, got []string, missing, extra ver
 // listObjects returns the add-on's live objects, as Kind/name.
 func (l *lifecycle) listObjects(ctx context.Context) (all []string, err error) {
 	lists, err := discovery.ServerPreferredResources(l.kinds)
-	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // another lifecycle's CRD may just have been deleted
+	// Tolerate a failure to discover some API groups: a concurrent lifecycle may have just deleted its CRD.
+	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
 		return nil, fmt.Errorf("discover API resources: %w", err)
 	}
 	for _, list := range lists {

@@ -40,8 +40,8 @@ type job struct {
 	succeeded            bool
 }
 
-// run starts watches that last until ctx is done. A watch that ends early fails the run, because a Job created
-// and deleted between two watches would be missed.
+// run starts watches that last until ctx is done. If a watch ends early, the whole chaos test fails. Restarting
+// the watch would not be safe, because a Job could be created and deleted unnoticed in the gap.
 func (c *cluster) run(ctx context.Context) error {
 	c.jobs = map[types.UID]job{}
 	jobs, err := c.client.Watch(ctx, &batchv1.JobList{})

@@ -11,17 +11,19 @@ import (
 	"time"
 )
 
-// killPoint selects the write of a lifecycle at which the worker is killed. The zero value selects none.
+// killPoint says when to kill the worker: at which of its Kubernetes API writes during one add-on's lifecycle,
+// from install to uninstall. The zero value means that the worker is not killed.
 type killPoint struct {
-	// step counts the writes from 1.
+	// step is the number of the write. The first write is 1.
 	step int
-	// after kills the worker after the API server has handled the write, so the response is lost. Otherwise the
-	// request never reaches the API server.
+	// If after is true, the worker is killed once the API server has handled the write, so only the response is
+	// lost. If it is false, the request never reaches the API server.
 	after bool
 }
 
-// gate is the reverse proxy between a slot's worker or starter and the API server. It hides the Addons of other
-// slots. The worker's gate also counts writes, and kills the worker at the kill point.
+// gate is a reverse proxy between a worker or starter and the Kubernetes API server. Several Fairlead
+// installations, called slots, share that server, so a gate hides the Addons of the other slots. The worker's gate
+// also counts writes, and kills the worker at the kill point.
 type gate struct {
 	slot     string
 	upstream http.RoundTripper
@@ -133,7 +135,7 @@ func (g *gate) stats() gateStats {
 	return gateStats{g.writes, g.killedWrite, g.recovery}
 }
 
-// verbs maps the HTTP methods that write to Kubernetes verbs.
+// verbs gives the Kubernetes verb for each HTTP method that modifies an object.
 var verbs = map[string]string{
 	http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete",
 }

@@ -20,7 +20,7 @@ import (
 const (
 	// systemNamespace holds the add-ons' values and stored renders.
 	systemNamespace = "fairlead-system"
-	// stepTimeout bounds each wait. It allows for one kill of the worker.
+	// stepTimeout bounds each wait. It is long enough for the worker to be killed once and recover.
 	stepTimeout  = 3 * time.Minute
 	pollInterval = 100 * time.Millisecond
 )
@@ -45,7 +45,9 @@ func (s *slot) runLifecycle(ctx context.Context, number int, point killPoint) er
 	err := l.runSteps(ctx)
 	t := s.gate.stats()
 	s.count(point, t)
-	if ctx.Err() != nil { // the run was stopped, so err may be the violation of another lifecycle
+	// If the whole run was stopped, err may be the violation of another lifecycle that caused the stop. Return
+	// early, so that it is not recorded against this lifecycle too.
+	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if v := new(violation); errors.As(err, &v) {

@@ -37,7 +37,8 @@ func (p *program) start(ctx context.Context) {
 	p.done = make(chan struct{})
 	go func() {
 		defer close(p.done)
-		// Pdeathsig is sent when the forking thread exits, so stay on one thread.
+		// Linux sends the child its Pdeathsig (SIGKILL, set in run) when the thread that started it exits, even if
+		// this process lives on. Locking the goroutine to its thread keeps that thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		for ctx.Err() == nil {

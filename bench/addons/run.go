@@ -163,8 +163,8 @@ func (r *run) runKillPoints(ctx context.Context, slots []*slot, points []killPoi
 	return nil
 }
 
-// drawKillPoints shuffles the points before and after each write and returns n of them, repeating the sequence
-// if necessary. If n is 0, it returns each point once.
+// drawKillPoints returns n kill points in random order. Each write has two possible points: just before it and
+// just after it. If n exceeds the number of points, the order repeats. If n is 0, each point is returned once.
 func drawKillPoints(seed uint64, writes, n int) (points []killPoint) {
 	var all []killPoint
 	for i := range writes {
