@@ -108,7 +108,7 @@ func (l *lifecycle) checkUninstalled(ctx context.Context) error {
 
 // checkJobs verifies that each hook that should have run succeeded exactly once, and that the other hooks created
 // no Job. It also verifies that no two Jobs of a hook have the same hook-run annotation, which would mean that one
-// attempt created both.
+// execution of the hook created both.
 func (l *lifecycle) checkJobs(uninstalled bool) error {
 	created := l.cluster.jobsIn(l.name)
 	for _, h := range hookJobs {
