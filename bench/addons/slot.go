@@ -18,8 +18,9 @@ import (
 
 func slotName(i int) string { return fmt.Sprintf("slot-%02d", i) }
 
-// slot is a separate Fairlead installation on the shared servers: a worker and a starter, each behind a gate,
-// and a Temporal namespace. It runs one lifecycle at a time.
+// slot is a separate Fairlead installation on the shared servers, with its own worker, starter and Temporal
+// namespace. The worker and the starter each reach the API server through a reverse proxy, called a gate. A slot
+// runs one lifecycle (an add-on from install to uninstall) at a time.
 type slot struct {
 	*run
 

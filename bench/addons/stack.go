@@ -94,8 +94,8 @@ func listen() (net.Listener, error) {
 	return l, nil
 }
 
-// startGate starts g in front of the API server. It returns the gate's URL and its server, which the caller
-// must close.
+// startGate starts g, a reverse proxy in front of the API server. It returns the proxy's URL and its HTTP server,
+// which the caller must close.
 func (s *stack) startGate(g *gate) (string, *http.Server, error) {
 	target, err := url.Parse(s.kube.Host)
 	if err != nil {

@@ -147,8 +147,8 @@ func (a *actor) annotate(ctx context.Context, key, value string) error {
 	})
 }
 
-// killProcess kills the instance's process. To simulate a reboot, it kills only a listening process, and first
-// rewrites the boot ID in that process's lock file.
+// killProcess kills the instance's process. If reboot is true, it kills the process only if it is listening, and
+// first rewrites the boot ID in its lock file. The provider then concludes that the machine was rebooted.
 func (a *actor) killProcess(reboot bool) error {
 	all, err := readProcesses(a.observer.owner)
 	if err != nil {

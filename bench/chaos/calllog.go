@@ -20,14 +20,15 @@ import (
 type call struct {
 	At       time.Time `json:"at"`
 	Instance string    `json:"instance"`
-	// Who is the script ID of the instance's Proxy: "12.1" is the first object of lifecycle 12. For a List
-	// call, both Who and Instance hold the provider's name.
+	// Who identifies the instance's Proxy by its script ID, which has the form LIFECYCLE.OBJECT: "12.1" is the
+	// first Proxy that lifecycle 12 creates. For a List call, both Who and Instance hold the provider's name.
 	Who    string `json:"who,omitempty"`
 	Method method `json:"method"`
 	N      int    `json:"n"`
 	Fault  fault  `json:"fault,omitempty"`
-	// Delay is set for faultSlow and faultLandsLate. A slow call waits for a quarter of it. A late call waits
-	// for all of it, unless the call's deadline is too close.
+	// Delay is set for faultSlow and faultLandsLate. With faultSlow, the call is delayed by a quarter of this
+	// value. With faultLandsLate, it is delayed by the full value, shortened if necessary to meet the call's
+	// deadline.
 	Delay time.Duration `json:"delay,omitempty"`
 	// Note is the later outcome of a call that is already logged.
 	Note string `json:"note,omitempty"`
@@ -41,8 +42,9 @@ type call struct {
 // isFollowUp reports whether c adds information to a call that is already logged.
 func (c call) isFollowUp() bool { return c.Note != "" || c.Wrong != "" || c.Unchecked != nil }
 
-// fired reports whether this line shows its fault taking effect. faultLandsLate, faultCrash and faultHalted
-// take effect in the follow-up line that has a Note; other faults do so in the call's first line.
+// fired reports whether this line shows that its fault took effect, so that each fault is counted once. For most
+// faults, that is the call's first line. For faultLandsLate, faultCrash and faultHalted, it is the follow-up line
+// that has a Note.
 func (c call) fired() bool {
 	hasNote := c.Note != ""
 	late := c.Fault == faultLandsLate || c.Fault == faultCrash || c.Fault == faultHalted

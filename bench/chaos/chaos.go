@@ -229,8 +229,8 @@ func (r *run) setUpProviders(ctx context.Context) error {
 			}
 			r.observer.clouds[name], backend = cloud, "gcp, gcp: "+cloud.Settings()
 		}
-		// Use a fixed maxUnavailable. A percentage would shrink with the fleet, and the last lifecycles would
-		// queue behind each other's faults.
+		// Use a fixed maxUnavailable. A percentage would allow fewer replacements as the fleet shrinks near the
+		// end of the run, and one replacement that a fault delays would then block the others.
 		file += fmt.Sprintf("  - {name: %s, maxUnavailable: 8, type: %s}\n", name, backend)
 	}
 	return os.WriteFile(r.role.Providers, []byte(file), 0o600)

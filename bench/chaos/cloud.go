@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/dev/gce"
 )
 
-// Faults inside the Compute Engine emulator, in addition to the injector's.
+// Faults inside the Compute Engine emulator. They add to the faults that inject.go injects into provider calls.
 const (
 	cloudLostReply = "API reply lost"
 	cloudRateLimit = "API rate limit"
@@ -30,7 +30,9 @@ var cloudFaults = map[string]gce.Fault{
 	cloudLostReply: {LoseReply: true},
 	cloudRateLimit: {Status: http.StatusForbidden, Reason: "rateLimitExceeded"},
 	cloudSlow:      {Delay: 5 * time.Second},
-	// The delay outlasts attemptUntil, so only the pending operation keeps the entry in status.instances.
+	// This insert finishes after attemptUntil, the time until which Fairlead assumes that a create call may be
+	// running. To avoid a leak, Fairlead must notice the pending operation and keep the entry in
+	// status.instances.
 	cloudLate:     {LoseReply: true, Delay: 100 * time.Second},
 	cloudStockout: {OperationError: gce.Stockout},
 	cloudError:    {OperationError: "INTERNAL_ERROR"},
@@ -110,7 +112,7 @@ func (o *observer) instancesOf(prov string) ([]instance, error) {
 	var all []instance
 	for _, vm := range cloud.VMs() {
 		incarnation, err := strconv.ParseInt(vm.Labels["fairlead-incarnation"], 10, 64)
-		if err != nil { // An abandoned VM has lost its Fairlead labels.
+		if err != nil { // Fairlead removes its labels from a VM that skip-cleanup leaves behind.
 			continue
 		}
 		all = append(all, instance{
@@ -152,8 +154,8 @@ func (o *observer) findDuplicateVMs(instances map[string]instance) {
 	}
 }
 
-// cloudResources returns the VMs, addresses and unfinished operations whose link
-// contains part.
+// cloudResources returns the links (URLs) of the VMs, addresses and unfinished operations. It includes only the
+// links that contain the given substring.
 func (o *observer) cloudResources(part string) (links []string) {
 	for _, cloud := range o.clouds {
 		links = append(links, cloud.Resources()...)

@@ -117,8 +117,8 @@ func (r *run) endedByItself(ctx context.Context, ref wire.ProxyRef) (runID, how 
 	if err != nil || desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		return "", "", err
 	}
-	// The script records an action before it performs it. Because the record is read after the workflow's
-	// status, it includes every action that could have caused that status.
+	// The script records a terminate or cancel action in the observer before it performs the action. The
+	// workflow's status was read first, so any action that caused that status is already recorded.
 	s, _ := r.observer.find(ref.UID)
 	if desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_TERMINATED && s.disturbed[actTerminate] ||
 		desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_CANCELED && s.disturbed[actCancel] {

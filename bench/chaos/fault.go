@@ -47,8 +47,8 @@ const (
 	methodList   method = "List"
 )
 
-// faultyCalls is how many of an object's first calls to each method can have a fault. Later calls have none, so
-// that convergence can be checked.
+// faultyCalls limits the faults per object and method: only this many calls, counted from the first, can have a
+// fault. Later calls have none, so that the object can converge.
 var faultyCalls = map[method]int{methodCreate: 6, methodGet: 40, methodDelete: 10, methodDisown: 3, methodList: 1 << 30}
 
 // lostAttempts are the faults that leave the outcome of a Create unknown. The instance's entry then stays in
@@ -56,14 +56,15 @@ var faultyCalls = map[method]int{methodCreate: 6, methodGet: 40, methodDelete: 1
 // would spend most of its time waiting.
 var lostAttempts = []weighted[fault]{{20, faultReplyLost}, {24, faultLandsLate}, {12, faultBusy}, {12, faultRefused}, {3, faultCrash}}
 
-// forcedFaults are assigned round-robin to the first Create of each of the first forcedLifecycles lifecycles,
-// so that rare faults also fire in a short run.
+// forcedFaults make rare faults fire even in a short run. Each lifecycle numbered up to forcedLifecycles gets one
+// of them, round-robin, on its first Create.
 var forcedFaults = []fault{faultReplyLost, faultLandsLate, faultBusy, faultRefused, faultCrash, faultQuota, faultPermanent}
 
 const forcedLifecycles = 35
 
-// lostAttempt picks a fault from forcedFaults or lostAttempts for a lifecycle, or faultNone. The fault applies
-// to the nth Create call, counted from 0, of the object with the returned script ID.
+// lostAttempt picks a lifecycle's fault from forcedFaults or lostAttempts, or returns faultNone. It also picks
+// the Create call that gets the fault: scriptID identifies the Proxy ("12.1" is the first Proxy of lifecycle 12),
+// and n is the number of the call, counted from 0.
 func lostAttempt(seed uint64, lifecycle string) (scriptID string, n int, f fault) {
 	if n, err := strconv.Atoi(lifecycle); err == nil && n <= forcedLifecycles {
 		return lifecycle + ".1", 0, forcedFaults[n%len(forcedFaults)]

@@ -23,7 +23,9 @@ func (a *actor) readHistories(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		known := slices.Clone(a.runs) // a later run may not link to a run that the script ended
+		// Temporal's list of runs can lag, so compare it with every run that is known to exist. Start with the
+		// runs that the script terminated, canceled or reset, because later histories might not link to them.
+		known := slices.Clone(a.runs)
 		for runID := range runs {
 			links, err := a.readHistory(ctx, id, runID, a.ref.UID)
 			if err != nil {

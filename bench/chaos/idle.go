@@ -9,7 +9,7 @@ import (
 )
 
 // idleLimit is how long Fairlead may take to finish all work in progress.
-const idleLimit = 12 * time.Minute // Allows for two quota retries.
+const idleLimit = 12 * time.Minute // Long enough for two quota errors, each retried after 5 minutes.
 
 // checkIdle waits until every remaining object is Ready with one instance and one listening process, and
 // nothing else exists. It fails the run after idleLimit.

@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// attributeScriptID is the Proxy attribute that passes the script ID to the injector; see call.Who.
+// attributeScriptID is the Proxy attribute that holds the script ID, such as "12.1" for the first Proxy of
+// lifecycle 12. The injector draws the Proxy's faults from this ID and the seed.
 const attributeScriptID = "chaos"
 
 // injectedPermanent is the message of an injected permanent error.
@@ -176,7 +177,9 @@ func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 		return err
 	}
 	switch _, retains := provider.As[provider.Retainer](p); {
-	case retains: // Both faults below report success early, which a Retainer must never do.
+	case retains:
+		// Skip the two faults below, which report success before anything is deleted. A Retainer's Delete may
+		// succeed only after it has released its resources, such as a static address.
 	case c.Fault == faultIgnored:
 		return nil
 	case c.Fault == faultLandsLate:

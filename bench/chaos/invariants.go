@@ -33,9 +33,9 @@ type violation struct {
 
 func (v *violation) Error() string { return string(v.verdict) + ": " + v.what }
 
-// observe checks a new version of an object against the previous one. The version may already be stale, but the
-// leak check is still valid: an entry that is removed from the ledger is never added again. An instance that
-// outlives its entry has therefore leaked.
+// observe checks a new version of an object against the previous one. It reports a leak if an entry was removed
+// from the ledger (status.instances) while its instance still exists. This check is valid even if p is already
+// stale, because a removed entry is never added again.
 func (o *observer) observe(p *crawl.Proxy) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

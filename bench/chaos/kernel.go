@@ -26,7 +26,8 @@ type instance struct {
 	// lockFile is the base name of the instance's lock file, and identifies the instance. A VM has no lock file
 	// and gets a synthetic name.
 	lockFile string
-	// place has the format of the place in status.instances: "STATEDIR#IDENTITY", or "PROJECT/ZONE" for a VM.
+	// place is the instance's location, formatted as in status.instances: "STATEDIR#IDENTITY" for a process, or
+	// "PROJECT/ZONE" for a VM. IDENTITY is the content of the state directory's .identity file.
 	place string
 }
 

@@ -50,8 +50,9 @@ func (r *run) lifecycle(ctx context.Context, s script) error {
 	return nil
 }
 
-// admit creates the script's ith object. Objects are created one at a time, and only while Fairlead keeps up,
-// because acting on objects that it has not reconciled yet would test nothing.
+// admit creates the script's ith object. Objects are created one at a time, and creation pauses while too many of
+// them are waiting for their first status. Running a script's steps on an object that Fairlead has not reconciled
+// yet would test nothing.
 func (r *run) admit(ctx context.Context, s script, i int) (*actor, error) {
 	r.admission.Lock()
 	defer r.admission.Unlock()

@@ -36,7 +36,8 @@ type observer struct {
 	instances     map[string]instance // from the last scan, by lock file
 	orphanedSince map[int]time.Time   // when each process was first seen without its directory
 	faults        map[fault]int
-	// unchecked holds the Creates that still have to be checked against the ledger.
+	// unchecked holds the Create calls made while the API server was down. They still have to be checked against
+	// the ledger.
 	unchecked []call
 	// lastCreateDue is when the last delayed Create is due to run.
 	lastCreateDue time.Time

@@ -27,8 +27,8 @@ type scheduledOutage struct {
 	duration time.Duration
 }
 
-// firstOutages open every run in quick succession, so that a short run has every kind of outage. Later outages
-// are further apart, so that most interrupted work finishes before the next one.
+// firstOutages are injected in quick succession at the start of every run, so that even a short run has every
+// kind of outage. Later outages are further apart, so that most interrupted work finishes before the next one.
 var firstOutages = []outage{killWorker, secondStarter, killAPIServer, killStarter, killTemporal, killWorker}
 
 var laterOutages = []weighted[outage]{{50, killWorker}, {18, killStarter}, {18, secondStarter}, {8, killAPIServer}, {6, killTemporal}}

@@ -76,7 +76,8 @@ func eventLine(e *historypb.HistoryEvent) string {
 	return line[:min(len(line), most)]
 }
 
-// killProxies kills the remaining proxy processes: the abandoned ones, or all of them after a violation.
+// killProxies kills the remaining proxy processes. After a successful run, only those that skip-cleanup left
+// behind remain. After a violation, any of them may still be running.
 func (r *run) killProxies() {
 	all, err := readProcesses(r.role.Owner)
 	if err != nil {

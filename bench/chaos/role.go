@@ -33,7 +33,8 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// Roles in which this program runs as its own child process.
+// This program re-executes itself to run the worker, the starter and the proxies. The first argument of the child
+// process is one of these roles.
 const (
 	roleWorker  = "chaos-worker"
 	roleStarter = "chaos-starter"

@@ -49,8 +49,8 @@ func (o *observer) scanInstances(ctx context.Context) error {
 	return nil
 }
 
-// compare logs the instances that appeared or disappeared since the last scan, and returns those that have not
-// been found in a ledger yet.
+// compare logs the instances that appeared or disappeared since the last scan. It returns the instances that have
+// not yet been found in their Proxy's ledger (status.instances).
 func (o *observer) compare(now map[string]instance) (unverified []instance) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -76,9 +76,9 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 	return unverified
 }
 
-// verify checks that an instance is in its object's ledger. If the entry is missing, it reads the instance
-// again before reporting a leak: only an instance seen both before and after the object was read is known to
-// have existed at that moment.
+// verify checks that an instance is in its object's ledger. If the entry is missing, the instance may simply have
+// been deleted since the scan. verify therefore reads the instance again, and reports a leak only if it still
+// exists.
 func (o *observer) verify(ctx context.Context, i instance) {
 	_, problem, err := inLedger(ctx, o.live, wire.ProxyRef{Namespace: i.namespace, Name: i.object, UID: i.uid}, i.entry())
 	if err != nil {
@@ -96,8 +96,9 @@ func (o *observer) verify(ctx context.Context, i instance) {
 	}
 }
 
-// verifyUnchecked checks the Creates that happened while the API server was down. No ledger can change during
-// an outage, so the entry must have been observed before it or be present after it.
+// verifyUnchecked checks that each Create made while the API server was down had a ledger entry. A ledger cannot
+// change during the outage. So either the observer has already seen the entry, or the entry must be in the ledger
+// when the API server is back.
 func (o *observer) verifyUnchecked(ctx context.Context) {
 	o.mu.Lock()
 	todo := o.unchecked

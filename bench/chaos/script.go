@@ -97,7 +97,9 @@ func newScript(seed uint64, lifecycle int) script {
 	for i := range n {
 		s.objects = append(s.objects, newObjectScript(d, i == n-1))
 	}
-	if lifecycle <= len(forcedFaults) { // an object that is deleted early might never trigger its forced fault
+	// Each of the first lifecycles has one of forcedFaults injected into its first Create. Wait for Ready, because
+	// an object that is deleted earlier might never get that far.
+	if lifecycle <= len(forcedFaults) {
 		s.objects[0].ending = deletedWhenReady
 	}
 	return s

@@ -22,8 +22,8 @@ import (
 // stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack holds the servers. Each daemon has its own child.Group, so that it can be killed and restarted without
-// the other.
+// stack holds the servers. The API server and Temporal run in separate child.Groups, so that either can be killed
+// and restarted while the other keeps running.
 type stack struct {
 	bin, dir string
 	ports    *ports.Reservation
@@ -38,7 +38,7 @@ type stack struct {
 type daemon struct {
 	dir   string
 	group *child.Group
-	// victim names the child process that crash kills.
+	// victim is the name of the child process that the crash method kills.
 	victim string
 	start  func(ctx context.Context, g *child.Group) error
 }

@@ -20,8 +20,9 @@ const (
 	sweepTimeout = 5 * time.Minute
 )
 
-// sweep runs the provider sweeps and the object sweep until ctx is done, in place of Schedules. Without a
-// Schedule, a sweep does not receive the previous sweep's result, so it inherits no orphan suspects.
+// sweep runs the provider sweeps and the object sweep until ctx is done. In production, Temporal Schedules start
+// them and pass each sweep the previous one's result. Here a sweep gets no such result, so it does not know which
+// instances the previous sweep suspected of being orphans.
 func (r *run) sweep(ctx context.Context) {
 	var kinds sync.WaitGroup
 	defer kinds.Wait()

@@ -99,7 +99,8 @@ func (c *crawler) checkAcquire(body acquireBody, key string, r reply) *violation
 	case r.known() && r.status != http.StatusConflict:
 		return violated(otherViolation, "lease request %+v returned %s", body, r)
 	}
-	if _, most := body.bounds(); r.inDoubt() { // the request may have been granted, and its session may have moved
+	if _, most := body.bounds(); r.inDoubt() {
+		// An attempt got no definite response, so the API may have granted leases and moved the session.
 		c.inDoubt = append(c.inDoubt, inDoubtRequest{most, r.sent + secondsOf(body.TTLSeconds) + outageSlack})
 		delete(c.sessions, body.Session)
 	}
@@ -133,7 +134,8 @@ func (c *crawler) checkGranted(body acquireBody, key string, r reply) *violation
 	return nil
 }
 
-// checkSession verifies that a session stays on its proxy. A cooldown moves it for that target alone.
+// checkSession verifies that a session stays on its proxy. The exception is a cooldown of that proxy for one
+// target: the session then moves to another proxy, but only for requests to that target.
 func (c *crawler) checkSession(body acquireBody, l leaseResponse, r reply) *violation {
 	if body.Session == "" {
 		return nil

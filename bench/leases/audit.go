@@ -54,9 +54,11 @@ func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 	return nil
 }
 
-// checkUnknownLease checks a listed lease, unless the crawler holds it. A lease that the crawler held earlier
-// is valid unless its release was acknowledged before the list was requested. Any other lease is valid only if
-// an unanswered request could have created it, and is then released.
+// checkUnknownLease checks a lease that the API lists. It does nothing if the crawler holds the lease.
+//
+// If the crawler held the lease earlier, the listing is a violation only if the API acknowledged the release
+// before the list was requested. If the crawler never held the lease, an unanswered request must account for it.
+// In that case, the crawler releases the lease.
 func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *violation {
 	if c.held[id] != nil {
 		return nil

@@ -43,7 +43,8 @@ type request struct {
 	wait time.Duration
 	// timeout is the time allowed in addition to wait; 0 means callTimeout.
 	timeout time.Duration
-	// unforwarded makes a follower reject the request instead of forwarding it.
+	// unforwarded makes a replica that is not the leader reject the request, instead of forwarding it to the
+	// leader.
 	unforwarded bool
 }
 

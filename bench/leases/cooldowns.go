@@ -6,7 +6,8 @@ import (
 )
 
 // checkCooldowns returns a violation if a lease was granted during a cooldown or during a trial, or if a lease
-// after a ban was not marked as a trial.
+// after a ban was not marked as a trial. A trial is the single lease that the API grants after a ban expires, to
+// test whether the target accepts the proxy again.
 func checkCooldowns(grants []*grant, cooldowns []*cooldown, clearances []*clearance) *violation {
 	pairs := byPair(cooldowns, clearances)
 	for _, g := range grants {
@@ -22,7 +23,8 @@ func checkCooldowns(grants []*grant, cooldowns []*cooldown, clearances []*cleara
 	return nil
 }
 
-// byPair groups cooldowns and clearances by pair. It does not add the grants.
+// byPair groups cooldowns and clearances (requests that may end a cooldown) by proxy and target. It leaves the
+// grants field of each group empty.
 func byPair(cooldowns []*cooldown, clearances []*clearance) map[pair]*pairHistory {
 	pairs := map[pair]*pairHistory{}
 	for _, r := range cooldowns {
@@ -78,9 +80,11 @@ func (p *pairHistory) check() *violation {
 	return p.checkTrials()
 }
 
-// certain reports whether r certainly started or extended a cooldown. It is false if r was not acknowledged. It
-// is also false for a ban if another ban may have begun between the grant of r's lease and r, because the API
-// then ignores r.
+// certain reports whether the request r certainly started or extended a cooldown. It is false if the API did not
+// acknowledge r.
+//
+// It is also false for a ban report that the API may have ignored. The API ignores the report if another ban
+// began after the reporting lease was granted.
 func (p *pairHistory) certain(r *cooldown) bool {
 	if r.got == never {
 		return false
@@ -93,8 +97,9 @@ func (p *pairHistory) certain(r *cooldown) bool {
 	return true
 }
 
-// checkGrant returns a violation if g was certainly granted during the cooldown r, or after the ban r without
-// being a trial. It returns nil if r may have been cleared first.
+// checkGrant returns a violation if the lease g was certainly granted during the cooldown r. If r is a ban, a
+// lease granted after it must also be marked as a trial. Neither rule applies if r may have been cleared before
+// the lease was granted.
 func (p *pairHistory) checkGrant(r *cooldown, g *grant) *violation {
 	if !r.before(g.span) || p.mayBeCleared(r.span, g.got) {
 		return nil

@@ -21,9 +21,10 @@ type crawler struct {
 	dice *dice.Dice
 
 	held map[string]*grant
-	// sessions maps each session whose proxy is known for certain to that proxy.
+	// sessions maps a session's name to its proxy. A session is removed when its proxy becomes uncertain.
 	sessions map[string]string
-	// moved overrides sessions for the targets for which a cooldown moved a session.
+	// moved holds the proxy that a cooldown moved a session to. Such a move applies to one target only. For that
+	// target, it takes precedence over the sessions map.
 	moved map[sessionTarget]string
 	keys  []usedKey
 	// inDoubt holds the unanswered requests that may have been granted.
@@ -60,8 +61,8 @@ const (
 	maxKeys = 20
 	// sessionSlots is the number of sessions per crawler.
 	sessionSlots = 3
-	// outageSlack is how much longer a lease may last than its client expects, because lease time stops while
-	// no replica serves.
+	// outageSlack is how much longer a lease may last than its client expects. While no replica is serving, a
+	// lease's TTL does not count down.
 	outageSlack = 45 * time.Second
 )
 

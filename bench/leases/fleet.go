@@ -48,8 +48,9 @@ func capacities() map[string]int {
 	return all
 }
 
-// createFleet creates the proxies, including a separate set for the recorders in each era (see eraFaults). All
-// proxies are External. Nothing probes them, so createFleet marks them Ready itself.
+// createFleet creates the proxies. The clients of the linearizability check get a separate set for each era,
+// which is a stretch of the run with eraFaults faults. All proxies are External. Nothing probes them, so
+// createFleet marks them Ready itself.
 func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 	scheme, err := kube.Scheme()
 	if err != nil {

@@ -88,10 +88,11 @@ type cooldown struct {
 	pair pair
 	// duration is the minimum length of the cooldown, counted from sent.
 	duration time.Duration
-	// ban is true if the cooldown is followed by a trial.
+	// ban is true for a "banned" report. After such a cooldown, the API grants a single trial lease to test the
+	// proxy.
 	ban bool
-	// leased is when the reporting lease was requested. The API ignores a ban reported by a lease that predates
-	// the previous ban.
+	// leased is when the client requested the lease that this report is about. The API ignores a ban report if
+	// its lease was granted before the previous ban began.
 	leased time.Duration
 }
 
@@ -142,7 +143,8 @@ func (l *ledger) release(g *grant) {
 	g.released = min(g.released, l.now())
 }
 
-// addCooldown records a cooldown request before it is sent. Its outcome is unknown until answered is called.
+// addCooldown records a cooldown request before it is sent. Its outcome counts as unknown until the caller passes
+// the response to l.answered.
 func (l *ledger) addCooldown(r cooldown) *cooldown {
 	l.mu.Lock()
 	defer l.mu.Unlock()

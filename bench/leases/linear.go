@@ -14,9 +14,11 @@ import (
 )
 
 const (
-	// eraFaults is the number of faults per era. After each era, the recorders move to fresh proxies. Each
-	// fault leaves operations with unknown outcomes, and the cost of the linearizability check grows
-	// exponentially with their number on one proxy.
+	// eraFaults is the number of faults in an era. An era is a stretch of the run in which the recorders, the
+	// clients whose operations are checked for linearizability, use one set of proxies.
+	//
+	// Each era has fresh proxies to keep the check fast. Every fault leaves operations with unknown outcomes, and
+	// the cost of the check grows exponentially with the number of such operations on one proxy.
 	eraFaults = 5
 	// eraProxies is the number of recorded proxies in an era, and recorders the number of clients that use
 	// them.

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Dice is a deterministic random stream, identified by a seed and a path. Streams are independent, so drawing
-// from one never affects another.
+// Dice is a deterministic random stream, identified by a seed and a path. The path is any list of values that
+// names the stream, such as ("script", 12). Streams are independent, so drawing from one never affects another.
 type Dice struct {
 	key string
 	n   int

@@ -63,8 +63,9 @@ func Links(e *historypb.HistoryEvent) []string {
 	return slices.DeleteFunc(all, func(runID string) bool { return runID == "" })
 }
 
-// Problem describes an event that is too large or contains one of secrets, and returns "" otherwise. Payloads
-// are JSON, which encodes byte slices as base64, so secrets should come from Disguises.
+// Problem returns a description of the problem if the event is too large or contains one of the given secrets.
+// Otherwise it returns "". Build the secrets argument with Disguises: payloads are JSON, so a secret in a byte
+// slice appears as base64.
 func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	data, err := proto.Marshal(e)
 	if err != nil {
@@ -81,8 +82,9 @@ func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	return ""
 }
 
-// Disguises returns the encodings of canary to search for: plain text, and base64 at each of the three
-// alignments.
+// Disguises returns the forms in which a secret value, the canary, can appear: as plain text, and as base64.
+// There are three base64 forms, because base64 encodes groups of three bytes and the canary can start at any
+// offset in a group.
 func Disguises(canary string) [][]byte {
 	all := [][]byte{[]byte(canary)}
 	for before := range 3 {
