@@ -23,7 +23,8 @@ type record struct {
 	session   string
 	exclusive bool
 	trial     bool
-	// reservation is the value of Request.Reservation, and exit the value of Lease.Exit. Neither is journaled.
+	// reservation is true if a gateway holds the lease (see Request.Reservation). The exit field identifies the
+	// session's exit address on a rotating proxy (see Lease.Exit). Neither field is journaled.
 	reservation bool
 	exit        int
 	// proxy is the proxy as it was at the time of the grant.
@@ -50,7 +51,7 @@ type record struct {
 type undoState struct {
 	// bound is the session's previous proxy, or nil if the session was new.
 	bound *proxySnapshot
-	// lastGrant is the time of the previous grant in the target's budget.
+	// lastGrant is the time of the previous grant for the same target, which the target's budget tracks.
 	lastGrant instant
 }
 

@@ -36,8 +36,9 @@ func (e *Engine) report(id string, mayAccess Holder, rep Report, now instant) er
 	return err
 }
 
-// recordTarget adds the target of a ban or rate limit to r.reported, and reports whether the target is new. It
-// records nothing for a gateway's reservation, which serves any number of targets.
+// recordTarget adds the target of a ban or rate limit to r.reported, and reports whether the target was not yet
+// listed. It records nothing for a lease that a gateway holds (a reservation), because the gateway uses one
+// lease for any number of targets.
 func (e *Engine) recordTarget(r *record, rep Report) (first bool, err error) {
 	switch {
 	case r.reservation, rep.Result == ResultOK, rep.Result == ResultUnreachable, slices.Contains(r.reported, rep.Target):

@@ -9,10 +9,12 @@ import (
 
 const (
 	// reclaimWait is how long a request without Request.Wait is queued if gateways hold the capacity that it
-	// needs. Gateways release their reservations when they see a waiting request.
+	// needs. The leases that gateways hold are called reservations, and a gateway releases them when it sees a
+	// waiting request.
 	reclaimWait = 1500 * time.Millisecond
-	// These limits bound the work of Engine.wanted for one feed update: maxWanted limits the proxies that it
-	// lists, and maxWantedTargets the targets that it counts per lane.
+	// These limits bound the work that Engine.wanted does for each update sent to a gateway. maxWanted limits
+	// the proxies that it lists. maxWantedTargets limits the targets that it counts in each lane, which is a
+	// group of waiting requests that differ only in age and target.
 	maxWanted        = 256
 	maxWantedTargets = 32
 )
@@ -77,9 +79,9 @@ func (e *Engine) demandChanged() {
 	}
 }
 
-// mayWait reports whether w may be queued. If w did not ask to wait but a gateway could release a reservation
-// for it, mayWait sets its wait to reclaimWait and exempts it from Quota.Waiting. That does not apply to a
-// gateway's own requests.
+// mayWait reports whether w may be queued, which normally requires Request.Wait. A request without a wait is
+// also queued if a gateway could release a reservation for it. For such a request, mayWait sets Wait to
+// reclaimWait and lifts the Quota.Waiting limit. A gateway's own requests do not get this exception.
 func (e *Engine) mayWait(w *waiter) bool {
 	if req := w.req; req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
 		req.Wait, req.Quota.Waiting = reclaimWait, 0

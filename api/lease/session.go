@@ -16,7 +16,7 @@ type sessionID struct{ client, name string }
 // session binds a client's session name to a proxy.
 type session struct {
 	id sessionID
-	// proxy is the proxy as it was when bound. A proxy with another address counts as another proxy.
+	// proxy is the proxy as it was when bound. If its address changes, the session treats the proxy as gone.
 	proxy *proxySnapshot
 	// exit identifies the session's exit address on a rotating proxy; see Lease.Exit.
 	exit int
@@ -25,8 +25,8 @@ type session struct {
 	// idleUntil is when the binding expires, if it has no leases.
 	idleUntil instant
 	alarm     alarm
-	// latest is the most recent lease. moved is the reason for a move that the next grant must report in
-	// Grant.Moved. Neither is journaled.
+	// latest is the most recent lease. moved is set when the session moves between two grants: it holds the
+	// reason, which the next grant returns in Grant.Moved. Neither field is journaled.
 	latest *record
 	moved  string
 }
@@ -99,9 +99,10 @@ func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
 	return p, ""
 }
 
-// bindingName returns the name of the binding to update when a session uses p for a target. If the session is
-// bound to another proxy that can still serve other targets, the result names a binding for this target only.
-// It returns "" for a request without a session.
+// bindingName returns the name of the binding to update when a session uses p for a target. Normally that is the
+// session's current binding. If the current binding points to a different proxy that is still usable for other
+// targets, the result names a binding for this target only, so that the other targets do not move. It returns ""
+// for a request without a session.
 func (e *Engine) bindingName(client, name, target string, p *proxy) string {
 	if name == "" {
 		return ""

@@ -58,10 +58,10 @@ func (t *target) removeDeadline(c *cooldown) {
 	}
 }
 
-// timeToFirstDeadline estimates the time until a proxy of c leaves its cooldown for t. It examines at most
-// maxScan cooldowns.
+// timeToFirstDeadline estimates the time until the first cooldown for t elapses, among the proxies that match
+// the selector of c. It examines at most maxScan cooldowns.
 func (t *target) timeToFirstDeadline(c *class, now instant) time.Duration {
-	after := retryUsable // the default, for example while trials are in progress
+	after := retryUsable // returned if no cooldown is found, as when the proxies are blocked only by trial leases
 	scanned := 0
 	t.deadlines.Scan(func(cd *cooldown) bool {
 		if !cd.proxy.available() && t.name != AllTargets || !cd.proxy.matches(c.selector) {

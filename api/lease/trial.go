@@ -2,7 +2,8 @@ package lease
 
 import "slices"
 
-// beginTrial makes r the trial lease if its target has banned p. No other lease for that target is granted on p
+// beginTrial marks r as a trial lease if the lease's target has banned p. A trial is the first lease after a
+// ban's cooldown, and its report decides whether the ban is over. No other lease for that target is granted on p
 // during the trial.
 func (e *Engine) beginTrial(p *proxy, r *record) {
 	c := p.cooldowns[r.target]
@@ -25,14 +26,15 @@ func (e *Engine) endTrial(p *proxy, r *record) {
 	e.stageChange(c.change())
 }
 
-// inTrial reports whether a trial lease is active, or a batch has reserved a slot for one.
+// inTrial reports whether a trial lease is active or about to be granted. The latter is the case if a waiting
+// request for several leases has reserved a slot on the banned proxy, for the same target.
 func (c *cooldown) inTrial() bool {
 	return c.trial != "" || c.strikes > 0 &&
 		slices.ContainsFunc(c.proxy.reserved, func(w *waiter) bool { return w.req.Target == c.target })
 }
 
-// updateTrialBlock blocks p for target while a trial is active or reserved, and unblocks it afterwards unless
-// the cooldown is still running. Call it only inside Engine.updateProxy.
+// updateTrialBlock recomputes whether p is blocked from new leases for the given target. The proxy is blocked
+// while its cooldown is running or cooldown.inTrial is true. Call it only inside Engine.updateProxy.
 func (e *Engine) updateTrialBlock(p *proxy, target string) {
 	if c := p.cooldowns[target]; c != nil {
 		e.setBlocking(c, c.indexedUntil > 0 || c.inTrial())
@@ -40,8 +42,8 @@ func (e *Engine) updateTrialBlock(p *proxy, target string) {
 }
 
 // passTrial lifts a ban when a trial lease reports success. The lease must have been granted after the ban
-// began, but need not be active. If the cooldown was extended during the trial, the cooldown continues as a
-// rate limit.
+// began, but need not be active. If the cooldown was extended during the trial, for example by a rate limit
+// report, the ban is still lifted, but the rest of the cooldown runs as a rate limit.
 func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	if c == nil || c.strikes == 0 || !r.trial || r.target != target || r.granted <= c.since {

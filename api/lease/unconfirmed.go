@@ -2,8 +2,8 @@ package lease
 
 import "time"
 
-// staleViewGrace is how long a new engine trusts the journal over the fleet passed to Sync. A new leader's view
-// of the fleet may be stale.
+// staleViewGrace is how long a new engine trusts the proxies in the journal over those passed to Sync. The
+// caller of Sync reads them from a cache, which may be stale on a replica that has just become the leader.
 const staleViewGrace = 30 * time.Second
 
 // unconfirmed tracks a proxy that was loaded from the journal, until Sync or Put supplies an up-to-date
@@ -22,8 +22,8 @@ func newUnconfirmed(p *proxy) *unconfirmed {
 	return u
 }
 
-// storeView stores an outdated Candidate for the end of the grace period. It does nothing on a nil receiver,
-// that is, for a confirmed proxy.
+// storeView saves an outdated Candidate, so that fire can apply it when the grace period ends. The receiver is
+// nil for a confirmed proxy, in which case storeView does nothing.
 func (u *unconfirmed) storeView(c Candidate) {
 	if u != nil {
 		u.view = &c
@@ -36,8 +36,8 @@ func (e *Engine) beginGrace(u *unconfirmed, now instant) {
 	}
 }
 
-// fire ends the grace period. By now the caller's cache should have caught up, so its view is trusted over the
-// journal. fire applies the stored Candidate, or removes the proxy if none was received.
+// fire ends the grace period. By then the cache that feeds Sync and Put should have caught up, so it is trusted
+// over the journal. fire applies the stored Candidate, or removes the proxy if none was received.
 func (u *unconfirmed) fire(e *Engine, now instant) {
 	if u.view == nil {
 		e.removeProxy(u.proxy, now)

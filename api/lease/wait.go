@@ -20,21 +20,24 @@ type waiter struct {
 	number          uint64
 
 	class *class
-	// from is the proxy name at which the current pick starts, or empty for the strategy's order.
+	// from is the proxy name at which Engine.pick starts its search, in name order. If it is empty, the search
+	// follows the order of Request.Strategy.
 	from string
 	// bound is the session's proxy, if any. moved is the reason the session must change proxy.
 	bound *proxy
 	moved string
-	// reserved has one entry for each slot that an incomplete batch holds.
+	// reserved lists the slots that a batch (a request for several leases) holds while it collects enough of
+	// them. A slot is a proxy's capacity for one lease, so a proxy is listed once per slot.
 	reserved []*proxy
 
 	// queue is nil unless the request is queued.
 	queue *waitQueue
 	alarm alarm
 
-	// done is set, and ready is closed, once grant or err holds the result. Only queued requests have a ready
-	// channel. Acquire returns the result only after the commit group in barrier is durable. That applies to
-	// refusals too, because they may depend on uncommitted state.
+	// Once grant or err holds the result, done is set and the ready channel is closed. Only queued requests have
+	// that channel.
+	// barrier is the journal commit that Acquire waits for before it returns the result. Refusals wait for it
+	// too, because they may depend on state that is not committed yet.
 	done    bool
 	barrier *commitGroup
 	ready   chan struct{}
@@ -98,9 +101,10 @@ func (e *Engine) serveWaitersOf(proxies []*proxy, now instant) {
 	}
 }
 
-// nextFor returns the waiter that gets the next slot of p, or nil. Among those that fit, it prefers the highest
-// priority (raised by ageStep), then the client with the fewest recent grants, then the oldest. Of the batches
-// in a queue, it considers only the reserving one.
+// nextFor returns the waiter that gets the next slot of p, or nil. Among the waiters that can use p, it prefers
+// the highest priority (which rises with waiting time, see ageStep), then the client with the fewest recent
+// grants, then the oldest. Only one batch per queue collects slots at a time (waitQueue.reserving), so the other
+// batches are not considered.
 func (e *Engine) nextFor(p *proxy, now instant) *waiter {
 	best := p.waiting.nextFor(p, nil, now)
 	for _, c := range p.classes {
@@ -139,7 +143,8 @@ func (w *waiter) before(o *waiter, now instant) bool {
 
 func (w *waiter) rank(now instant) int { return w.req.Priority + int((now-w.since)/ageStep) }
 
-// assign gives w a slot of p. A batch only reserves the slot, until it has enough of them.
+// assign gives w a slot of p. For a batch the slot is only reserved, and the leases are granted once the batch
+// has reserved enough slots.
 func (e *Engine) assign(w *waiter, p *proxy, now instant) {
 	if w.count > 1 {
 		e.reserve(w, p)

@@ -40,8 +40,8 @@ func (c *connection) runE(a cli.Action) func(*cobra.Command, []string) error {
 	}
 }
 
-// runEWithRequest is like runE, for a command that sends the lease request r. It validates r, and retries an
-// unreachable API for at least r.Wait.
+// runEWithRequest is like runE, for a command that sends the lease request r. It validates r first. If the API
+// is unreachable, the command keeps retrying for at least r.Wait.
 func (c *connection) runEWithRequest(r *client.Request, a cli.Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := checkRequest(r); err != nil {

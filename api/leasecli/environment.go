@@ -44,9 +44,10 @@ func proxyURL(p client.Proxy) string {
 	return u.String()
 }
 
-// fromTerminal reports whether s probably came from the keyboard. The terminal sends such a signal to the child
-// too, so forwarding it would deliver it twice. A SIGINT or SIGQUIT that was sent only to this process while it
-// is in the foreground looks the same, and is not forwarded either.
+// fromTerminal reports whether s probably came from the keyboard, as with Ctrl-C. The terminal sends such a
+// signal to the child process too, so forwarding it would deliver it twice. The result is a guess: while this
+// process is in the foreground, it is true for any SIGINT or SIGQUIT. So one that was sent with kill is not
+// forwarded either.
 func fromTerminal(s os.Signal) bool {
 	if s != syscall.SIGINT && s != syscall.SIGQUIT {
 		return false

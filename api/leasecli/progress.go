@@ -17,7 +17,7 @@ type progress struct {
 	waiting *time.Timer
 }
 
-// retrying postpones the waiting message while the API is being retried.
+// retrying is called before each retry of an API request. It postpones the "waiting for a proxy" message.
 func (p *progress) retrying(pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -26,8 +26,8 @@ func (p *progress) retrying(pause time.Duration) {
 	}
 }
 
-// wait prints the waiting message after cli.Quiet, unless stop is called first. d is the value of --wait.
-// Nothing is printed if d is shorter than cli.Quiet.
+// wait schedules the "waiting for a proxy" message to be printed after the delay cli.Quiet. Calling stop cancels
+// it. d is the value of --wait; nothing is printed if d is shorter than cli.Quiet.
 func (p *progress) wait(d time.Duration) (stop func()) {
 	if d < cli.Quiet {
 		return func() {}

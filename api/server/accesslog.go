@@ -10,7 +10,8 @@ import (
 // leaseHandler serves a request on the replica that grants leases.
 type leaseHandler = func(http.ResponseWriter, *http.Request, *lease.Engine)
 
-// loggingRelease wraps next and writes an access log entry if next releases the lease in the path.
+// loggingRelease wraps a handler that releases the lease in the URL path. It writes an access log entry if the
+// handler released an active lease.
 func (s *server) loggingRelease(next leaseHandler) leaseHandler {
 	if s.AccessLog == nil {
 		return next
@@ -24,7 +25,8 @@ func (s *server) loggingRelease(next leaseHandler) leaseHandler {
 	}
 }
 
-// loggingRenewal wraps next and logs the new expiry if next renews the lease in the path.
+// loggingRenewal wraps a handler that renews the lease in the URL path. If the renewal succeeds, it writes an
+// access log entry with the new expiry.
 func (s *server) loggingRenewal(next leaseHandler) leaseHandler {
 	if s.AccessLog == nil {
 		return next

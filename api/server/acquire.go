@@ -166,7 +166,7 @@ func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, re
 		if err == nil {
 			return granted{g, credentials}, nil
 		}
-		if g.Repeated { // the client already holds a replayed grant, so it must not be undone
+		if g.Repeated { // an earlier request with this Idempotency-Key got these leases, so they must not be undone
 			return granted{}, err
 		}
 		if undoErr := e.Undo(context.WithoutCancel(ctx), req, g); undoErr != nil { // frees the capacity even if the request was canceled
@@ -179,8 +179,8 @@ func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, re
 	}
 }
 
-// explainUnusable adds a credentials error to a NoMatchError that counts unusable proxies. It returns other
-// errors unchanged.
+// explainUnusable explains why no proxy matched, if err is a NoMatchError and some proxies were skipped for
+// unusable credentials. It attaches the credentials error of one such proxy. It returns other errors unchanged.
 func (s *server) explainUnusable(err error, skipped *credentialsError, selected selector.Selector) error {
 	var none *lease.NoMatchError
 	if !errors.As(err, &none) || none.Unusable == 0 {

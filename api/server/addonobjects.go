@@ -61,7 +61,7 @@ func getObject(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	return nil
 }
 
-// inspect calls read if the add-on in the path exists.
+// inspect checks that the add-on in the URL path exists, and then calls the read function with a timeout.
 func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx context.Context, addon string) error) error {
 	addon, err := a.cachedAddon(r)
 	if err != nil {

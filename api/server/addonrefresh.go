@@ -24,8 +24,8 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	if err != nil {
 		return err
 	}
-	// If a requested reconcile is still pending, only wait for it. Requesting another on every attempt would
-	// keep the status of a slow add-on from ever becoming current.
+	// If an earlier refresh is still pending, wait for it instead of requesting another. Each refresh makes the
+	// status outdated again, so a client that keeps retrying would never see a slow add-on become current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
 	pending := refreshed && !a.statusIsCurrent(r.Context(), before)
 	if !pending {

@@ -71,7 +71,8 @@ func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) e
 	case status.Adopted && addon.Spec.Source.Helm == nil && status.ReleaseRevision == 0:
 		return &httpError{http.StatusConflict, "not_a_chart", "add-on " + addon.Name + " is not a Helm chart; to stop managing it, uninstall it with --keep-objects"}
 	case status.Phase != addons.PhaseSynced || status.ObservedGeneration != addon.Generation:
-		// The Helm release record is written with the values in the spec, so the spec must already be applied.
+		// Ejecting writes a Helm release record with the values in the spec. That record is accurate only if the
+		// spec has been applied.
 		return &httpError{http.StatusConflict, "not_synced", "add-on " + addon.Name + " must be Synced to be ejected; it is " + describePhase(addon)}
 	}
 	if err := a.annotate(r.Context(), addon, addons.AnnotationEject, new("true")); err != nil {

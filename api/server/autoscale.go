@@ -56,8 +56,9 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 	}, autoscaleInterval)
 }
 
-// desiredSize returns the number of members that the current demand requires, up to spec.autoscale.max. If
-// requested is true (see knownPool), the demand is at least one lease.
+// desiredSize returns the number of members that the current demand requires, up to spec.autoscale.max. The
+// parameter requested is true if a lease request has matched the pool since the last check. The demand then
+// counts as at least one lease, so that an empty pool scales up even if the request did not wait.
 func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
 	leases, perMember := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {

@@ -15,7 +15,7 @@ import (
 // far below 64 KiB, the amount of each body that a gateway searches.
 const maxBanText = 1024
 
-// banEntry is one rule in the bans of a targets file.
+// banEntry is one item of a bans list in the targets file: a rule for recognizing a response as a ban.
 type banEntry reservation.BanRule
 
 // UnmarshalYAML reads and validates a rule. The status field may be a single number or a list.

@@ -86,9 +86,9 @@ func bodyTooLarge(err *http.MaxBytesError) *httpError {
 
 const mediaType = "application/json"
 
-// contentTypeOf returns the content type of r. If r has a bearer token, the default types of curl, fetch and
-// similar clients count as JSON. Requiring the token prevents cross-site request forgery: a web page can make a
-// browser send those types to another origin, but cannot add an Authorization header.
+// contentTypeOf returns the content type of r. If r has a bearer token, the types that curl, fetch and similar
+// clients send by default count as JSON. Without a token they do not, to prevent cross-site request forgery: a
+// web page can make a browser send those types to another origin, but cannot add an Authorization header.
 func contentTypeOf(r *http.Request) string {
 	contentType := r.Header.Get("Content-Type")
 	switch kind, _, _ := strings.Cut(contentType, ";"); kind {
@@ -137,7 +137,8 @@ func decodeJSON(body []byte, v any) error {
 	return nil
 }
 
-// stringOrNumber also matches JSON strings, so that digits inside them are skipped.
+// stringOrNumber matches a JSON string or number. Matching whole strings keeps normalizeNumbers from rewriting
+// the digits inside them.
 var stringOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*`)
 
 // normalizeNumbers rewrites whole numbers such as 2.0 and 1e3 as integers. JSON Schema counts
@@ -174,8 +175,8 @@ func fieldOr(field string) string {
 	return field
 }
 
-// pathParam returns a decoded route parameter. chi leaves parameters escaped if the path uses a non-default
-// encoding.
+// pathParam returns a decoded route parameter. The chi router returns a parameter still escaped if the client
+// escaped the path differently than Go would (for example, with %2F). URL.RawPath is set only in that case.
 func pathParam(r *http.Request, name string) string {
 	raw := chi.URLParam(r, name)
 	if r.URL.RawPath == "" { // already decoded

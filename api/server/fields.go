@@ -24,8 +24,8 @@ func explainUnknownFields(found []error, v any) error {
 	return errors.Join(explained...)
 }
 
-// siblingFields returns the sorted JSON names of the fields that are valid at the last element of path,
-// starting from type t. For example, for tokens[0].scope it returns the fields of an entry of tokens.
+// siblingFields returns the sorted JSON field names of the object that contains the field at path. t is the type
+// of the whole document. For example, for tokens[0].scope it returns the fields of an entry of tokens.
 func siblingFields(t reflect.Type, path string) []string {
 	names := strings.Split(path, ".")
 	for _, name := range names[:len(names)-1] {

@@ -31,8 +31,8 @@ type candidateSink interface {
 	Synced()
 }
 
-// fleet indexes the Proxies from an informer and passes their changes to the lease desk. The objects belong to
-// the cache and must not be modified.
+// fleet indexes the Proxies from an informer and passes their changes to the desk (desk.Desk), which runs the
+// lease engine. The Proxy objects belong to the informer's cache and must not be modified.
 type fleet struct {
 	desk candidateSink
 	// describe converts a Proxy for the desk.
@@ -44,8 +44,9 @@ type fleet struct {
 	byUID  map[string]*crawl.Proxy
 	byName map[client.ObjectKey]*crawl.Proxy
 	synced bool
-	// verdicts holds each pool's probe results, keyed by the Secret that stores them. awaiting holds the pool
-	// members whose status has no probe result yet, as they are in the cache, without a verdict applied.
+	// verdicts holds the probe results that the prober publishes in one Secret per pool, keyed by that Secret.
+	// They stand in for the status of members whose own status has no probe result yet.
+	// The awaiting map holds those members as they are in the cache, before a verdict is applied.
 	verdicts map[client.ObjectKey]probestate.Verdicts
 	awaiting map[types.UID]*crawl.Proxy
 
