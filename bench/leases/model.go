@@ -41,8 +41,9 @@ type holder string
 // was lost.
 const unknownHolder holder = "?"
 
-// fleetModel is the sequential specification of proxies with a capacity of one, whose leases never expire. Each
-// proxy is a separate partition.
+// fleetModel is the sequential specification that the linearizability check compares the recorded operations
+// against. It assumes that each proxy has a capacity of one and that leases never expire. Each proxy's operations
+// are checked separately.
 func fleetModel() porcupine.Model {
 	return (&porcupine.NondeterministicModel{
 		Partition: partition,

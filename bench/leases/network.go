@@ -20,7 +20,8 @@ type network struct {
 	namespaces int
 }
 
-// subnets is the number of subnets to try, starting at one derived from the pid.
+// subnets is the number of /24 subnets that createNetwork searches for a free one. The pid selects the first one
+// to try.
 const subnets = 250
 
 // createNetwork creates the bridge and gives the host an address on it.
@@ -97,7 +98,8 @@ func (n *network) remove(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	var errs []error
 	for i := 1; i <= n.namespaces; i++ {
-		_, link := ip(ctx, "link", "del", n.namespaceName(i)) // deleting only the namespace would remove the link asynchronously
+		// Delete the link explicitly. Deleting the namespace would also remove it, but only asynchronously.
+		_, link := ip(ctx, "link", "del", n.namespaceName(i))
 		_, space := ip(ctx, "netns", "del", n.namespaceName(i))
 		errs = append(errs, link, space)
 	}

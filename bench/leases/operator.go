@@ -10,7 +10,8 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// operator is a client that starts and clears cooldowns, and verifies that acknowledged ones are listed.
+// operator is a client that starts and clears cooldowns. It also verifies that acknowledged cooldowns appear in
+// the API's listings.
 type operator struct {
 	*caller
 	*phase

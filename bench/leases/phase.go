@@ -120,8 +120,9 @@ func (p *phase) underLoad(ctx context.Context, faults int, inject func(context.C
 	return nil
 }
 
-// audit has each crawler verify its leases and sessions, and the auditor verify the cooldowns. When all have
-// finished, it checks the shared ledger.
+// audit asks each crawler to verify its leases and sessions, while p.auditor verifies the cooldowns. When all have
+// finished, it checks the ledger, which combines the observations of all clients, for violations of proxy capacity
+// and cooldowns.
 func (p *phase) audit(ctx context.Context) error {
 	var waiting sync.WaitGroup
 	for _, c := range p.crawlers {

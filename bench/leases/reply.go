@@ -12,7 +12,9 @@ import (
 
 // reply is the outcome of a request.
 type reply struct {
-	span // span.got is the constant never if the outcome is unknown
+	// span holds the times of the request and its response. If the outcome is unknown, span.got is set to the
+	// sentinel value "never".
+	span
 
 	// status is 0 if there was no response.
 	status   int
@@ -67,8 +69,8 @@ func unanswered(s span, err error) reply {
 	return reply{span: span{s.sent, never}, err: err}
 }
 
-// known reports whether the request got a definite response: a success, or a 4xx with an error code. A 5xx is
-// never definite, not even no_leader.
+// known reports whether the request got a definite response: a success, or a 4xx with an error code. It returns
+// false for every 5xx. That includes no_leader, although such a request certainly had no effect.
 func (r reply) known() bool { return r.err == nil }
 
 // inDoubt reports whether an attempt may have taken effect without being acknowledged.

@@ -16,15 +16,16 @@ type result struct {
 	checked bool
 	// undecided counts the proxies whose check timed out.
 	undecided int
-	// serving holds the recovery time after each kill of the single process. failover holds the time from each
-	// leader fault until another replica served.
+	// serving holds the recovery times of the file phase, from each kill of its only API process until the API
+	// served again. failover holds those of the PostgreSQL phase, from each fault injected into the leader until
+	// another replica served.
 	serving, failover []sample
 }
 
 // sample is a measured duration.
 type sample struct {
 	took time.Duration
-	// stalled is the part of took during which the host was stalled; see stallMonitor.
+	// stalled is how much of the measured duration the host was stalled; see stallMonitor.
 	stalled time.Duration
 }
 

@@ -14,11 +14,12 @@ import (
 )
 
 type options struct {
-	// kills is the number of kills of the single process, and rounds the number of rounds of leaderFaults.
+	// kills is how many times the file phase kills its only API process. rounds is how many times the PostgreSQL
+	// phase injects each of leaderFaults into the leading replica.
 	kills, rounds int
 	seed          uint64
-	// serving is the maximum recovery time after a kill of the single process, and failover the maximum after a
-	// leader fault.
+	// serving and failover are limits on the recovery time. serving applies after a kill in the file phase, and
+	// failover after a fault in the PostgreSQL phase.
 	serving, failover time.Duration
 	// dir is an empty directory for state and logs.
 	dir string
@@ -129,8 +130,9 @@ func (r *run) runPostgresPhase(ctx context.Context) error {
 	return p.execute(ctx, r.rounds*len(leaderFaults), p.failOver)
 }
 
-// newReplica configures a `fairlead api` process. leases holds the flags that select its store. The Temporal
-// address is unreachable, because nothing that the run checks depends on Temporal.
+// newReplica configures a `fairlead api` process. The parameter leases holds the flags that select the lease
+// store. The process gets an unreachable Temporal address on purpose: nothing that the run checks depends on
+// Temporal.
 func (r *run) newReplica(name, host string, port int, leases ...string) *replica {
 	address := fmt.Sprintf("%s:%d", host, port)
 	command := []string{

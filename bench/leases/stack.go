@@ -71,7 +71,8 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	return errors.Join(kube.WriteKubeconfig(s.kubeconfig, controlplane.Admin), writeTokens(s.tokens, crawlers))
 }
 
-// eras returns the number of eras (see eraFaults) in the longer phase.
+// eras returns the number of eras in the longer of the two phases. An era lasts for eraFaults faults, and has its
+// own set of proxies for the linearizability check.
 func eras(o options) int { return max(o.kills, o.rounds*len(leaderFaults))/eraFaults + 1 }
 
 // startPostgres starts the database and returns the path of a file that holds its connection string.

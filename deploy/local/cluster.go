@@ -27,8 +27,8 @@ type Cluster struct {
 	Node *node.Node
 }
 
-// StartCluster runs a cluster as children of group. The returned cluster is never nil: after an error, the
-// caller must stop the group and then call Close.
+// StartCluster starts a cluster whose servers run as children of group. It returns a non-nil Cluster even on
+// error. In that case, the caller must stop the group and then call Close.
 func StartCluster(ctx context.Context, group *child.Group, o ClusterOptions) (*Cluster, error) {
 	c := &Cluster{}
 	if o.Node == nil {

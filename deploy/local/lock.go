@@ -42,8 +42,9 @@ func (e *AlreadyRunningError) Error() string {
 	return text
 }
 
-// lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
-// non-empty directory that has no lock file, so that Options.Clean never deletes unrelated files.
+// lock takes an exclusive lock on a state directory, held until the returned file is closed. A non-empty directory
+// without a lock file is not a state directory. It is rejected, so that Options.Clean never deletes unrelated
+// files.
 func lock(dir string, self owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)

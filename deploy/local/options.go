@@ -135,8 +135,8 @@ func (o *Options) listeners() []listener {
 	return all
 }
 
-// listensOn reports whether the stack opens a given port on the host. value must point to a field of o.Ports,
-// because ports are identified by pointer and not by number.
+// listensOn reports whether the stack opens a given port on the host. The argument must point to a field of
+// o.Ports: the pointer, not the port number, identifies the server.
 func (o *Options) listensOn(value *int) bool {
 	switch value {
 	case &o.Ports.Kubernetes, &o.Ports.Etcd:

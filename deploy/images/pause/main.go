@@ -18,8 +18,8 @@ func main() {
 	}
 }
 
-// reap collects the orphans of a pod that shares its process namespace: they
-// become children of this process.
+// reap collects the child processes that have exited. If the pod's containers share a PID namespace, this process
+// is PID 1 and inherits their orphans.
 func reap() {
 	for {
 		var status syscall.WaitStatus

@@ -61,7 +61,7 @@ func (g *Group) observe(p *Process) {
 	<-p.Done()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_ = os.Remove(p.recordFile) // a stale record names a dead process, which is harmless
+	_ = os.Remove(p.recordFile) // failure is harmless: the next run ignores records of dead processes
 	if g.stopping || g.err != nil {
 		return
 	}
@@ -98,8 +98,8 @@ func (g *Group) Stop(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// stopFailed stops the remaining children of a failed group concurrently. Having to kill a child is not an
-// error here, because the child may be blocked on the one that failed.
+// stopFailed stops the remaining children of a failed group concurrently. A child may hang while it waits for the
+// child that failed, so having to kill it is not an error.
 func stopFailed(ctx context.Context, children []*Process) error {
 	errs := make([]error, len(children))
 	var stops sync.WaitGroup

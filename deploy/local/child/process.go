@@ -32,8 +32,8 @@ type Spec struct {
 	Env []string
 	// Grace is how long the child may take to exit after SIGTERM; default 20 s.
 	Grace time.Duration
-	// KeepsNothing marks a child that loses no data when it is killed. Killing it after Grace is not an error,
-	// and it receives SIGKILL instead of SIGTERM if this process dies.
+	// KeepsNothing marks a child that loses no data when it is killed. Having to kill such a child after Grace is
+	// not an error. If the parent process dies, the child receives SIGKILL instead of SIGTERM.
 	KeepsNothing bool
 }
 

@@ -104,7 +104,8 @@ func applyAll(ctx context.Context, c client.Client, objects []*unstructured.Unst
 	return nil
 }
 
-// waitServed waits until a CRD is established and its kind can be listed, which takes a moment longer.
+// waitServed waits until a CRD is established and its kind can be listed. Listing starts to work a moment after
+// the CRD reports Established.
 func waitServed(ctx context.Context, c client.Client, applied *unstructured.Unstructured) error {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()

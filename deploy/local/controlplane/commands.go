@@ -75,7 +75,8 @@ func (c *ControlPlane) apiServer() child.Spec {
 		"--profiling=false",
 	}
 	if strings.HasPrefix(o.Address, "127.") {
-		// Kubernetes refuses loopback endpoints for its own Service.
+		// kube-apiserver would publish its address as the endpoint of the "kubernetes" Service, but endpoints must
+		// not be loopback addresses.
 		args = append(args, "--endpoint-reconciler-type=none")
 	}
 	return child.Spec{
@@ -121,8 +122,8 @@ func (c *ControlPlane) StartScheduler() error {
 	return err
 }
 
-// clientFlags returns the flags common to the scheduler and the controller manager. Serving is disabled, so
-// neither needs a port.
+// clientFlags returns the flags common to the scheduler and the controller manager. --secure-port=0 turns off
+// their HTTPS servers, so neither needs a port.
 func (c *ControlPlane) clientFlags(kubeconfig string) []string {
 	return []string{
 		"--kubeconfig=" + kubeconfig,

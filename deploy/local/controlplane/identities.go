@@ -58,7 +58,7 @@ func ensurePKI(dir string, o Options, now time.Time) error {
 			return err
 		}
 	}
-	// The service account key is never rotated: it signed every token in the cluster.
+	// The service account key is never rotated, because that would invalidate every token in the cluster.
 	if _, err := readPEM(keyFile(dir, keyServiceAccount)); errors.Is(err, os.ErrNotExist) {
 		_, err = writeKey(keyFile(dir, keyServiceAccount))
 		return err

@@ -44,8 +44,8 @@ type authority struct {
 	now  time.Time
 }
 
-// openAuthority loads a CA from dir. It creates a new one if none exists or if a new leaf certificate would
-// outlive it.
+// openAuthority loads a CA from dir. It creates a new CA if none exists, or if the stored CA would expire before a
+// leaf certificate issued now.
 func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	a := &authority{dir: dir, name: name, now: now}
 	cert, key, err := readPair(dir, name)
@@ -154,8 +154,8 @@ func writeKey(path string) (*ecdsa.PrivateKey, error) {
 	return key, writeFile(path, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}))
 }
 
-// readPair reads a certificate and its key. It returns os.ErrNotExist for an incomplete or mismatched pair,
-// which a crash can leave, so that the caller reissues it.
+// readPair reads a certificate and its key. A crash can leave one of the two files missing, or a key that does not
+// match the certificate. Both cases return os.ErrNotExist, so that the caller issues a new pair.
 func readPair(dir, name string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	certBlock, err := readPEM(certFile(dir, name))
 	if err != nil {

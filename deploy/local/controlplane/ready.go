@@ -34,8 +34,9 @@ func (c *ControlPlane) waitReady(ctx context.Context) error {
 	})
 }
 
-// WaitNode waits until the node has reported Ready at or after since, and pods can be created. An earlier
-// heartbeat comes from a previous run.
+// WaitNode waits until the node is Ready and the default service account exists, which pods require. It ignores a
+// Ready condition whose heartbeat is older than the parameter since, because a previous run left that condition in
+// etcd.
 func (c *ControlPlane) WaitNode(ctx context.Context, since time.Time) error {
 	return c.await(ctx, "the node to be ready", func(ctx context.Context, k *typed.CoreV1Client) error {
 		node, err := k.Nodes().Get(ctx, NodeName, metav1.GetOptions{})

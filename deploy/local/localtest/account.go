@@ -9,7 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AsServiceAccount returns a config that authenticates with a token of account, as a pod does.
+// AsServiceAccount returns a config that authenticates with a token of the given service account, as a pod does.
 func AsServiceAccount(t *testing.T, live client.Client, config *rest.Config, account *corev1.ServiceAccount) *rest.Config {
 	t.Helper()
 	token := &authenticationv1.TokenRequest{}

@@ -68,8 +68,8 @@ func Main(m *testing.M) int {
 	return code
 }
 
-// Dir returns the directory of server executables: $FAIRLEAD_BIN if it is set, and otherwise the module's
-// .bin/prebuilt or, if that does not exist, .bin.
+// Dir returns the directory of server executables. It is $FAIRLEAD_BIN if that is set. Otherwise it is
+// .bin/prebuilt in the module root, with .bin as the fallback.
 func Dir(t testing.TB) string {
 	t.Helper()
 	if dir := os.Getenv(binEnv); dir != "" {

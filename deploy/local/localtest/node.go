@@ -23,8 +23,8 @@ const (
 	nodeEtcdPort = 2379
 )
 
-// Node returns a shared single-node cluster that runs pods. It is separate from the cluster of ControlPlane.
-// Tests that call it need the build tag "node".
+// Node returns a shared single-node cluster that runs pods. It is separate from the cluster that the ControlPlane
+// function returns. Tests that call Node need the build tag "node".
 func Node(t testing.TB) *local.Cluster {
 	t.Helper()
 	bin := Dir(t)
@@ -62,9 +62,9 @@ func (e *environment) startNode(bin string) (*local.Cluster, error) {
 	return c, err
 }
 
-// Alone waits until every test binary that has called Node has stopped its node. Until the test ends, other
-// calls to Alone and Node then block. Alone is for tests that inspect or modify the host state that nodes
-// share.
+// Alone gives a test exclusive use of the host state that nodes share, so that the test can inspect or modify it.
+// Alone first waits until every test binary that has called Node has stopped its node. From then until the test
+// ends, other calls to Alone and Node block.
 //
 // Alone deadlocks if this test binary has already called Node.
 func Alone(t testing.TB) {
@@ -80,8 +80,8 @@ func Alone(t testing.TB) {
 	})
 }
 
-// lockNodes takes the lock shared by test binaries that run nodes. It locks an existing directory, so that no
-// lock file is left behind.
+// lockNodes takes the lock that coordinates test binaries: Node takes it in shared mode, and Alone in
+// exclusive mode. It locks an existing directory, so that no lock file is left behind.
 func lockNodes(mode int) (unlock func() error, err error) {
 	dir, err := os.Open(os.TempDir())
 	if err != nil {
@@ -93,8 +93,8 @@ func lockNodes(mode int) (unlock func() error, err error) {
 	return dir.Close, nil
 }
 
-// reserveSubnet reserves a subnet that no other test binary uses. Each subnet has a fixed state directory, so
-// the next run cleans up after a test binary that was killed.
+// reserveSubnet reserves a subnet that no other test binary uses. Each subnet has a fixed state directory. If a
+// test binary is killed, the next run that reserves the same subnet finds the leftovers there and removes them.
 func (e *environment) reserveSubnet() (subnet int, dir string, err error) {
 	if e.dir == "" {
 		return 0, "", errNoMain

@@ -74,7 +74,7 @@ func removeTree(root string) error {
 		return fmt.Errorf("list control groups: %w", err)
 	}
 	for _, dir := range slices.Backward(dirs) {
-		// The files in a cgroup belong to the kernel and cannot be unlinked.
+		// Use rmdir, not os.RemoveAll: a cgroup's files cannot be unlinked, and disappear with the directory.
 		if err := syscall.Rmdir(dir); err != nil && !errors.Is(err, syscall.ENOENT) {
 			return &fs.PathError{Op: "rmdir", Path: dir, Err: err}
 		}

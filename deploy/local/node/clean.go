@@ -18,8 +18,8 @@ const cleanTimeout = 30 * time.Second
 // server.
 var runtimeDirs = []string{"addresses", "cni", "containerd", "kubelet", "pod-logs", "private", "volume-plugins"}
 
-// clean removes the node's processes, cgroups, network and runtimeDirs. If no other node is running, it
-// restores the host state. It also runs after a crash, so it ignores anything that is already absent.
+// clean removes the node's processes, cgroups, network and runtimeDirs. If no other node is running, it also
+// restores the host's sysctls and mounts. It may run after a crash, so it ignores anything that is already absent.
 func (n *Node) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
 	defer cancel()

@@ -25,14 +25,15 @@ var kernelSettings = []string{
 // hostState is the state of the host before its first node started.
 type hostState struct {
 	Settings map[string]string `json:"settings"`
-	// MadeDirs lists the mount points of privateDirs that had to be created.
+	// MadeDirs lists the privateDirs that did not exist on the host. saveHostState creates them as mount points.
 	MadeDirs []string `json:"madeDirs"`
 	// NamespaceMount is true if namespaceDir was already mounted. iproute2 mounts it when it creates the host's
 	// first network namespace, and never unmounts it.
 	NamespaceMount bool `json:"namespaceMount"`
 }
 
-// saveHostState saves the host's state and then creates the mount points.
+// saveHostState writes the host's state to hostStateFile. It then creates the missing privateDirs, which the node
+// needs as mount points.
 func saveHostState() error {
 	state := hostState{Settings: map[string]string{}}
 	for _, name := range kernelSettings {

@@ -8,11 +8,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inNetwork calls f on an OS thread that has entered the node's network namespace. The goroutine never unlocks
-// that thread, so the thread exits with it and runs no other code.
+// inNetwork calls f on an OS thread that has entered the node's network namespace. The goroutine that runs f never
+// unlocks the thread. Go therefore destroys the thread when the goroutine ends, and no other code runs in the
+// namespace by accident.
 //
-// The main thread must not be used: it cannot exit, and /proc reports its namespace for the whole process. A
-// goroutine that lands on the main thread holds it and retries, which forces the retry onto another thread.
+// The main thread must not be used: it cannot exit, and /proc reports its namespace as that of the whole process.
+// If the goroutine lands on the main thread, it keeps that thread locked and calls inNetwork again. The second
+// goroutine then has to run on another thread.
 func (n *Node) inNetwork(f func() error) error {
 	ended := make(chan error, 1)
 	go func() {

@@ -77,7 +77,8 @@ func (n *Node) makeNetwork(ctx context.Context) error {
 		{"-n", n.name, "link", "set", "eth0", "up"},
 		{"route", "add", n.podCIDR(), "via", n.Address(), "dev", n.name},
 		{"route", "add", n.ServiceCIDR(), "via", n.Address(), "dev", n.name},
-		// Service IPs must be routable, although kube-proxy rewrites the destination.
+		// The node has no default route, and the kernel refuses to connect to an address without a route. This
+		// route lets connections to Service IPs reach kube-proxy's rules, which rewrite the destination.
 		{"-n", n.name, "route", "add", n.ServiceCIDR(), "via", n.gateway()},
 	}
 	for _, args := range steps {

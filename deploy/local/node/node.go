@@ -42,8 +42,8 @@ type Node struct {
 	runtime *child.Process
 }
 
-// Open cleans up after a previous node of the same directory and creates the network namespace. The cluster's
-// control plane must run in that namespace.
+// Open creates a node and its network namespace, after cleaning up any previous node that used the same state
+// directory. The cluster's control plane must run in the new namespace.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -70,8 +70,8 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// Clean cleans up after a previous node of the directory, if there was one. That node's child processes must
-// have exited.
+// Clean cleans up any previous node that used o.Dir as its state directory. That node's child processes must have
+// exited.
 func Clean(ctx context.Context, o Options) error {
 	if _, err := os.Stat(filepath.Join(o.Dir, "node")); errors.Is(err, os.ErrNotExist) {
 		return nil

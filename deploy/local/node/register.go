@@ -19,8 +19,9 @@ var (
 	nodesDir      = filepath.Join(sharedDir, "nodes")
 )
 
-// register records the node in sharedDir and creates its network. The first node on the host also saves the
-// host state. All of this happens under one lock, so a registered node without a network is not running.
+// register records the node in sharedDir and creates its network. The first node on the host also saves the host
+// state. All of this happens under one lock, so other nodes never see a registration in progress. If they find a
+// registered node without a network namespace, that node is not running.
 func (n *Node) register(makeNetwork func() error) error {
 	return withHostLock(func() error {
 		others, err := n.otherNodes()

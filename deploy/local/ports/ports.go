@@ -124,8 +124,8 @@ func Reserve(n int) (*Reservation, error) {
 	return r, nil
 }
 
-// bindable reports whether a server could listen on a loopback port. It holds ForkLock, because a
-// child forked meanwhile would keep the port busy until it calls exec.
+// bindable reports whether a server could listen on a loopback port. It holds ForkLock, because a child forked
+// meanwhile would inherit the test socket and keep the port busy.
 func bindable(port int) bool {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
@@ -149,7 +149,9 @@ func (r *Reservation) Release() {
 // lockPort returns a descriptor that reserves a port, or -1 if the port is already reserved. The lock is an
 // abstract unix socket, which is released when its process exits and leaves no file.
 func lockPort(port int) (int, error) {
-	syscall.ForkLock.RLock() // blocks forks until CloseOnExec, because SOCK_CLOEXEC is not portable
+	// Block forks, so that no child inherits the socket before CloseOnExec marks it. SOCK_CLOEXEC would make
+	// the lock unnecessary, but is not portable.
+	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err != nil {

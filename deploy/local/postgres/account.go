@@ -51,8 +51,8 @@ func (a account) chown(path string) error {
 	return nil
 }
 
-// checkAccess returns an error if the account cannot traverse an ancestor of dir. PostgreSQL's own error would
-// not name that directory.
+// checkAccess returns an error if the account cannot traverse an ancestor of dir. The error names that ancestor,
+// which PostgreSQL's own error would not do.
 func (a account) checkAccess(dir string) error {
 	if a.uid < 0 {
 		return nil

@@ -38,8 +38,9 @@ func Remove(ctx context.Context, dir string) error {
 	return nil
 }
 
-// waitDetached waits until the backends of a killed server have exited, which they do on their own. PostgreSQL
-// refuses to start on the data directory before then.
+// waitDetached waits until no process is attached to the shared memory of a killed server. The server's backend
+// processes outlive it briefly and then exit on their own. Until they have, PostgreSQL refuses to start on the
+// same data directory.
 func waitDetached(ctx context.Context, data string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -122,7 +122,8 @@ func (s *Server) DSNAt(address, database string) string {
 	return u.String()
 }
 
-// PID returns the postmaster's process ID. Each session has its own process.
+// PID returns the process ID of the postmaster, PostgreSQL's main process. Client sessions run in separate child
+// processes.
 func (s *Server) PID() int { return s.process.PID() }
 
 // CreateDatabase creates an empty database.
