@@ -14,10 +14,12 @@ type AsyncCreator interface {
 }
 
 // Retainer is implemented by providers with resources that can outlive an instance, such as a static address. A
-// replacement in the same place has the same ID, so it can reuse them.
+// replacement instance in the same place (such as a zone or host) has the same ID, so it can reuse those
+// resources.
 //
-// If no replacement inherits the resources, the workflow calls Delete, even if the instance no longer exists.
-// Delete must return an error until they are released. The skip-cleanup annotation skips that call.
+// If no replacement inherits the resources, the workflow calls Provider.Delete to release them, even if the
+// instance no longer exists. Delete must return an error until they are released. Delete is not called for a Proxy
+// that is deleted with the skip-cleanup annotation.
 type Retainer interface {
 	// DeleteRetaining is like Delete, but retains what the next instance reuses.
 	DeleteRetaining(ctx context.Context, id ID) error
@@ -49,16 +51,17 @@ const (
 	FieldKVM        Field = "kvm"
 )
 
-// FieldUser is implemented by providers that ignore some fields. Setting an ignored field causes a Warning
-// Event. Editing it replaces no instance, except one from release 0.1.0, whose hash covers all fields.
+// FieldUser is implemented by providers that ignore some of the provider-specific fields. Setting an ignored field
+// causes a Warning Event. Ignored fields are left out of the instance's hash, so editing one does not replace the
+// instance. The exception is an instance created by release 0.1.0, whose hash covers all fields.
 type FieldUser interface {
 	// UsedFields lists the provider-specific fields that affect an instance.
 	UsedFields() []Field
 }
 
-// As returns p as the optional interface T. It sees through decorators, which
-// have a method Unwrap() Provider: the innermost provider decides whether T is
-// supported, and the outermost implementation is returned.
+// As returns p as the optional interface T, and reports whether p supports T. p may be a decorator, which wraps
+// another provider and has a method Unwrap() Provider. In that case T is supported only if the innermost provider
+// implements it, and the result is the outermost layer that implements it.
 func As[T any](p Provider) (T, bool) {
 	outer, ok := p.(T)
 	if decorator, wraps := p.(interface{ Unwrap() Provider }); wraps {
@@ -71,8 +74,8 @@ func As[T any](p Provider) (T, bool) {
 
 type settledKey struct{}
 
-// WithSettled returns a context for a Create or Delete whose caller knows the outcome of every
-// earlier Create of the instance.
+// WithSettled marks the context of a Create or Delete call. The mark tells the provider that no earlier Create of
+// the instance is still in progress. Use it only if the outcome of every earlier Create is known.
 func WithSettled(ctx context.Context) context.Context {
 	return context.WithValue(ctx, settledKey{}, true)
 }

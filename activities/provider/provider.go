@@ -14,22 +14,22 @@ import (
 // Provider manages instances on one backend. All methods must be idempotent and safe
 // for concurrent use.
 type Provider interface {
-	// Places returns the zones, hosts or other locations where the instance may run, in order of preference.
-	// The result is never empty; an invalid spec is ErrPermanent. An instance whose place is not listed is
-	// replaced.
+	// Places returns the places where the instance may run, in order of preference. A place is a zone, a host or a
+	// similar location. The result is never empty; for an invalid spec, Places returns ErrPermanent. An existing
+	// instance is replaced if its place is not in the result.
 	//
-	// A place must also identify its backend, as in "project/zone", because the settings may later name another
-	// backend. A call with the old place must then still reach the instance, or fail. It must not return
-	// ErrNotFound, which would report a running instance as deleted.
+	// A place must also identify its backend, as in "project/zone", because the provider's settings may later
+	// point to another backend. A call for an instance on the old backend must then either still reach that
+	// instance or fail. It must not return ErrNotFound, which would report a running instance as deleted.
 	Places(ctx context.Context, namespace string, spec *crawl.ProxySpec) ([]string, error)
 	// Prepare does slow work that instances can share, such as uploading a base image. It
 	// may run for up to two hours, should call ReportProgress, and must return quickly if
 	// the work is already done.
 	Prepare(ctx context.Context, req Request) error
-	// Create creates the instance req.ID. If it exists, Create returns it regardless of
-	// its hash, after starting it if it is Halted. Create never deletes an instance, and
-	// must stop by the deadline of ctx. It returns ErrQuotaExceeded if the place has no
-	// capacity, and ErrPermanent if retrying cannot succeed.
+	// Create creates the instance req.ID. If the instance already exists, Create returns it, even if its hash
+	// differs from req.Hash. A Halted instance is started first. Create never deletes an instance, and must stop
+	// by the deadline of ctx. It returns ErrQuotaExceeded if the place has no capacity, and ErrPermanent if
+	// retrying cannot succeed.
 	Create(ctx context.Context, req Request) (Instance, error)
 	// Get returns an instance, or ErrNotFound.
 	Get(ctx context.Context, id ID) (Instance, error)
@@ -41,7 +41,8 @@ type Provider interface {
 	Disown(ctx context.Context, id ID) error
 	// List returns all instances that belong to this cluster.
 	List(ctx context.Context) (Listing, error)
-	// Check reports whether each target of the backend is reachable.
+	// Check reports whether each target is reachable. A target is a component of the backend that can fail on its
+	// own, such as a host.
 	Check(ctx context.Context) []TargetStatus
 }
 
@@ -63,10 +64,11 @@ type Owner struct {
 // Request describes an instance to create.
 type Request struct {
 	ID
-	Owner       Owner
+	Owner Owner
+	// Incarnation increases with each new instance of the Proxy.
 	Incarnation int64
-	// InsertNumber increases after each ErrInsertFailed. Together with ID and Incarnation
-	// it identifies one insert operation.
+	// InsertNumber increases each time Create returns ErrInsertFailed. ID, Incarnation and InsertNumber together
+	// identify one insert operation, which is the backend's operation that creates the instance.
 	InsertNumber int64
 	Hash         string
 	Spec         crawl.ProxySpec
@@ -107,7 +109,7 @@ type Instance struct {
 	// Host and Port are the proxy's address. They are set when it is Running.
 	Host string
 	Port int32
-	// ExitIP is the address that targets see, if it is known and differs from Host.
+	// ExitIP is the source address that crawled sites see, if it is known and differs from Host.
 	ExitIP    string
 	CreatedAt time.Time
 }

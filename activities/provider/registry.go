@@ -19,8 +19,8 @@ import (
 // ErrUnknownProvider is returned for a name that is not in the providers file.
 var ErrUnknownProvider = errors.New("unknown provider")
 
-// reloadEvery is the polling interval of the providers file. Content is compared
-// because a mounted ConfigMap is updated by swapping symbolic links.
+// reloadEvery is the polling interval of the providers file. A change is detected by comparing the file's content,
+// because Kubernetes updates a mounted ConfigMap by swapping symbolic links, not by writing to the file.
 const reloadEvery = time.Second
 
 // Builder creates a provider from its settings block (see DecodeSettings). It must not
@@ -50,7 +50,7 @@ type Registry struct {
 
 	mu          sync.Mutex
 	builders    map[string]Builder
-	clusterID   string // cluster of the builders; empty if unknown
+	clusterID   string // the ID last passed to SetCluster, or empty
 	applied     string // the last valid content
 	content     string // the last content that was parsed
 	contentErr  error  // the result of applying content
@@ -103,7 +103,8 @@ func (r *Registry) Serves(clusterID string) bool {
 	return own == "" || own == clusterID
 }
 
-// SetCluster rebuilds all providers with the builders of a cluster. On failure nothing changes.
+// SetCluster records the cluster ID and rebuilds all providers with the given builders, which must be configured
+// for that cluster. On failure nothing changes.
 func (r *Registry) SetCluster(id string, builders map[string]Builder) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -83,18 +83,21 @@ func (v view) replacementBudget() int {
 	return max(0, max(1, int(float64(total)*maxReplacingFraction))-busy)
 }
 
-// settled reports whether p neither needs nor awaits a new instance. A paused Proxy is never replaced, so it is
-// settled. Every unsettled Proxy counts against the replacement budget.
+// settled reports whether p is neither being provisioned or replaced, nor waiting for that to happen. A paused
+// Proxy is never replaced, so it is settled. Every unsettled Proxy counts against the replacement budget.
 //
-// A Proxy whose replacement failed stays unsettled. Otherwise, while no instance can be created, one batch
-// after another would be replaced until the whole fleet is down.
+// A Proxy whose replacement failed stays unsettled, so it keeps using up the budget. Otherwise, during an outage
+// in which no instance can be created, the sweep would replace one batch after another until the whole fleet was
+// down.
 func settled(p *crawl.Proxy) bool {
 	switch {
 	case p.Paused():
 		return true
 	case p.ReplacePending():
 		return false
-	case p.Status.Phase == crawl.PhaseUnhealthy: // Unsettled only if the last handled replacement request was for maxAge.
+	case p.Status.Phase == crawl.PhaseUnhealthy:
+		// If the last replacement was requested because of maxAge, assume that it failed, and count the Proxy as
+		// unsettled. Any other Unhealthy Proxy is settled.
 		return !strings.HasPrefix(p.Status.ObservedReplace, wire.MaxAgePrefix)
 	}
 	return p.Status.Phase == crawl.PhaseReady
@@ -118,7 +121,7 @@ func (p *Provider) replaceExpired(ctx context.Context, v view) (done int, err er
 		entry := v.current(proxy)
 		err := replace.Write(ctx, p.Live, proxy.DeepCopy(), maxAgeRequest(entry))
 		switch {
-		case apierrors.IsConflict(err), apierrors.IsNotFound(err): // The next sweep sees the change.
+		case apierrors.IsConflict(err), apierrors.IsNotFound(err): // The Proxy changed or is gone. The next sweep decides again.
 		case err != nil:
 			problems = append(problems, fmt.Errorf("request replacement of expired Proxy %s: %w", ref.Of(proxy), err))
 		default:

@@ -57,7 +57,8 @@ func (p *Provider) Monitor(ctx context.Context) {
 }
 
 // clearHealth removes the last result by deleting the ProviderHealth. If the object has annotations, only its
-// status is cleared, because an annotation records which Proxies have a replacement turn.
+// status is cleared. One of the annotations records which Proxies have permission to replace their instance under
+// the provider's maxUnavailable, and that record must not be lost.
 func (p *Provider) clearHealth(ctx context.Context) error {
 	var h crawl.ProviderHealth
 	if err := p.Live.Get(ctx, client.ObjectKey{Name: provider.ObjectName(p.Name)}, &h); err != nil || h.Labels[labelManagedBy] != managedBy {

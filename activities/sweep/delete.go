@@ -17,8 +17,9 @@ import (
 const (
 	// pageSize is the number of objects per list request.
 	pageSize = 500
-	// deleteTimeout limits the deletion of one orphan. That call is detached from the activity's cancellation,
-	// so that it is not interrupted halfway. The same timeout limits reclaim as a whole.
+	// deleteTimeout limits the deletion of one orphan. The deletion ignores the activity's cancellation, so that
+	// it is not interrupted halfway. The reclaim method uses the same timeout for all of its work on leaked
+	// resources.
 	deleteTimeout = 30 * time.Second
 )
 
@@ -83,7 +84,8 @@ func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason st
 	owner := wire.ProxyRef{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name, UID: inst.Owner.UID}
 	running, err := p.Workflows.Running(ctx, owner)
 	if running && err == nil {
-		// Wake the workflow: it may be idle, if the Proxy was deleted while no starter was watching.
+		// Signal the workflow. If the Proxy was deleted while the starter was not watching, the workflow does not
+		// know about the deletion and is still idle.
 		err = p.Workflows.Observed(ctx, owner)
 	}
 	if running || err != nil {

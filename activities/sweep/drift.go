@@ -7,8 +7,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// drifted returns the steady Proxies whose instance is missing or differs from their status. The result is only
-// a hint: each workflow queries the provider itself.
+// drifted returns the Proxies whose instance is missing or differs from their status. It considers only Ready and
+// Unhealthy Proxies; see the steady function. The result is only a hint: each workflow queries the provider
+// itself.
 func (v view) drifted() []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	instances, maybeUnlisted := v.instances(), v.maybeUnlisted()
@@ -26,9 +27,9 @@ func (v view) drifted() []wire.ProxyRef {
 	return refs
 }
 
-// matchesStatus reports whether inst is running at the address in p's status. The incarnation can differ after
-// a restore, but is not compared. The workflow identifies an instance by place and name, so it would not act on
-// that difference.
+// matchesStatus reports whether inst is running at the address in p's status. It does not compare the incarnation,
+// the number that increases with each new instance of a Proxy. That number can differ after a restore from a
+// backup, but the workflow would ignore the difference, because it identifies an instance by place and name.
 func matchesStatus(p *crawl.Proxy, inst *provider.Instance) bool {
 	return inst.State == provider.Running &&
 		inst.Host == p.Status.IP && inst.Port == p.Status.Port

@@ -15,8 +15,8 @@ import (
 // maxConcurrent limits the concurrent calls of forEach.
 const maxConcurrent = 8
 
-// forEach calls do concurrently for every ref, and continues after failures. done counts the successes; err
-// wraps the first failure and gives the number of failures.
+// forEach calls the function do concurrently for every ref, and continues after failures. It returns the number of
+// calls that succeeded, and an error that wraps the first failure and gives the number of failures.
 func forEach(ctx context.Context, refs []wire.ProxyRef, do func(context.Context, wire.ProxyRef) error) (done int, err error) {
 	var mu sync.Mutex
 	var first error

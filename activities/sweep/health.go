@@ -54,8 +54,8 @@ func boolOrder(a, b bool) int {
 	return -1
 }
 
-// publish writes the status of the ProviderHealth. It retries on a conflict, which occurs when a replacement
-// turn is recorded on the same object at the same time.
+// publish writes the status of the ProviderHealth. It retries on a conflict, because Proxy workflows write to the
+// same object: an annotation on it records which Proxies have permission to replace their instance.
 func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus, at time.Time) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		h, err := providerhealth.Ensure(ctx, p.Live, p.Name)

@@ -50,8 +50,9 @@ func (p *Provider) leaked(ctx context.Context, reclaimer provider.Reclaimer, v v
 		return !p.Orphans.oldEnough(provider.Instance{CreatedAt: l.CreatedAt}, v.now)
 	})
 	all = unclaimed(all, v.proxies)
-	// A leftover records no namespace, so it may belong to a Proxy that another installation manages and the
-	// cache omits. Check the remaining leftovers against a live list of all namespaces.
+	// v.proxies comes from the cache, which holds only the watched namespaces. A leftover does not record its
+	// namespace, so it may belong to a Proxy of another Fairlead installation in this cluster. Check the remaining
+	// leftovers against a live list of all namespaces.
 	for options := (&client.ListOptions{Limit: pageSize}); len(all) > 0; {
 		var page crawl.ProxyList
 		if err := p.Live.List(ctx, &page, options); err != nil {

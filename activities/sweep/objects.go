@@ -33,7 +33,8 @@ type Objects struct {
 	Live      client.Client
 	Workflows Workflows
 	Providers Providers
-	// Shared disables pruning, because other installations also manage ProviderHealth objects in this cluster.
+	// Shared means that other installations may also manage ProviderHealth objects in this cluster. If it is set,
+	// Sweep deletes no ProviderHealth.
 	Shared bool
 	Log    *slog.Logger
 }
@@ -56,8 +57,9 @@ func (o *Objects) Sweep(ctx context.Context) (wire.ObjectSweepResult, error) {
 	return result, errors.Join(err, pruneErr)
 }
 
-// withoutWorkflow returns the Proxies without a running workflow. It omits Released Proxies, which need no
-// workflow, and Deferred ones, whose workflow only the starter may start.
+// withoutWorkflow returns the Proxies without a running workflow. It omits Released Proxies, which are being
+// deleted and have nothing left to clean up. It also omits Deferred Proxies, which are new members of a pool with
+// a long proxy list. Only the starter may start their workflows, because it limits how many start at a time.
 func withoutWorkflow(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	for i := range all {

@@ -16,8 +16,10 @@ import (
 // maxOrigins limits the origin annotations that one sweep writes.
 const maxOrigins = 500
 
-// recordOrigins annotates the Proxies that have an instance but no origin, as after an upgrade or
-// a `kubectl replace`. The listing proves which cluster the instance belongs to.
+// recordOrigins adds the origin annotation to Proxies that have an instance but lack the annotation, as happens
+// after an upgrade or a `kubectl replace`. The annotation records a Proxy's original UID and cluster ID, so that a
+// copy restored from a backup can be recognized. Both values are taken from the owner metadata of the listed
+// instance, which proves which cluster the instance belongs to.
 func (p *Provider) recordOrigins(ctx context.Context, v view) error {
 	instances, written := v.instances(), 0
 	for _, proxy := range v.managed() {

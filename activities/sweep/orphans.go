@@ -76,8 +76,8 @@ func (o Orphans) oldEnough(inst provider.Instance, now time.Time) bool {
 	return !inst.CreatedAt.IsZero() && now.Sub(inst.CreatedAt) >= o.MinAge
 }
 
-// unowned returns the instances, in scope and old enough, whose recorded owner neither exists nor has been
-// restored from a backup.
+// unowned returns the instances whose Proxy no longer exists and has not been restored from a backup. It skips
+// instances that belong to an unwatched namespace or are younger than o.MinAge.
 func (v view) unowned(o Orphans) []wire.Suspect {
 	alive := make(map[string]bool, len(v.proxies))
 	byName := make(map[client.ObjectKey]*crawl.Proxy, len(v.proxies))
@@ -98,8 +98,8 @@ func (v view) unowned(o Orphans) []wire.Suspect {
 	return all
 }
 
-// inherits reports whether p, which has the namespace and name of the instance's
-// owner, was restored from a backup of that owner.
+// inherits reports whether p was restored from a backup of the Proxy that owned inst. The caller looks p up by
+// that owner's namespace and name; p may be nil.
 func inherits(p *crawl.Proxy, inst provider.Instance) bool {
 	return p != nil && inst.Name == provider.InstanceName(inst.Owner.UID) && (p.Status.InstanceUID == inst.Owner.UID ||
 		slices.ContainsFunc(p.Status.Instances, func(r crawl.InstanceRecord) bool { return r.Name == inst.Name && r.Place == inst.Place }))
@@ -109,8 +109,8 @@ func ownerKey(inst provider.Instance) client.ObjectKey {
 	return client.ObjectKey{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name}
 }
 
-// suspects returns the suspected orphans, for the next sweep to confirm, and how many of the previous sweep's
-// suspects may be deleted now.
+// suspects returns the suspected orphans. An orphan is deleted only after two consecutive sweeps have suspected
+// it. killBudget is the maximum number of such confirmed orphans that this sweep may delete.
 func (p *Provider) suspects(v view) (suspects []wire.Suspect, killBudget int) {
 	if p.Orphans.Mode == Off {
 		return nil, 0

@@ -28,7 +28,7 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=providerhealth/status,verbs=update
 
 const (
-	// listTimeout leaves the activity time to act on a slow listing.
+	// listTimeout limits the listing of instances, so that the activity still has time to act on the result.
 	listTimeout  = time.Minute
 	checkTimeout = 15 * time.Second
 	// maxProblem limits the Problem of a result, in bytes.
@@ -62,17 +62,17 @@ type Provider struct {
 	Checks  Checks
 	Metrics *Metrics
 	Log     *slog.Logger
-	// OfferTurn, if set, wakes a Proxy whose queued replacement can now start, for example because
-	// maxUnavailable was raised.
+	// OfferTurn, if set, wakes a Proxy that is waiting for its turn to replace its instance. It does so only if
+	// the provider's maxUnavailable allows another replacement, for example because that limit was raised.
 	OfferTurn func(ctx context.Context, provider string) error
 	// Now defaults to time.Now.
 	Now func() time.Time
 }
 
 // Sweep lists the provider's instances once, signals drifted Proxies, requests the replacement of expired
-// instances and returns suspected orphans. It also offers a free replacement turn, deletes leaked resources and
-// records missing origins. It fails only if it cannot list the instances or the Proxies; other errors go into
-// the result's Problem.
+// instances and returns suspected orphans. It also calls OfferTurn, deletes leaked resources and adds missing
+// origin annotations (see recordOrigins). It fails only if it cannot list the instances or the Proxies; other
+// errors go into the result's Problem.
 func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, error) {
 	ctx, span := p.startSpan(ctx, "gc.sweep")
 	defer span.End()

@@ -18,8 +18,9 @@ type view struct {
 	targets  []provider.TargetStatus
 	proxies  []crawl.Proxy
 	now      time.Time
-	// isConfigured reports whether the provider's current settings offer place to p. A listing does not cover
-	// places that were removed from the settings.
+	// isConfigured reports whether the provider's current settings allow p to run in the given place, such as a
+	// zone or host. The listing does not cover places that were removed from the settings, so an instance there
+	// may exist without being listed.
 	isConfigured func(p *crawl.Proxy, place string) bool
 }
 
@@ -34,9 +35,9 @@ func (v view) managed() []*crawl.Proxy {
 	return own
 }
 
-// steady reports whether p is Ready or Unhealthy, is neither paused nor being deleted, and has one of reasons
-// on its Provisioned condition. The sweep checks only steady Proxies for drift and age, and leaves the others
-// to their workflows.
+// steady reports whether p is Ready or Unhealthy, is neither paused nor being deleted, and has one of the given
+// reasons on its Provisioned condition. The sweep checks only steady Proxies for drift and age, and leaves the
+// others to their workflows.
 func steady(p *crawl.Proxy, reasons ...string) bool {
 	provisioned := p.Status.Condition(crawl.ConditionProvisioned)
 	switch p.Status.Phase {
@@ -75,9 +76,9 @@ func (v view) incompleteError() error {
 // maybeUnlisted returns a function that reports whether a place may hold instances that are missing from the
 // listing.
 //
-// Listing.Incomplete names the targets that could not be listed. For some providers a target is a place, such
-// as a host; for others one target covers all places. A place therefore counts as fully listed only if each of
-// those targets is known to be some other place.
+// Listing.Incomplete names the targets (components of the backend) that could not be listed. For some providers,
+// each target is one place, such as a host. For others, a single target covers all places. A place therefore
+// counts as fully listed only if every unlisted target is known to be a different place.
 func (v view) maybeUnlisted() func(place string) bool {
 	if len(v.listing.Incomplete) == 0 {
 		return func(string) bool { return false }

@@ -62,8 +62,8 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 	})
 }
 
-// printWarning prints the add-on's status.warning. Text output has already shown the status message, so the
-// warning is skipped there if that message contains it.
+// printWarning prints the add-on's status.warning. In text output the caller has already printed the status
+// message, so the warning is skipped if that message contains it.
 func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
 	if a.Warning != "" && (asJSON || !strings.Contains(a.Message, a.Warning)) {
 		cmd.PrintErrln("warning: " + sanitize(a.Warning))
@@ -108,9 +108,9 @@ func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
 	return err
 }
 
-// confirmSynced reads the add-on again, and returns an error unless its phase is Synced. before is the add-on
-// as it was before the refresh. If the refresh failed, the phase may be out of date, so confirmSynced normally
-// returns refreshErr.
+// confirmSynced reads the add-on again, and returns an error unless its phase is Synced. The parameter named
+// "before" is the add-on as it was read prior to the refresh. If the refresh failed, a Synced phase may be out of
+// date, so confirmSynced returns refreshErr, with the two exceptions described below.
 func confirmSynced(ctx context.Context, api *client.Client, before client.AddonDetails, refreshErr error) (client.AddonDetails, error) {
 	now, err := api.Addon(ctx, before.Name)
 	switch {
@@ -118,7 +118,9 @@ func confirmSynced(ctx context.Context, api *client.Client, before client.AddonD
 		return now, err
 	case now.Phase != phaseSynced || now.Deleting:
 		return now, errors.New("the add-on is " + describePhase(now.Addon))
-	case before.Phase != phaseSynced, errors.Is(refreshErr, client.ErrForbidden): // a new phase proves a reconcile; a read-only token has to accept the last result
+	case before.Phase != phaseSynced, errors.Is(refreshErr, client.ErrForbidden):
+		// Ignore refreshErr in two cases. If the phase has changed to Synced, a reconcile has just run, so the
+		// status is current. If the token is not allowed to refresh, the last result is the best available.
 		return now, nil
 	}
 	return now, refreshErr

@@ -31,8 +31,8 @@ func (s *session) ensureOverlay(pool libvirt.StoragePool, name string, base base
 	return err
 }
 
-// writeSeed writes the NoCloud seed even if it exists, because an interrupted
-// upload leaves a truncated one.
+// writeSeed uploads the seed image, the ISO from which cloud-init's NoCloud data source reads its configuration.
+// It overwrites an existing image, which an interrupted upload may have left truncated.
 func (s *session) writeSeed(pool libvirt.StoragePool, d domain, userData []byte) error {
 	seed, err := seedImage(d, userData)
 	if err != nil {
@@ -84,14 +84,14 @@ func (s *session) ensureVolume(pool libvirt.StoragePool, def libvirtxml.StorageV
 		volume, err = s.StorageVolCreateXML(pool, text, 0)
 	}
 	if err != nil {
-		s.rescan(pool) // Let the next attempt find a file that already exists.
+		s.rescan(pool) // The file may exist without libvirt knowing it. After a rescan, the next attempt finds it.
 		return volume, fmt.Errorf("create volume %s: %w", def.Name, err)
 	}
 	return volume, nil
 }
 
-// rescan makes libvirt notice files that were created while it was restarting. It
-// is best effort, because libvirt refuses while any volume is being created.
+// rescan makes libvirt notice files that were created while libvirt was restarting. Errors are ignored, because
+// libvirt refuses to rescan a pool while any of its volumes is being created.
 func (s *session) rescan(pool libvirt.StoragePool) { _ = s.StoragePoolRefresh(pool, 0) }
 
 func volumeDefinition(name, format string, capacity uint64) libvirtxml.StorageVolume {

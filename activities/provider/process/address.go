@@ -34,9 +34,9 @@ func parseNetwork(text string) (netip.Prefix, error) {
 	return network, nil
 }
 
-// candidates yields host addresses of the network for an instance. The starting point is a hash of uid and
-// incarnation, so that a replacement usually gets a new address. The network and broadcast addresses are
-// skipped.
+// candidates yields the addresses to try for an instance, skipping the network and broadcast addresses. The
+// starting point is a hash of uid and incarnation. The incarnation number increases with each new instance of a
+// Proxy, so a replacement usually gets a new address.
 func candidates(network netip.Prefix, uid string, incarnation int64) func(yield func(netip.Addr) bool) {
 	hosts := uint64(1)<<(32-network.Bits()) - 2
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", uid, incarnation))
@@ -99,7 +99,8 @@ func tryAddress(ctx context.Context, at netip.AddrPort) error {
 	}
 }
 
-// takenError adds to err the process that listens on the address, if it can be found.
+// takenError extends err with the PID and command of the process that listens on the address, if that process can
+// be found.
 func takenError(at netip.AddrPort, err error) error {
 	listener, findErr := holder.Find(at.String())
 	if findErr != nil || listener == nil {

@@ -13,7 +13,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// targetName names the only target, this machine.
+// targetName is the name under which Check and List report on this machine, the provider's only target.
 const targetName = "local"
 
 // Reasons of the target's status.

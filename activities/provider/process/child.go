@@ -30,7 +30,9 @@ const (
 type child struct {
 	dir      string
 	lockPath string
-	exited   <-chan string // receives the exit status; nil once it was received, or if an earlier call started the process
+	// exited delivers the exit status. It is nil after the status has been received, and also if the process was
+	// started by an earlier call to Create.
+	exited <-chan string
 }
 
 // start runs the process of r and waits until it listens.
@@ -61,7 +63,7 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	go func() { exited <- exitStatus(cmd.Wait()) }()
 	c.exited = exited
 	err = c.waitListening(ctx)
-	if err != nil { // Kill it even after the deadline, or it would run untracked.
+	if err != nil { // Kill the process even if ctx has expired. Otherwise it would keep running untracked.
 		_ = cmd.Process.Kill() // It may have exited already.
 		waitCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout)
 		defer cancel()
@@ -123,7 +125,7 @@ func (c *child) waitListening(ctx context.Context) error {
 		case status := <-c.exited:
 			c.exited = nil
 			if s, lookErr := life.Look(c.lockPath); lookErr == nil && s.PID != 0 {
-				continue // Another process is running this instance.
+				continue // Our process exited, but another one holds the lock file. Wait for that one to listen.
 			}
 			return c.startError("the process exited immediately (" + status + ")")
 		case <-timeout.C:

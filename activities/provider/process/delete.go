@@ -26,7 +26,8 @@ func (p *Provider) DeleteAll(ctx context.Context) error {
 		return nil
 	}
 	stateID, err := readDirIdentity(p.stateDir)
-	// p.remove needs the state directory's identity file, so create it if it is missing. Any value works.
+	// p.remove checks the ID in the state directory's identity file. If that file is missing, create it with a new
+	// random ID, which is as good as the original here.
 	if errors.Is(err, os.ErrNotExist) {
 		if err = p.createStateDir(); err == nil {
 			stateID, err = readDirIdentity(p.stateDir)
@@ -57,8 +58,8 @@ func (p *Provider) DeleteAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// lockInstance locks an instance until unlock is called. It returns the provider for the instance's place, and
-// the instance's directory.
+// lockInstance locks an instance until unlock is called. It also returns a copy of p that uses the state directory
+// named in id.Place, and the instance's own directory.
 func (p *Provider) lockInstance(ctx context.Context, id provider.ID) (scoped *Provider, dir string, unlock func(), err error) {
 	if scoped, err = p.forPlace(id.Place); err != nil {
 		return nil, "", nil, err
@@ -80,14 +81,14 @@ func (p *Provider) remove(ctx context.Context, id provider.ID, ours func(provide
 	switch {
 	case errors.Is(err, provider.ErrNotFound):
 		return p.confirmAbsent(nil)
-	case errors.Is(err, errDamaged): // The lock files are enough to stop the process.
+	case errors.Is(err, errDamaged): // Continue without the record: stopAll needs only the lock files.
 	case err != nil:
 		return err
 	case !ours(r.Owner):
 		return nil
 	}
-	// Hold the lock files until the directory is gone, so that a process that was just started and has not
-	// locked its file yet cannot begin to run.
+	// Hold the lock files until the directory is gone. A process may have just been started and not have locked
+	// its file yet. While the file is held here, that process fails to lock it and exits.
 	release, err := stopAll(ctx, dir)
 	if err != nil {
 		return fmt.Errorf("stop the process of instance %s: %w", id.Name, err)

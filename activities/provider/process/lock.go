@@ -21,8 +21,9 @@ const (
 	lockPoll = 5 * time.Millisecond
 )
 
-// lockName serializes the operations on one instance, across processes. It locks one byte of a shared file, so
-// it leaves no file behind and the kernel releases it when its holder exits.
+// lockName serializes the operations on one instance, across processes. All instances share one lock file, and a
+// hash of the name selects the byte to lock, so no per-instance file is left behind. The kernel releases the lock
+// when its holder exits.
 func (p *Provider) lockName(ctx context.Context, name string) (unlock func(), err error) {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(name))                  // Writing to a hash cannot fail.

@@ -45,7 +45,7 @@ func (p *Provider) Get(_ context.Context, id provider.ID) (provider.Instance, er
 // List returns all instances of this cluster. A damaged record makes the listing incomplete.
 func (p *Provider) List(context.Context) (provider.Listing, error) {
 	stateID, err := readDirIdentity(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // A directory without an identity has no instances.
+	if errors.Is(err, os.ErrNotExist) { // The identity file is written before any instance, so there are none.
 		return provider.Listing{}, nil
 	}
 	if err != nil {
@@ -135,7 +135,8 @@ func (p *Provider) instance(id provider.ID, dir string, r *record, state process
 	case dead:
 		inst.State, inst.Message = provider.Stopped, "the process exited; last log line: "+lastLine(filepath.Join(dir, logFile))
 	case notStarted:
-		// Not Provisioning, because the call that would start it may have been killed.
+		// Report Stopped rather than Provisioning: the Create call may have been killed, and then the process
+		// would never start.
 		inst.State, inst.Message = provider.Stopped, "the process was not started"
 	}
 	return inst

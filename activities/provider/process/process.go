@@ -52,7 +52,7 @@ type Options struct {
 // state directory at a time.
 type Provider struct {
 	stateDir     string
-	stateID      string // identity of the state directory; set by forPlace
+	stateID      string // the ID expected in the state directory's identity file; set by forPlace
 	network      netip.Prefix
 	maxInstances int
 	clusterID    string

@@ -13,15 +13,17 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// identityFile holds the identity of a state directory. A different directory at the same path, such as the mount
-// point of an unmounted disk, is a different place.
+// identityFile holds the identity of a state directory: a random ID that is written when the directory is created.
+// The identity distinguishes the directory from another one at the same path, such as the empty mount point of an
+// unmounted disk.
 const identityFile = ".identity"
 
 // identityCopySuffix names a file next to the state directory that holds a copy of its identity. The copy keeps
 // an unavailable directory, such as an unmounted disk, from being mistaken for a new one.
 const identityCopySuffix = ".identity"
 
-// idSeparator separates the path from the identity in a place.
+// idSeparator separates the two parts of a place, the string that says where an instance runs. For this provider,
+// a place is the state directory, written as "<path>#<identity>".
 const idSeparator = "#"
 
 // Places returns one place, the state directory, and creates the directory if necessary.

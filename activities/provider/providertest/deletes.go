@@ -58,14 +58,14 @@ func testLateCreate(t *testing.T, h Harness) {
 	}
 }
 
-// testCreateRacingDelete checks that a Create racing with a Delete leaves nothing that another Delete cannot
-// remove.
+// testCreateRacingDelete races a Create with a Delete, and checks that a later Delete removes whatever the race
+// left behind.
 func testCreateRacingDelete(t *testing.T, h Harness) {
 	req := h.Request(Cluster, "a")
 	for range 5 {
 		creator, deleter := h.New(Cluster), h.New(Cluster)
 		var wg sync.WaitGroup
-		wg.Go(func() { _, _ = creator.Create(t.Context(), req) }) // the reply is lost
+		wg.Go(func() { _, _ = creator.Create(t.Context(), req) }) // ignore the result, as if the reply had been lost
 		wg.Go(func() { _ = deleter.Delete(t.Context(), req.ID) })
 		wg.Wait()
 		remove(t, h.New(Cluster), req.ID)

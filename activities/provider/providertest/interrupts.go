@@ -12,7 +12,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// timeouts interrupt a call at various points, from immediately to about when it finishes.
+// timeouts lists the deadlines with which the tests interrupt a call. They range from zero to about the time that
+// the call needs to finish.
 var timeouts = []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond, 80 * time.Millisecond}
 
 func testInterruptedCreate(t *testing.T, h Harness) {
@@ -53,8 +54,8 @@ func testInterruptedDelete(t *testing.T, h Harness) {
 	}
 }
 
-// retryable reports whether err is a valid result of an interrupted call. Only a
-// provider with asynchronous operations may report that one is still running.
+// retryable reports whether err is a valid result of an interrupted call. ErrTransient is always valid. ErrBusy,
+// which means that an operation is still running, is valid only for an AsyncCreator.
 func (h Harness) retryable(err error) bool {
 	_, async := provider.As[provider.AsyncCreator](h.New(Cluster))
 	return errors.Is(provider.Class(err), provider.ErrTransient) || async && errors.Is(err, provider.ErrBusy)

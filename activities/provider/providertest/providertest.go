@@ -15,7 +15,8 @@ const (
 	OtherCluster = "22222222-2222-4222-8222-222222222222"
 )
 
-// Harness gives access to a new, empty backend, and declares the faults that the backend cannot simulate.
+// Harness gives the tests access to a new, empty backend, and has hooks that simulate faults. If the backend
+// cannot simulate a fault, the matching HasNo field gives the reason.
 type Harness struct {
 	// New returns a provider for the cluster. All providers of one Harness share the backend, so a second one
 	// for the same cluster simulates a restart.
@@ -37,8 +38,9 @@ type Harness struct {
 	// Foreign creates an unrelated resource under the instance's name. The returned function reports whether
 	// that resource is unchanged.
 	Foreign func(t *testing.T, id provider.ID) (unchanged func() bool)
-	// Silence hides the instance from List until the returned function is called. It also returns the target
-	// that List must report as incomplete. If Silence is nil, HasNoSilence must give the reason.
+	// Silence makes the instance's target (such as its host) unreachable for List, until restore is called. It
+	// returns the name of that target, which List must report in Listing.Incomplete. If Silence is nil,
+	// HasNoSilence must give the reason.
 	Silence      func(t *testing.T, id provider.ID) (target string, restore func())
 	HasNoSilence string
 	// Kill runs the call for req and stops it after the given number of steps, as if the caller had crashed.

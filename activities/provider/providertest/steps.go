@@ -33,7 +33,7 @@ func (h Harness) create(t *testing.T, p provider.Provider, req provider.Request)
 }
 
 // testOverdueCreate checks that Create does nothing after its deadline. By then the workflow may have stopped
-// tracking the instance, which would leak.
+// tracking the instance, so an instance created that late would leak.
 func testOverdueCreate(t *testing.T, h Harness) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Millisecond))
 	defer cancel()

@@ -48,7 +48,7 @@ func newProxy(o Options, errorLog *log.Logger) (*proxy, error) {
 		Transport: &http.Transport{
 			Proxy:                 nil, // ignore HTTP_PROXY and HTTPS_PROXY
 			DialContext:           d.dial,
-			DisableCompression:    true, // the client may not accept an encoding that it did not request
+			DisableCompression:    true, // do not add an Accept-Encoding header that the client did not send
 			MaxIdleConnsPerHost:   8,
 			IdleConnTimeout:       idleUpstreamTimeout,
 			ResponseHeaderTimeout: responseHeaderTimeout,

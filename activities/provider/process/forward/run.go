@@ -37,7 +37,7 @@ func Run(ctx context.Context, o Options) error {
 	return errors.Join(run(ctx, o, alive.Listening), alive.End())
 }
 
-// run calls listening once the socket is bound.
+// run is Run without the lock file. It calls the listening callback once the socket is bound.
 func run(ctx context.Context, o Options, listening func() error) error {
 	log := slog.New(slog.NewTextHandler(&boundedWriter{to: o.Out, remaining: maxLogBytes}, nil))
 	errorLog := slog.NewLogLogger(log.Handler(), slog.LevelWarn)
@@ -99,8 +99,8 @@ func (p *proxy) serve(ctx context.Context, server *http.Server, listener net.Lis
 	return nil
 }
 
-// listen retries while the address is in use. An exiting process releases its locks
-// before its sockets, so its successor can start too early.
+// listen retries for up to addressTimeout while the address is in use. An exiting proxy releases its lock file
+// before its socket, so the next proxy can start while the address is still bound.
 func listen(ctx context.Context, address string) (net.Listener, error) {
 	var lc net.ListenConfig
 	for end := time.Now().Add(addressTimeout); ; {

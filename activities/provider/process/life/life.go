@@ -19,7 +19,8 @@ import (
 // ErrAlive means that the lock file is held by a running process or by a caller of Seize.
 var ErrAlive = errors.New("a process holds the lock file")
 
-// Offsets of the locked bytes. A lock may lie beyond the end of the file.
+// A process locks one byte of the file when it starts, and another when it is listening. These are the offsets of
+// the two bytes. A byte can be locked even if it lies beyond the end of the file.
 const (
 	aliveByte = iota
 	listeningByte
@@ -179,7 +180,8 @@ func Seize(path string) (release func() error, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("open lock file: %w", err)
 	}
-	// An open file description lock is not released when this process calls Look on the same file.
+	// Take an open file description lock. A POSIX record lock would be released as soon as this process called
+	// Look, which opens and closes the same file.
 	if err := lockError(ofd.TryLock(f, aliveByte)); err != nil {
 		return nil, errors.Join(fmt.Errorf("seize %s: %w", path, err), f.Close())
 	}

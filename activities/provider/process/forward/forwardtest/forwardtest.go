@@ -48,7 +48,7 @@ func Run(ctx context.Context, args []string) error {
 	return forward.Run(ctx, o)
 }
 
-// ownerPollInterval is the interval at which the owner is checked.
+// ownerPollInterval is how often FollowOwner checks that the process it watches still exists.
 const ownerPollInterval = 2 * time.Second
 
 // FollowOwner exits this program soon after the process with the given PID exits. Otherwise proxies would
