@@ -2,8 +2,9 @@ package lease
 
 import "slices"
 
-// tryBatch handles a batch, which is a request for several leases. If enough slots are free, it finishes w and
-// returns true. Otherwise it releases the slots that it reserved for w and returns false.
+// tryBatch handles a batch, which is a request for several leases. If enough slots are free, it grants w its
+// leases, or refuses w if the target's budget is exhausted, and returns true. Otherwise it releases the slots that
+// it reserved for w and returns false.
 func (e *Engine) tryBatch(w *waiter, now instant) bool {
 	e.fill(w)
 	if len(w.reserved) < w.minCount {
@@ -91,9 +92,10 @@ func (e *Engine) unreserveProxy(p *proxy, now instant) {
 	e.serveWaiters(p, now)
 }
 
-// overtake lets a queued batch finish ahead of the batch that is reserving slots (see waitQueue.reserving).
-// This is possible when the reserving batch cannot use the free slots of p, for example because p is in
-// cooldown for its target. overtake reports whether it finished a batch.
+// overtake lets a queued batch finish out of order. In each queue, only one batch at a time may hold slots while
+// it waits for more (waitQueue.reserving). That batch may be unable to use the free slots of p, for example
+// because p is in cooldown for its target. Another batch may then take them, if it can finish at once. overtake
+// reports whether it finished a batch.
 func (e *Engine) overtake(p *proxy, now instant) bool {
 	for _, c := range slices.Clone(p.classes) { // the loop may create and evict classes
 		if c.perTarget || c.waiting.reserving == nil {
@@ -108,8 +110,8 @@ func (e *Engine) overtake(p *proxy, now instant) bool {
 	return false
 }
 
-// nextOvertaker returns the oldest batch in the lane that can use p and for which enough slots are free, or
-// nil.
+// nextOvertaker returns the oldest batch in l that could finish at once: it can use p, and enough slots are free
+// for it. It returns nil if there is none.
 func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 	l.fronts.Scan(func(w *waiter) bool {
 		switch {
@@ -119,8 +121,8 @@ func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 			next = w
 			return false
 		}
-		// If this target has no cooldowns, w can already use every free slot, so a batch for another target
-		// would fail too.
+		// w cannot finish. The other batches in l have the same requirements except for the target, so they can do
+		// better only if cooldowns for the target of w held it back. Stop the scan if that target has none.
 		return e.targets[w.req.Target] != nil
 	})
 	return next
@@ -190,6 +192,7 @@ func (e *Engine) endReserving(w *waiter, now instant) {
 	e.serveWaitersOf(free, now)
 	if next {
 		e.startReserving(w.class.waiting, now)
-		e.serveWaitersOf(free, now) // other batches may overtake the new reserving batch for slots that it cannot use
+		// Offer the slots again: if the new reserving batch cannot use them, another batch may (see overtake).
+		e.serveWaitersOf(free, now)
 	}
 }

@@ -14,7 +14,8 @@ const (
 
 // budget counts a target's grants in a sliding window of one minute.
 type budget struct {
-	// perProxyPerMinute is not journaled. After a load it is infinite until SetBudgets is called.
+	// perProxyPerMinute is not journaled. In a budget restored from the journal, it is infinite until SetBudgets
+	// is called.
 	perProxyPerMinute float64
 	// buckets is a ring buffer of grant counts, one per second. The field second is the engine time of the
 	// newest bucket, in seconds. total is the sum of the buckets, and last is the time of the latest grant.
@@ -24,8 +25,8 @@ type budget struct {
 	last    instant
 }
 
-// SetBudgets replaces all budgets. A target that still has a budget retains its usage. Each call makes the feed
-// send every gateway a full snapshot, because only snapshots list the targets with budgets.
+// SetBudgets replaces all budgets. A target that still has a budget retains its usage. Gateways learn which
+// targets have budgets only from a full snapshot (see Engine.Feed), so each call makes the engine send them one.
 func (e *Engine) SetBudgets(budgets []Budget) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -53,8 +54,8 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 }
 
 // checkBudget returns a *BudgetError if n more grants would exceed the target's budget. The budget shrinks with
-// each proxy in cooldown, so that a ban does not shift load to the others. With no usable proxy it returns nil,
-// because a NoMatchError is more informative than an empty budget.
+// each proxy in cooldown, so that a ban does not shift load to the other proxies. If no proxy is usable,
+// checkBudget returns nil. The request then fails with a NoMatchError, which explains more than a budget of zero.
 func (e *Engine) checkBudget(name string, n int, now instant) error {
 	t := e.targets[name]
 	if t == nil || t.budget == nil || e.usable(t) == 0 {

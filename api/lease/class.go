@@ -13,14 +13,15 @@ import (
 )
 
 const (
-	// Every change to a proxy updates each class that it belongs to, so the number of classes is limited.
-	// maxClasses applies to the classes without waiting requests, and maxWaitedClasses to those with waiting
-	// requests.
+	// A class is an index of the proxies that match one selector. The number of classes is limited, because every
+	// change to a proxy updates each class that contains the proxy. maxClasses applies to the classes without
+	// waiting requests, and maxWaitedClasses to those with waiting requests.
 	maxClasses       = 256
 	maxWaitedClasses = 1024
-	// A target gets its own class (see class.perTarget) in two cases: a selection has skipped maxSkips proxies
-	// in cooldown, or counting the target's cooldowns would scan more than maxScan proxies. The class is not
-	// created sooner, because each class slows down changes to its proxies.
+	// If many proxies are in cooldown for a target, the target gets its own class, which leaves those proxies out
+	// (see class.perTarget). This happens once picking a proxy has skipped maxSkips of them, or when counting them
+	// would scan more than maxScan. The class is not created sooner, because each class slows down changes to its
+	// proxies.
 	maxSkips = 128
 	maxScan  = 2048
 )
@@ -41,8 +42,9 @@ type class struct {
 	// free holds the available proxies with spare capacity. Unless perTarget is set, they may still be in
 	// cooldown for a request's target.
 	free *btree.BTreeG[slot]
-	// byTurn and byName index the same proxies as free, by proxy.turn and by name. They serve StrategyRotate
-	// and Request.From, and are nil until first used.
+	// byTurn and byName hold the same proxies as the free field, in other orders. byTurn puts the least recently
+	// leased proxy first, for StrategyRotate. byName sorts by name, for Request.From and for a target's rotation.
+	// Each is nil until first used.
 	byTurn, byName *btree.BTreeG[slot]
 	// waiting queues the requests with this selector. It is nil in a per-target class.
 	waiting *waitQueue
@@ -127,7 +129,9 @@ func (e *Engine) class(selector map[string]string, perTarget bool, target string
 		c.used = f.uses
 		return c
 	}
-	for n := 0; n < 2 && len(f.classes)-f.classesWithWaiters >= maxClasses; n++ { // evict up to two: the count exceeds the limit if many classes lose their waiters at once
+	// The count can exceed maxClasses when many classes lose their waiters at once. Evicting up to two classes for
+	// each new one brings it back down.
+	for n := 0; n < 2 && len(f.classes)-f.classesWithWaiters >= maxClasses; n++ {
 		f.evictClass()
 	}
 	c := &class{
@@ -160,8 +164,9 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 	}
 }
 
-// rarest returns the proxies that have the selector's least common attribute. ok is false if no entry of the
-// selector can be looked up in fleet.byAttribute.
+// rarest narrows the search for the proxies that match the selector s. It looks up each entry of s in
+// fleet.byAttribute and returns the smallest set found. Only exact matches can be looked up, and only for an
+// attribute that no proxy has as a placeholder. ok is false if s has no such entry.
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
 		have := f.byAttribute[attribute{k, v}]
@@ -188,7 +193,7 @@ func (f *fleet) evictClass() {
 	}
 }
 
-// noMatch explains why pick found nothing for w.
+// noMatch explains why Engine.pick found no proxy for w.
 func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	c := w.class
 	cooling := e.coolingIn(c, w.req.Target)

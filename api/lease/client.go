@@ -11,7 +11,7 @@ const (
 	maxKeyedLeases = 100_000
 	maxSessions    = 100_000
 	maxEnded       = 100_000
-	// keyRetention is how long an idempotency key outlives its leases.
+	// keyRetention is how long an idempotency key is retained after its last lease has ended.
 	keyRetention = 10 * time.Minute
 	// grantHalfLife is the half-life of a grant's weight in client.grantScore.
 	grantHalfLife = 30 * time.Second
@@ -30,9 +30,10 @@ type client struct {
 	keyedLeases int
 	// ended lists the client's ended leases that still accept reports, oldest first.
 	ended list.List
-	// grantScore is used for fair queuing: a client with a lower score is served first. It is log2 of the
-	// client's grant count, in which each grant decays with grantHalfLife. The score is normalized to engine
-	// time 0, so it changes only on a grant, and the scores of different clients can be compared at any time.
+	// grantScore is used for fair queuing: a client with a lower score is served first. It is log2 of a weighted
+	// count of the client's grants, in which recent grants weigh more. Instead of old grants losing weight, new
+	// grants gain it: a grant at engine time t weighs 2^(t/grantHalfLife). The score therefore changes only on a
+	// grant, and the scores of different clients can be compared at any time.
 	grantScore float64
 	// sidelined holds the proxies that the client recently reported as unreachable.
 	sidelined map[*proxy]*sideline

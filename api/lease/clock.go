@@ -13,22 +13,22 @@ import (
 type instant = time.Duration
 
 const (
-	// never stands for an event that has not happened. It is earlier than every valid instant, and -never is
-	// later.
+	// never is the time of an event that has not happened. It is earlier than every valid instant. Its negation,
+	// -never, is later than every valid instant.
 	never instant = math.MinInt64 / 2
-	// saveEvery is how often the engine journals its time, even when idle. A crash loses the time since the
-	// last save, so this also bounds how much a crash can extend a lease.
+	// saveEvery is how often the engine journals its time, even when idle. After a crash, engine time resumes from
+	// the last saved value, so leases expire later than they would have. saveEvery bounds that delay.
 	saveEvery = 5 * time.Second
 	// firstSave is the delay before the first save. The delay doubles up to saveEvery. It starts short so that
 	// the journaled time advances even in a crash loop.
 	firstSave = 100 * time.Millisecond
-	// heldCheckInterval is how often the journal is checked for a takeover, so that waiting requests fail
-	// promptly.
+	// heldCheckInterval is how often the engine checks whether another process has taken over the journal, so that
+	// waiting requests fail promptly if one has.
 	heldCheckInterval = time.Second
 )
 
-// now returns the engine time. It stands still until the fleet is known, because no lease can be granted before
-// then.
+// now returns the engine time. It stands still until the first Sync supplies the proxies, because no lease can be
+// granted before then.
 func (e *Engine) now() instant {
 	if !e.synced {
 		return e.base

@@ -52,7 +52,8 @@ func appendTexts(b []byte, texts []string) []byte {
 type decoder struct {
 	buf []byte
 	err error
-	// snapshots interns the decoded proxy snapshots by their encoding.
+	// snapshots caches the decoded proxy snapshots by their encoding, so that records with identical snapshots
+	// share one copy.
 	snapshots map[string]*proxySnapshot
 }
 

@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	// busyGroupSize is the group size that indicates heavy concurrent load.
+	// Changes are written to the journal in groups (see commitGroup). A group with at least busyGroupSize changes
+	// indicates heavy load.
 	busyGroupSize = 32
-	// Under heavy load, a group is written once it has fullGroupSize changes. Fewer, larger writes leave more
-	// CPU time for requests. A smaller group is written once maxGather has elapsed, or after a pause in which
-	// no change joined it. The pause is gatherFactor times the duration of the last commit.
+	// Under heavy load, the engine delays the next write to collect more changes, because fewer, larger writes
+	// leave more CPU time for requests. It stops waiting when the group has fullGroupSize changes, when maxGather
+	// has elapsed, or when no change has arrived for gatherFactor times the duration of the last commit.
 	fullGroupSize = 96
 	gatherFactor  = 2
 	maxGather     = 5 * time.Millisecond
@@ -104,9 +105,9 @@ func (e *Engine) barrier() *commitGroup {
 	return e.committing
 }
 
-// awaitDurable waits until g is committed. If g is nil, there is no commit to prove that this process is still
-// the leader, so awaitDurable checks Journal.Held instead. Without that check, another process might have
-// written to the journal, and the caller's result would be stale.
+// awaitDurable waits until g is committed. A successful commit also proves that this process is still the leader.
+// If g is nil, there is no commit, so awaitDurable checks Journal.Held instead. The check matters because the
+// caller's result is stale if another process has taken over the journal.
 func (e *Engine) awaitDurable(g *commitGroup) error {
 	var err error
 	if g == nil {

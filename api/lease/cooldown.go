@@ -8,12 +8,13 @@ import (
 const (
 	// defaultRateLimitCooldown applies to a rate limit that is reported without RetryAfter.
 	defaultRateLimitCooldown = 30 * time.Second
-	// maxBan caps the cooldown before a trial, excluding jitter.
+	// maxBan caps the cooldown of a ban, before jitter is applied. The first lease after that cooldown is a trial:
+	// it tests whether the target still bans the proxy.
 	maxBan = 24 * time.Hour
 	// banJitter spreads the trials of proxies that were banned together.
 	banJitter = 0.2
-	// strikeRetention is how long a ban's strikes are remembered after its cooldown has elapsed, unless a trial
-	// lifts the ban first.
+	// strikeRetention is how long the count of consecutive bans (strikes) is retained after the cooldown has
+	// elapsed. A successful trial clears the count sooner.
 	strikeRetention = 24 * time.Hour
 	// maxCooldowns is the limit per proxy. It is needed because clients may report arbitrary targets.
 	maxCooldowns = 1000
@@ -33,8 +34,8 @@ type cooldown struct {
 	trial string
 	// blocking is true while the proxy must not be leased for the target: before until, and during a trial.
 	blocking bool
-	// indexedUntil is the value of until under which the cooldown is sorted in target.deadlines. It is 0 once
-	// the cooldown has elapsed and left that index.
+	// indexedUntil is the cooldown's sort key in target.deadlines, copied from the until field on insertion. It is
+	// 0 once the cooldown has elapsed and left that index.
 	indexedUntil instant
 	alarm        alarm
 }
@@ -123,9 +124,9 @@ func (e *Engine) newCooldown(p *proxy, target string) *cooldown {
 	return c
 }
 
-// evictsBefore reports whether c is evicted before o. The eviction order is: cooldowns that are not blocking
-// bans, then blocking bans, then the cooldown for AllTargets. Within a group, the cooldown whose alarm is due
-// first is evicted first.
+// evictsBefore reports whether c is evicted before o. Rate limits, and bans that are waiting for a trial to start,
+// are evicted first. Next come the bans that block leases, and last the cooldown for AllTargets. Within a group,
+// the cooldown whose alarm is due first is evicted first.
 func (c *cooldown) evictsBefore(o *cooldown) bool {
 	if c.target == AllTargets || o.target == AllTargets {
 		return o.target == AllTargets
@@ -210,8 +211,9 @@ func (e *Engine) clearCooldown(p *proxy, c *cooldown) {
 	e.forgetCooldown(c)
 }
 
-// forgetCooldown deletes c without updating the class and target counts. The caller must first have unblocked
-// c, or made its proxy unavailable, inside Engine.updateProxy.
+// forgetCooldown deletes c without updating the class and target counts. The caller must already have taken c out
+// of those counts, by calling setBlocking(c, false) or by making the proxy unavailable, in either case inside
+// Engine.updateProxy.
 func (e *Engine) forgetCooldown(c *cooldown) {
 	delete(c.proxy.cooldowns, c.target)
 	e.unschedule(&c.alarm)

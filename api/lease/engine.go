@@ -68,13 +68,15 @@ type Engine struct {
 
 	mu  sync.Mutex
 	err error
-	// started and base relate engine time to the clock: engine time was base when the clock read started.
+	// started is the Clock time of the first Sync, and base is the engine time (see instant) at that moment. The
+	// current engine time is base + Clock.Since(started).
 	started   time.Time
 	base      instant
 	alarms    alarms
 	timeSaver timeSaver
 
-	// open collects staged changes. committing is the group being written, or nil.
+	// open is the group that collects changes for the next journal write. committing is the group being written,
+	// or nil.
 	open, committing *commitGroup
 	// gatherPause is how long the open group waits for another change. It is 0 under light load.
 	gatherPause  time.Duration
@@ -99,13 +101,14 @@ type Engine struct {
 
 	// rotations holds, for StrategyRotate, the proxy name at which each target's next selection starts.
 	rotations recent.Map[rotationKey, string]
-	// gatewayLeases counts the reservations (see Request.Reservation) on each proxy that has any.
+	// gatewayLeases counts the leases that gateways hold (see Request.Reservation), by proxy. A proxy without any
+	// has no entry.
 	gatewayLeases map[*proxy]int
 	feed          feed
 }
 
-// Open restores an Engine from a journal. The engine grants nothing until the first Sync. Open takes ownership
-// of j: Engine.Close closes it, and so does Open if it fails.
+// Open restores an Engine from a journal. The engine grants nothing until the first Sync. Open takes ownership of
+// j: if Open fails, it closes j; otherwise Engine.Close does.
 func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 	e := &Engine{
 		Options: o.withDefaults(), journal: j,

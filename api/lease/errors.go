@@ -79,7 +79,8 @@ type QuotaError struct {
 	Shared bool
 }
 
-// errTooManySelectors refuses a request whose wait would exceed maxWaitedClasses.
+// errTooManySelectors is returned if queuing a request would raise the number of distinct selectors with waiting
+// requests above maxWaitedClasses.
 var errTooManySelectors = &QuotaError{What: "selectors with waiting requests", Limit: maxWaitedClasses, Shared: true}
 
 func (e *QuotaError) Error() string {

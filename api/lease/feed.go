@@ -13,22 +13,22 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// feedLength is the minimum number of changes that the feed retains. A reader that is further behind gets a
-// full snapshot.
+// feedLength is the minimum number of changes that the feed retains for its readers, the gateways. A reader that
+// needs an older change than the feed still has gets a full snapshot.
 const feedLength = 8192
 
 const (
 	// readerIdle is how long after its last poll a reader counts as stopped.
 	readerIdle = 10 * time.Second
 	maxReaders = 1024
-	// maxRejections is how many reports are stored per rotating proxy. If more arrive between two polls, a
-	// gateway misses the oldest.
+	// maxRejections is how many reports of a ban or rate limit are stored per rotating proxy. If more arrive
+	// between two polls, a gateway misses the oldest.
 	maxRejections = 32
 )
 
 // feed is the log of proxy changes that gateways poll; a gateway is a reader of the feed. The feed is not
-// journaled. Each engine starts a new epoch instead, and a reader with a cursor from another epoch gets a full
-// snapshot.
+// journaled. Instead, each engine gives its feed a random ID, the epoch. A reader whose cursor has another epoch
+// gets a full snapshot.
 type feed struct {
 	epoch string
 	// log holds the UID of the proxy for each change. start is the feed position of log[0].
@@ -50,8 +50,9 @@ type reader struct {
 	seen     instant
 }
 
-// Feed returns the changes since poll.Since. If there are none, it waits until there is one, the engine stops,
-// or ctx is done. While gateways hold reservations, a change in the waiting requests also ends the wait.
+// Feed returns the changes since poll.Since. If there are none, it waits until there is one, the engine stops, or
+// ctx is done. While gateways hold reservations (their own leases), Feed also returns when the queue of lease
+// requests changes, so that a gateway can release a proxy that a queued request needs.
 func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.Update, error) {
 	now, err := e.begin()
 	if err != nil {
@@ -153,7 +154,7 @@ func (e *Engine) update(since reservation.Cursor) reservation.Update {
 	return u
 }
 
-// State describes c to a gateway, as an available proxy without cooldowns.
+// State converts c to the form that gateways receive. The result is marked as available and has no cooldowns.
 func (c Candidate) State() reservation.Proxy {
 	return reservation.Proxy{
 		UID: c.UID, Name: c.Key, Address: net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))), Attributes: c.Attributes,

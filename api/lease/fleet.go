@@ -44,11 +44,13 @@ type proxy struct {
 
 	// snapshot caches the result of currentSnapshot. It is reset when Candidate changes.
 	snapshot *proxySnapshot
-	// turn orders proxies by their latest grant. It is not journaled.
+	// turn is the sequence number of the proxy's latest grant or reserved slot, so the least recently leased proxy
+	// has the lowest value. It is not journaled.
 	turn uint64
 	// leases holds the active leases.
 	leases map[*record]struct{}
-	// reserved has one entry for each slot held by a batch that is still incomplete.
+	// reserved has one entry for each slot (capacity for one lease) that is held for a batch request, while that
+	// request waits for more slots.
 	reserved []*waiter
 	// exclusive is true if the proxy's only lease or reserved slot is exclusive.
 	exclusive bool
@@ -64,7 +66,7 @@ type proxy struct {
 	// rejections are the latest bans and rate limits reported on a rotating proxy. Feed updates share the
 	// slice, so it is replaced and never modified in place.
 	rejections []reservation.Rejection
-	// classes lists the classes that the proxy belongs to.
+	// classes lists the selector indexes (see class) that the proxy belongs to.
 	classes []*class
 	// waiting queues the requests of sessions bound to the proxy.
 	waiting waitQueue
@@ -150,8 +152,8 @@ func (f *fleet) remove(p *proxy) {
 	p.classes = nil
 }
 
-// updateProxy runs change and keeps the class counts and indexes consistent. Every change to the load, order or
-// availability of p must go through it.
+// updateProxy modifies p by calling the given function, and updates the class counts and indexes to match. Every
+// change to the load, order or availability of p must go through it.
 func (e *Engine) updateProxy(p *proxy, change func()) {
 	wasAvailable := p.available()
 	for _, c := range p.classes {

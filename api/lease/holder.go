@@ -51,8 +51,8 @@ func (e *Engine) dropLease(r *record, now instant) {
 	e.deleteRecord(r)
 }
 
-// Renew extends an active lease to ttl from now, or to its own TTL if ttl is 0. It never shortens a lease. An
-// ended lease cannot be renewed, because its slot may have been granted again.
+// Renew extends an active lease so that it expires ttl from now. If ttl is 0, the lease's current TTL is used.
+// Renew never shortens a lease. An ended lease cannot be renewed, because its slot may have been granted again.
 func (e *Engine) Renew(_ context.Context, id string, mayAccess Holder, ttl time.Duration) (Renewal, error) {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
@@ -83,7 +83,8 @@ func (e *Engine) renew(id string, mayAccess Holder, ttl time.Duration, now insta
 	}
 	renewal := Renewal{Lease: e.leaseView(r)}
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		// Until the fleet is known, report the proxy as healthy so that the client continues.
+		// The proxy's health is unknown until the first Sync. Report it as healthy, so that the client keeps using
+		// the lease.
 		renewal.Healthy, renewal.Draining = p.Healthy || !e.synced, p.Draining
 	}
 	return renewal, nil

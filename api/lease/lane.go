@@ -7,8 +7,8 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// lanes groups waiters by laneKey. Apart from the target, the key holds everything that decides whether a
-// waiter can take a slot.
+// lanes groups the waiting requests of one queue by laneKey. Requests with the same key and target can use the
+// same proxies, so only the oldest of them has to be checked when a proxy becomes free.
 type lanes map[laneKey]*lane
 
 type laneKey struct {
@@ -76,7 +76,8 @@ func (all *lanes) remove(w *waiter) {
 	}
 }
 
-// moveFront updates fronts after a target's waiters changed. from is the target's previous front.
+// moveFront updates l.fronts after the waiters of one target changed. The parameter from is the target's oldest
+// waiter before the change, or nil, and queued holds its waiters after the change.
 func (l *lane) moveFront(from *waiter, queued *waiters) {
 	to, _ := queued.Min()
 	if from == to {
@@ -96,7 +97,9 @@ func (l *lane) nextFor(p *proxy) (next *waiter) {
 		if w.fits(p) {
 			next = w
 		}
-		return p.coolingDown(w.req.Target) // a waiter for another target can fit only if a cooldown excluded this one
+		// Continue only if p is in cooldown for the target of w. Otherwise w either fits, or failed for a reason
+		// that applies to the whole lane.
+		return p.coolingDown(w.req.Target)
 	})
 	return next
 }

@@ -20,8 +20,8 @@ import (
 	"time"
 )
 
-// BanLimit requests a replacement instance once Count bans are reported within Window. The zero value disables
-// replacement.
+// BanLimit sets when a proxy's instance is replaced because of bans: once Count bans are reported within Window.
+// The zero value disables replacement.
 type BanLimit struct {
 	Count  int
 	Window time.Duration
@@ -33,9 +33,9 @@ type Candidate struct {
 	Key string
 	// UID distinguishes proxies that have had the same name.
 	UID string
-	// Version orders the states of a proxy, and must increase at least with each address change. Because the
-	// caller's view may be stale, the engine ignores a version older than the one in memory or in the journal.
-	// Version 0 is always accepted.
+	// Version orders the updates of a proxy. It must increase whenever the address changes, and may increase at
+	// other times. The caller's view may be stale, so the engine ignores a Candidate whose Version is lower than
+	// the one in memory or in the journal. Version 0 is always accepted.
 	Version    int64
 	Host       string
 	Port       int32
@@ -53,8 +53,8 @@ type Candidate struct {
 	Managed bool
 	// Rotating proxies use a different exit address for each connection, so reports cause no cooldown.
 	Rotating bool
-	// Placeholders names the attributes that are filled into the proxy's credentials, such as a country. The
-	// proxy matches any requested value of them.
+	// Placeholders names the attributes that are filled into the proxy's credentials, such as a country. For these
+	// attributes, the proxy matches whatever value a request asks for.
 	Placeholders []string
 }
 

@@ -8,19 +8,20 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// schemesKey is the selector entry that holds Request.Schemes, separated by commas. Folding the schemes into
-// the selector gives each combination its own class and wait queue. The API rejects control characters in
-// attribute names, so the key cannot collide with one.
+// schemesKey is the selector entry that holds Request.Schemes, separated by commas. Because the schemes are part
+// of the selector, each combination gets its own index of proxies (see class) and its own wait queue. The key
+// cannot collide with an attribute name, because the API rejects control characters in those.
 const schemesKey = "\x00schemes"
 
 // uidKey is the selector entry that holds Request.Only.
 const uidKey = "\x00only"
 
-// maxRotations limits the size of Engine.rotations. An evicted rotation restarts with the least recently leased
-// proxy.
+// maxRotations limits the number of round-robin positions in Engine.rotations. If a position is evicted, that
+// round-robin restarts with the least recently leased proxy.
 const maxRotations = 1 << 14
 
-// rotationKey identifies the rotation of one target through the proxies of one selector.
+// rotationKey identifies a round-robin position for StrategyRotate. There is one for each pair of selector and
+// target.
 type rotationKey struct{ class, target string }
 
 func withSchemes(selector map[string]string, schemes []string) map[string]string {
@@ -66,7 +67,9 @@ func (c *class) pick(w *waiter, limit int) (best *proxy, skipped int) {
 	visit := func(s slot) bool {
 		switch {
 		case w.req.Exclusive && s.load > 0:
-			return rotate // the default order is by load, so no idle proxy can follow
+			// An exclusive lease needs an idle proxy. The default order is by load, so the remaining proxies are
+			// busy too and the scan stops. With StrategyRotate, an idle proxy may still follow.
+			return rotate
 		case s.proxy.coolingDown(w.req.Target):
 			skipped++
 			return skipped < limit

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Sync replaces the fleet with candidates. The first call starts engine time and enables grants. Because
-// candidates may be stale, an omitted proxy that is known only from the journal is removed only after
-// staleViewGrace.
+// Sync replaces the fleet with the given proxies. The first call starts engine time and enables grants. A proxy
+// that is missing from the list is removed at once, unless the engine knows it only from the journal. Such a proxy
+// is retained for staleViewGrace, because the caller's list may be older than the journal.
 func (e *Engine) Sync(candidates []Candidate) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -74,9 +74,9 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 	}
 }
 
-// fire ends the exclusion that SetAside started. The alarm has just been removed from the heap, but the classes
-// still count p as set aside. fire therefore schedules the alarm again and removes it inside updateProxy, which
-// corrects those counts.
+// fire ends the exclusion that SetAside started. A proxy counts as set aside while its alarm is scheduled. To
+// adjust the class counts, updateProxy must see the state both before and after the change, but the alarm is
+// already unscheduled when it fires. fire therefore schedules it again and unschedules it inside updateProxy.
 func (p *proxy) fire(e *Engine, now instant) {
 	e.schedule(&p.setAside, now)
 	e.updateProxy(p, func() { e.unschedule(&p.setAside) })
@@ -122,7 +122,8 @@ func (e *Engine) put(c Candidate, now instant) {
 	e.serveWaiters(p, now)
 }
 
-// restricts reports whether the update from was to c may exclude a request that the proxy could serve before.
+// restricts compares c with the proxy's previous state. It reports whether the update may exclude a request that
+// the proxy could serve before.
 func (c Candidate) restricts(was Candidate) bool {
 	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }

@@ -6,11 +6,12 @@ type queueCounters struct {
 	number  uint64
 }
 
-// waitQueue holds the requests that wait in one class, or for one proxy.
+// waitQueue holds waiting requests. There is one queue for each selector (see class), and one for each proxy,
+// which holds the requests of the sessions bound to that proxy.
 type waitQueue struct {
 	singles, batches lanes
-	// reserving is the only batch in the queue that may hold slots while it waits for more. Two such batches
-	// could deadlock, each holding slots that the other needs.
+	// reserving is the only batch (a request for several leases) in the queue that may hold slots on proxies while
+	// it waits for more. Two such batches could deadlock, each holding slots that the other needs.
 	reserving *waiter
 }
 

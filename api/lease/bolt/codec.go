@@ -9,9 +9,10 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// A value consists of a version byte, a CRC-32C of the rest, and a sequence of changes in commit order. Each
-// change is the kind, the key length, the key, the value length plus one (0 for a deletion), and the value. The
-// checksum is needed because bbolt has none for data pages.
+// Each bbolt value holds a sequence of changes. It consists of a version byte, a CRC-32C of the rest, and the
+// changes in commit order. A lease.Change is encoded as its Kind, the length of its Key, the Key, the length of
+// its Value plus one (0 for a deletion), and the Value. The checksum is needed because bbolt has none for data
+// pages.
 const (
 	valueVersion = 1
 	headerSize   = 1 + crc32.Size

@@ -51,16 +51,17 @@ func (j *journal) compacted(c *compaction) {
 	j.snapshotBytes = c.written
 }
 
-// postpone schedules a failed compaction to be retried once the head log has grown by an eighth of sizes.log.
+// postpone schedules the retry of a failed compaction. The retry starts once commits have added another
+// sizes.log/8 bytes to the log.
 func (j *journal) postpone() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.compactAt = j.headBytes + j.sizes.log/8
 }
 
-// compaction merges the snapshot and the log of one generation into the snapshot of the next. Commits continue
-// meanwhile, but go to the next generation's log, so neither source changes. A compaction uses short
-// transactions, because an open read transaction prevents bbolt from reusing the pages that commits free.
+// compaction merges the snapshot and the log of generation g into the snapshot of generation g+1 (see layout.go).
+// Commits continue meanwhile, but go to log g+1, so the two buckets being merged do not change. A compaction uses
+// short transactions, because an open read transaction prevents bbolt from reusing the pages that commits free.
 type compaction struct {
 	db         *bbolt.DB
 	checkFile  func() error
@@ -69,7 +70,8 @@ type compaction struct {
 	filter     *liveFilter
 	// sources lists the buckets that remain to be read, newest first.
 	sources [][]byte
-	// before is the last key read from sources[0], or nil.
+	// before is the last key read from sources[0], or nil. Keys are read in descending order, so the next step
+	// resumes with the key that precedes it.
 	before []byte
 	// written is the total size of the new snapshot's values.
 	written int64

@@ -69,9 +69,9 @@ func syncDirectory(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// inspect opens the file read-only and returns an error if any part of it is corrupt. It must run before the
-// file is opened for writing, because bbolt then scans the file in a goroutine of its own, where a panic cannot
-// be recovered and would crash the process.
+// inspect opens the file read-only and returns an error if any part of it is corrupt. Call it before opening the
+// file for writing, which makes bbolt scan the file in a goroutine of its own. A corrupt file can make that
+// goroutine panic, which cannot be recovered and would crash the process.
 func inspect(path string) (err error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() < minFileSize {
 		return explain(path, errors.Join(err, berrors.ErrInvalid))

@@ -28,12 +28,12 @@ type journal struct {
 	compactor sync.WaitGroup
 
 	mu sync.Mutex
-	// generation is the file's current generation. head is the generation of the log being written, which is
-	// one higher during a compaction.
+	// generation numbers the file's current snapshot and its log; each compaction increments it (see layout.go).
+	// head is the number of the log that commits go to: generation+1 during a compaction, otherwise generation.
 	generation, head uint64
 	// headBytes and snapshotBytes are the total value sizes of the head log and the snapshot.
 	headBytes, snapshotBytes int64
-	// compactAt is the headBytes at which an unfinished compaction is retried.
+	// compactAt delays the retry of a failed compaction: the retry starts when headBytes reaches this value.
 	compactAt int64
 	// failure, once set, fails every commit.
 	failure error

@@ -7,7 +7,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The file has a metadata bucket and, for generation g, a snapshot and a log of later commits. To read the
+// The file stores the state in two buckets: a snapshot, and a log of the commits since that snapshot. Both are
+// numbered with a generation g, which the metadata bucket records and each compaction increments. To read the
 // state, apply snapshot g, then log g, then log g+1 if it exists. Log g+1 exists while generation g is being
 // compacted into snapshot g+1. That snapshot is ignored until the generation becomes g+1.
 var (
@@ -23,7 +24,8 @@ const format = "fairlead-leases/1"
 type sizes struct {
 	// log is the minimum size of a log before it is compacted.
 	log int64
-	// value is the size at which a compaction stops adding records to a snapshot value and starts the next.
+	// value is the approximate size of each bbolt value in a snapshot. A compaction packs records into one bbolt
+	// value until it reaches this size, and then starts another.
 	value int
 	// tx is how much one compaction transaction writes. Commits block meanwhile.
 	tx int

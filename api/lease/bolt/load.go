@@ -77,8 +77,8 @@ func (f *liveFilter) first(e entry) bool {
 	return true
 }
 
-// newestFirst iterates over the bucket in descending key order. If before is not nil, it starts at the
-// preceding key. A missing bucket is treated as empty.
+// newestFirst iterates over the bucket in descending key order. If the parameter before is not nil, the iteration
+// starts at the key that precedes it. A missing bucket is treated as empty.
 func newestFirst(tx *bbolt.Tx, bucket, before []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		b := tx.Bucket(bucket)

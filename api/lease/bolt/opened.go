@@ -42,8 +42,8 @@ func (f *openedFile) checkThrottled() error {
 	return f.check()
 }
 
-// check returns an error once the file was moved, replaced or truncated. A change between a check and the
-// following write is detected only after that write.
+// check returns an error once the file was moved, replaced or truncated. The file can still be changed between a
+// successful check and the next write, so only a check after that write detects it.
 func (f *openedFile) check() error {
 	if f.lost != nil {
 		return f.lost

@@ -17,7 +17,8 @@ import (
 const (
 	// lockTimeout is how long one attempt waits for the file lock. The context is checked between attempts.
 	lockTimeout = 250 * time.Millisecond
-	// attemptsBeforeReport is the number of attempts after which Lead reports, once, that the file is locked.
+	// attemptsBeforeReport is the number of failed attempts after which Lead returns an error saying that the file
+	// is locked. Later calls keep waiting without repeating that error.
 	attemptsBeforeReport = 8
 )
 

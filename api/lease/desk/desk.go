@@ -1,5 +1,5 @@
-// Package desk runs a lease engine while this process is the leader. It acquires the journal,
-// opens an engine on it, feeds it the proxies, and starts over if the engine stops.
+// Package desk runs a lease engine while this process is the leader. It acquires the journal, opens an engine on
+// it, passes the proxies to the engine, and starts over if the engine stops.
 package desk
 
 import (
@@ -70,8 +70,9 @@ type state struct {
 	engine *lease.Engine
 	// why is the reason that there is no engine.
 	why error
-	// leads is true while this process loads its engine, and after it has shut down. In both cases Desk.Engine
-	// does not direct requests to another leader.
+	// leads makes Desk.Engine return lease.ErrUnavailable instead of directing requests to another leader. It is
+	// set while this process has won the election but is still loading its engine, and also after Run has
+	// returned.
 	leads bool
 }
 
@@ -123,8 +124,9 @@ func (d *Desk) Remove(uid string) {
 	}
 }
 
-// Synced declares that Put has been called for every existing proxy. The engine grants nothing before this
-// call. Afterwards it drops the journaled state of all other proxies, once a grace period has passed.
+// Synced declares that Put has been called for every existing proxy. The engine grants nothing before this call.
+// If the journal mentions a proxy that was not passed to Put, the engine drops that proxy's state after a grace
+// period.
 func (d *Desk) Synced() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

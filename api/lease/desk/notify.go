@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// maxConcurrentNotifies and notifyTimeout bound the calls in flight while the receiver is unavailable.
+	// maxConcurrentNotifies and notifyTimeout limit the number and duration of calls to Options.Notify, so that
+	// calls do not pile up while their receiver is unavailable.
 	maxConcurrentNotifies = 16
 	notifyTimeout         = 5 * time.Second
 	// firstRetry and maxRetry bound the backoff after a failed delivery.

@@ -10,9 +10,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// takeRow claims the leader row if it has expired, or if it still has the epoch and expiry in $4 and $5 (see
-// candidate.frozen). It returns the new epoch, or 0 if the row was not claimed, followed by the row's previous
-// contents. PostgreSQL rechecks the condition after waiting for a concurrent writer.
+// takeRow claims the single row of the leader table and increments its epoch, which numbers the leadership terms.
+// The claim succeeds if the row has expired. It also succeeds if the row still has the epoch and expiry in $4 and
+// $5, which means that the leader has stopped renewing it (see candidate.frozen). The first result column is the
+// new epoch, or 0 if the claim failed. The other columns describe the row before the statement. PostgreSQL
+// rechecks the condition after waiting for a concurrent writer.
 const takeRow = `
 WITH taken AS (
 	UPDATE leader SET epoch = epoch + 1, holder = $1, url = $2, expires_at = clock_timestamp() + $3
@@ -21,8 +23,9 @@ WITH taken AS (
 )
 SELECT coalesce((SELECT epoch FROM taken), 0), epoch, expires_at, url, expires_at - clock_timestamp() FROM leader`
 
-// terminateExpired terminates the database sessions of an expired leader. A statement that the leader sent only
-// partially can hold the row lock, and no timeout in PostgreSQL 15 releases it.
+// terminateExpired terminates the database sessions of an expired leader. If the leader stalled partway through
+// sending a statement, its session can still hold the lock on the leader row, which blocks the election. No
+// timeout in PostgreSQL 15 releases that lock.
 const terminateExpired = `
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity, leader
 WHERE application_name = '` + applicationPrefix + `' || holder AND datname = current_database() AND expires_at < clock_timestamp()`

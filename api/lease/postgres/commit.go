@@ -7,9 +7,10 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// commit writes a batch of changes if this replica holds the leader row. $4 to $6 are the arrays of kinds, keys
-// and values; a null value deletes the record. Each deletion is a separate key lookup, because a join that was
-// planned while the table was small may scan the whole table.
+// commit writes a batch of changes if this replica holds the leader row. The embedded renewRow checks the
+// leadership, using $1 to $3. $4 to $6 are the arrays of kinds, keys and values; a null value deletes the record.
+// Deletions look up each key separately instead of using a join. Query plans are cached, and a join that was
+// planned while the table was small may keep scanning the whole table after it has grown.
 const commit = `
 WITH mine AS (` + renewRow + `), changes AS (
 	SELECT kind, key, value FROM unnest($4::smallint[], $5::bytea[], $6::bytea[]) AS c(kind, key, value)
@@ -31,7 +32,8 @@ func (j *Journal) Commit(ctx context.Context, changes []lease.Change) error {
 	return nil
 }
 
-// columns returns the last change per key, since a statement can modify a row only once.
+// columns splits the changes into the three arrays that the commit statement takes. It includes only the last
+// change of each record, because a statement can modify a row only once.
 func columns(changes []lease.Change) (kinds []int16, keys, values [][]byte) {
 	type recordKey struct {
 		kind lease.Kind

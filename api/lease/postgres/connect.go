@@ -61,7 +61,8 @@ func sessionSettings(o Options) map[string]string {
 		"search_path": pgx.Identifier{o.schema}.Sanitize(),
 		// An acknowledged lease must be durable regardless of the server's default.
 		"synchronous_commit": "on",
-		// Statements must re-read the leader row after waiting for its lock.
+		// At this isolation level, a statement that waited for the lock on the leader row rechecks the updated
+		// row. The leader election depends on that.
 		"default_transaction_isolation": "read committed",
 		// A frozen or partitioned replica must not hold locks for long.
 		"lock_timeout":                        milliseconds(o.LeaderLease / 2),

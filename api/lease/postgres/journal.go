@@ -118,9 +118,9 @@ func (j *Journal) keepRenewing(ctx context.Context) {
 	}
 }
 
-// execFenced runs a statement that includes renewRow. It supplies the parameters $1 to $3, and the arguments in
-// more become $4 onwards. If this replica has lost the leader row, the statement returns no row and execFenced
-// returns ErrDeposed. Any error fails the journal permanently.
+// execFenced runs a statement that includes renewRow. It supplies the parameters $1 to $3, and any further
+// arguments become $4 onwards. If this replica has lost the leader row, the statement returns no row and
+// execFenced returns ErrDeposed. Any error fails the journal permanently.
 func (j *Journal) execFenced(ctx context.Context, statement string, more ...any) error {
 	var sent time.Time
 	err := j.call(ctx, func(ctx context.Context) error {

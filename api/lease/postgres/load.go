@@ -15,7 +15,8 @@ const loadPage = `SELECT kind, key, value FROM state WHERE (kind, key) > ($1, $2
 // pageSize keeps each query well within its timeout, and lets the leader row be renewed between pages.
 const pageSize = 10_000
 
-// Load calls each for every stored record. Paging is consistent because only the leader writes.
+// Load calls each for every stored record. It reads the records in pages, with one query per page. The pages are
+// consistent with each other, because only the leader writes, and this replica is the leader.
 func (j *Journal) Load(ctx context.Context, each func(lease.Change) error) error {
 	kind, key := int16(-1), []byte{} // sorts before every record
 	for {

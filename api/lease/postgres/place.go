@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// pollEvery is how often a candidate polls the leader row.
+	// pollEvery is how often a candidate (a replica that is waiting to become the leader) polls the row that
+	// records the leader.
 	pollEvery = 500 * time.Millisecond
 	// pollJitter keeps candidates from polling in lockstep.
 	pollJitter = 0.2
@@ -58,8 +59,9 @@ func (o Options) keepAlive() time.Duration { return max(o.LeaderLease/2, time.Se
 // database's.
 func (o Options) drift() time.Duration { return o.LeaderLease / 20 }
 
-// frozenAfter is how long a candidate must see the leader row unchanged, by its own clock, before it claims a
-// row that has not expired. Without this limit, setting the database's clock back would block elections.
+// frozenAfter is how long the leader row must stay unchanged before a candidate claims it even though it has not
+// expired. The candidate measures this with its own clock. Expiry uses the database's clock, so without this rule,
+// setting that clock back would let a dead leader's row block elections.
 func (o Options) frozenAfter() time.Duration { return 2 * o.LeaderLease }
 
 // Place is a lease.Place in PostgreSQL. One replica at a time writes the journal.

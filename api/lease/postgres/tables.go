@@ -28,8 +28,8 @@ CREATE TABLE IF NOT EXISTS leader (
 );
 INSERT INTO leader (epoch, holder, url, expires_at) VALUES (0, '', '', 'epoch') ON CONFLICT DO NOTHING;`
 
-// checkTablesSQL reports whether the schema and the tables exist. The check is needed because IF NOT EXISTS
-// requires the CREATE privilege even for existing objects.
+// checkTablesSQL reports whether the schema and the tables exist. The check lets a role without the CREATE
+// privilege use existing tables: CREATE ... IF NOT EXISTS requires that privilege even if the object exists.
 const checkTablesSQL = `SELECT to_regnamespace($1) IS NOT NULL, to_regclass($1 || '.leader') IS NOT NULL`
 
 // createRaceCodes are the SQLSTATEs with which IF NOT EXISTS fails when another session creates the same

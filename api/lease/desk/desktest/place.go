@@ -90,7 +90,8 @@ func (p *Place) GiveBack() {
 	close(p.free)
 }
 
-// Leads counts the calls to Lead that found no other leader, including those that Fail rejected.
+// Leads counts the calls to Lead that succeeded or returned the error set with Fail. A call that is still waiting
+// for GiveBack is not counted.
 func (p *Place) Leads() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
