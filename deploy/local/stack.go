@@ -224,7 +224,9 @@ func (s *Stack) startEcho(ctx context.Context) error {
 	if err := s.writeExamples(); err != nil {
 		return fmt.Errorf("write the examples: %w", err)
 	}
-	return examples.Write() // must run last: it overwrites the Addon examples
+	// Write must run after writeExamples, because it replaces two of those files: the Addon examples, which it
+	// points at the sample repositories.
+	return examples.Write()
 }
 
 // Done returns a channel that is closed when a server exits unexpectedly. The caller should then call Stop.

@@ -124,8 +124,8 @@ func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 	}))
 }
 
-// notificationQueue returns a separate task queue, so that a slow receiver cannot occupy the slots of
-// reconciles.
+// notificationQueue returns the task queue that delivers notifications. It is separate from the other queues, so
+// that a slow webhook cannot use up the activity slots that reconciles need.
 func (r *runner) notificationQueue() worker.Queue {
 	sender := &notify.Sender{Secrets: r.live, Namespace: r.addons.system, Temporal: r.temporal, Record: r.timelineStore().Append, Now: time.Now, Log: r.log}
 	return worker.Queue{Name: wire.QueueNotifications, Register: func(registry sdkworker.Registry, _ *events.Recorder) {

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openCache creates and locks the cache directory for charts and git repositories. Another process that shared
-// it could evict files that this one is reading.
+// openCache creates and locks the cache directory for charts and git repositories. The lock keeps other processes
+// out, because they could evict files that this process is reading.
 func (r *runner) openCache() (dir string, err error) {
 	if dir = r.addons.cacheDir; dir == "" {
 		user, err := os.UserCacheDir()

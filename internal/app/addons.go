@@ -146,8 +146,9 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}, nil
 }
 
-// setCacheTTL is how long the set store serves a set from memory after this process has stored it. It is long
-// enough for the steps of one sync, and short enough to notice a deleted Secret.
+// setCacheTTL is how long a set (an add-on's render, plan or inventory) is served from memory after this process
+// has stored it in a Secret. It is long enough for the steps of one sync, and short enough to notice that the
+// Secret was deleted.
 const setCacheTTL = 30 * time.Second
 
 // sweepConcurrency is the number of add-ons that a sweep checks in parallel.
@@ -200,7 +201,8 @@ func checkSystemNamespace(ctx context.Context, live client.Reader, name string) 
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("start the add-on controller: namespace %q does not exist (--%s): %s", name, flagSystem, addonSetupAdvice)
 	}
-	return nil // other errors are ignored: using a namespace needs no permission to read it
+	// Ignore other errors: this process may be allowed to use the namespace but not to read the Namespace object.
+	return nil
 }
 
 // checkIdentity verifies that this process is allowed to impersonate identity, by sending a SelfSubjectReview

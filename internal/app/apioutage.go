@@ -28,7 +28,9 @@ func (r *runner) serveWithoutKubernetes(ctx context.Context) error {
 		secure = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	}
 	var delay time.Duration
-	if r.api.leases.postgresFile != "" { // let a replica that has already cached the Proxies become the leader first
+	// With PostgreSQL, the replicas elect a leader that handles all leases. Join the election late, so that a
+	// replica that has cached the Proxies, and can therefore grant new leases, wins it.
+	if r.api.leases.postgresFile != "" {
 		delay = 2 * r.api.leases.leaderLease
 	}
 	group, ctx := errgroup.WithContext(ctx)

@@ -35,7 +35,7 @@ type settings struct {
 	leaseAPI        drain.Options
 	poolListHosts   []string
 
-	// cluster identifies the cluster that owns the instances.
+	// cluster is the value of --cluster-id. Its ID method returns the ID that proxy instances are tagged with.
 	cluster desired.Cluster
 
 	manager managerSettings

@@ -11,7 +11,7 @@ const (
 	apiTimeout        = 5 * time.Second
 	initialAPIBackoff = 500 * time.Millisecond
 	maxAPIBackoff     = 15 * time.Second
-	// clusterPoll is the time between checks for a restored cluster ID.
+	// clusterPoll is the time between checks of the cluster ID, which `fairlead restore` can change.
 	clusterPoll = 3 * time.Second
 )
 

@@ -109,7 +109,8 @@ func (c *connections) temporal() (conn.Options, error) {
 
 func temporalFromEnv() (temporalclient.Options, error) {
 	profile, err := envconfig.LoadClientConfigProfile(envconfig.LoadClientConfigProfileOptions{
-		// The Temporal CLI's default profile may point at an unrelated production namespace.
+		// Read the Temporal CLI's configuration file only if a variable asks for it. The file's default profile
+		// may point at an unrelated production namespace.
 		DisableFile: os.Getenv("TEMPORAL_CONFIG_FILE") == "" && os.Getenv("TEMPORAL_PROFILE") == "",
 	})
 	if err != nil {

@@ -45,8 +45,8 @@ type managerSettings struct {
 	namespaces []string
 	// proxyNamespace reports whether a namespace was selected with --proxy-namespace.
 	proxyNamespace bool
-	// only lists the controllers to run. If it is empty, proxies are managed, and so are add-ons unless
-	// namespaces is set.
+	// only is the value of --only: the controllers to run. If it is empty, both proxies and add-ons are managed,
+	// or just proxies if the namespaces field is set.
 	only []string
 
 	leaderElect       bool
@@ -128,7 +128,7 @@ func (s *managerSettings) addServingFlags(f *pflag.FlagSet) {
 // check validates the flags. It also tries the listen addresses, because the manager binds them
 // late and its error does not name the flag.
 func (s *managerSettings) check() error {
-	if slices.Contains(s.namespaces, "") { // the cache would watch all namespaces
+	if slices.Contains(s.namespaces, "") { // to the cache, an empty name means all namespaces
 		return errors.New("--namespace has an empty name: omit the flag to watch all namespaces")
 	}
 	for _, what := range s.only {
@@ -205,8 +205,9 @@ func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live cl
 // podNamespaceFile is mounted with the service account token.
 const podNamespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
-// findElectionNamespace returns the namespace for election Leases: given, or else the pod's namespace, or else
-// "default". It checks that the namespace exists, because an election in a missing namespace retries forever.
+// findElectionNamespace returns the namespace for election Leases. If the given parameter is empty, it uses the
+// pod's namespace, or "default" outside a pod. It checks that the namespace exists, because an election in a
+// missing namespace retries forever.
 func findElectionNamespace(ctx context.Context, given, podFile string, live client.Reader) (string, error) {
 	name := given
 	if name == "" {
@@ -222,7 +223,7 @@ func findElectionNamespace(ctx context.Context, given, podFile string, live clie
 	}
 	if err := live.Get(ctx, types.NamespacedName{Name: name}, &corev1.Namespace{}); apierrors.IsNotFound(err) {
 		return "", fmt.Errorf("leader election: namespace %q does not exist: create it or set --%s", name, flagElectionNamespace)
-	} // other errors are ignored: an election needs no permission to read namespaces
+	} // ignore other errors: the election works even if this process may not read Namespace objects
 	return name, nil
 }
 

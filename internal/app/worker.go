@@ -10,8 +10,8 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// cachedWorkflows is the size of the sticky workflow cache, at about 30 KB per entry. An evicted
-// workflow replays one short run when it is next signaled.
+// cachedWorkflows is the size of Temporal's sticky workflow cache, at about 30 KB per entry. Eviction is cheap:
+// when the workflow is next signaled, it replays only the history of its current run, which is short.
 const cachedWorkflows = 2000
 
 func (r *runner) addWorker(ctx context.Context) error {

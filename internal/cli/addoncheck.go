@@ -39,7 +39,9 @@ Secrets are masked, and values that differ in every render are left out.`,
 			}
 			defer cleanup()
 			if check.Dir, check.Renderer = args[0], renderer; check.Repo == "" {
-				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file")) // not an error: add-ons from a chart repository need no working copy
+				// Ignore the error if DIR is not in a working copy. Add-ons from a chart repository can be checked
+				// without one.
+				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file"))
 			}
 			return check.Run(cmd.Context(), cmd.OutOrStdout())
 		},

@@ -12,8 +12,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// repository returns the files of the repository that holds the add-on's folder. A working copy is read with
-// its uncommitted changes. A bare --repo, or git.repo, is read at git.revision.
+// repository returns the files of the repository that holds the add-on's folder. A working copy is read with its
+// uncommitted changes. If --repo names a bare repository, or the files come from the definition's git.repo, they
+// are read at the definition's git.revision.
 func (r *renderOptions) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	dir := r.repo
 	switch {

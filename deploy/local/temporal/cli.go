@@ -24,7 +24,8 @@ func (o Options) cliCommand() []string {
 		"--sqlite-pragma=journal_mode=WAL", "--sqlite-pragma=synchronous=NORMAL",
 		"--dynamic-config-value=frontend.enableServerVersionCheck=false",
 		"--dynamic-config-value=frontend.namespaceRPS.visibility=1000",
-		// By default the schedulers of ten namespaces start each second, and calls to a Schedule wait for its own.
+		// Each namespace has an internal worker that runs its Schedules, and calls to a Schedule block until that
+		// worker has started. By default, the server starts only ten of these workers per second.
 		"--dynamic-config-value=worker.perNamespaceWorkerStartRate=1000",
 	}
 	// The default of 20 polls a second delays each task by up to 50 ms.

@@ -23,7 +23,8 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// annotationUnfinished marks an Addon that is paused until all statuses are restored.
+// annotationUnfinished marks an Addon that the restore has paused, as opposed to one that a user paused. The
+// restore resumes such Addons once it has written every object and status.
 const annotationUnfinished = "fairlead.example.com/restore-unfinished"
 
 // conflictBackoff retries writes that conflict with a worker's. A worker updates a new object several times in
@@ -101,8 +102,8 @@ func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
 	return restoreStatus(ctx, c, o, live)
 }
 
-// create creates o. If replace is set, it deletes the existing object first instead of updating it, because the
-// set store's key Secret is immutable. It retries if a worker recreates the object between the two calls.
+// create creates o. If replace is set, it first deletes the existing object, and retries if a worker recreates the
+// object in between. An update would not always work, because the key Secret (setstore.KeySecret) is immutable.
 func create(ctx context.Context, c client.Client, o *object, replace bool) error {
 	return retry.OnError(conflictBackoff, func(err error) bool { return replace && apierrors.IsAlreadyExists(err) }, func() error {
 		if replace {
@@ -115,8 +116,9 @@ func create(ctx context.Context, c client.Client, o *object, replace bool) error
 	})
 }
 
-// prepare returns the object to create. It has no owner references, which the garbage collector
-// would find stale; pools adopt their members by label.
+// prepare returns the object to create for the saved object o. It drops the owner references: they hold the
+// owners' old UIDs, so the garbage collector would delete the object. A restored pool adopts its members by label
+// instead.
 func (p *plan) prepare(o *object) *object {
 	out := o.DeepCopy()
 	delete(out.Object, "metadata")
@@ -127,7 +129,10 @@ func (p *plan) prepare(o *object) *object {
 	annotations := map[string]string{}
 	maps.Copy(annotations, o.GetAnnotations())
 	annotations[annotationRestored] = p.id
-	delete(annotations, origin.Annotation) // a stale origin would make workers wait for related objects, but restoreOrder has already created those
+	// The origin annotation holds the UID from before the restore. A worker that sees an old UID there waits for
+	// the rest of the backup. That wait is not needed, because restoreOrder creates dependencies first. A Managed
+	// Proxy gets the annotation back below, to identify its instance.
+	delete(annotations, origin.Annotation)
 	if o.GroupVersionKind() == kindAddon && annotations[addons.AnnotationPaused] != "true" {
 		annotations[addons.AnnotationPaused], annotations[annotationUnfinished] = "true", "true"
 	}
@@ -148,7 +153,8 @@ func restoreStatus(ctx context.Context, c client.Client, o, live *object) error 
 	if !ok {
 		return nil
 	}
-	// Clear these, so that the starter wakes the workflow.
+	// These fields record what the workflow last reconciled. Without them, the starter treats the object as
+	// changed and signals its workflow.
 	delete(status, "observedInputs")
 	delete(status, "observedGeneration")
 	return retry.RetryOnConflict(conflictBackoff, func() error {
@@ -171,9 +177,10 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
-	// A live Proxy without the saved instances needs the status only until a worker has looked them up. If the
-	// worker finds an instance, it sets status.instanceUID. If the instance no longer exists, it resets the
-	// origin, so that origin.IsCopy is false.
+	// A worker may have written a Proxy's status first, without the saved instances. The saved status is then
+	// still needed, unless the worker has already looked up the instance at its provider. The lookup leaves one of
+	// two traces: status.instanceUID is set if the instance was found, and origin.IsCopy is false if it no longer
+	// exists.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 

@@ -52,8 +52,9 @@ func isSetting(o *object) bool {
 		o.GetLabels()["app.kubernetes.io/managed-by"] != "Helm" && len(o.GetOwnerReferences()) == 0
 }
 
-// clusterID returns the cluster ID that the instances are tagged with. That is the cluster's own ID, unless the
-// Proxies record only other IDs: workers that run with --cluster-id record that value only on the Proxies.
+// clusterID returns the cluster ID that the instances are tagged with. Normally that is the ID stored in the
+// cluster. Workers that run with --cluster-id use another ID, which is recorded only on the Proxies. So if some
+// Proxies record an ID and none records the cluster's, clusterID returns an ID from the Proxies.
 func clusterID(ctx context.Context, c client.Reader, proxies []*object) (string, error) {
 	own, _, err := kube.ClusterID(ctx, c)
 	best := own
@@ -69,8 +70,8 @@ func clusterID(ctx context.Context, c client.Reader, proxies []*object) (string,
 	return best, err
 }
 
-// checkKey returns an error if the backup has synced Addons but not the set store's key, without which they
-// cannot be restored. The usual cause is a wrong --system-namespace.
+// checkKey returns an error if the backup has synced Addons but lacks the key Secret that verifies their stored
+// renders and inventories. Such Addons cannot be restored. The usual cause is a wrong --system-namespace.
 func (f *file) checkKey() error {
 	synced := slices.ContainsFunc(f.Objects, func(o *object) bool { return stringAt(o, "status", "sets", "inventory") != "" })
 	key := id{kindSecret, f.SystemNamespace, setstore.KeySecret}

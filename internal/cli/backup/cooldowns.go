@@ -96,8 +96,8 @@ func splitByAddress(ctx context.Context, api *client.Client, all []proxyCooldown
 	return same, waiting, err
 }
 
-// start restores the proxy's cooldowns. It skips expired ones, except for bans, because a proxy must pass a
-// trial lease after a ban expires.
+// start restores the proxy's cooldowns. It skips expired ones unless they are bans (Strikes > 0). An expired ban
+// still matters: the proxy gets only one trial lease at a time for that target, until a trial succeeds.
 func (p proxyCooldowns) start(ctx context.Context, api *client.Client) (err error) {
 	for _, c := range p.Cooldowns {
 		if c.Strikes > 0 || time.Now().Before(c.Until) {

@@ -24,7 +24,8 @@ import (
 const (
 	pageSize = 500
 	parallel = 8
-	// storeType is the type of the Secrets with release histories, stored sets and their key.
+	// storeType is the Secret type of the add-ons' release histories, their stored sets (renders, plans and
+	// inventories), and the key that verifies those sets.
 	storeType = "rendimiento.ai/addon-set"
 )
 
@@ -134,7 +135,7 @@ func addReferences(to map[id]bool, field string, value any, namespace string) {
 			}
 		}
 		for key, child := range value {
-			if key != "values" { // a chart's values refer to the add-on's own objects
+			if key != "values" { // skip chart values: they refer to the add-on's own objects, which are not backed up
 				addReferences(to, key, child, namespace)
 			}
 		}

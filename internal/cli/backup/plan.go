@@ -31,9 +31,10 @@ type plan struct {
 	// live holds Fairlead's objects in the cluster, and the Secrets and ConfigMaps in the namespaces where the
 	// backup has any.
 	live map[id]*object
-	// own are the live objects of Fairlead's kinds, except GitSyncs that manage no Addon.
+	// own lists the cluster's Proxies, ProxyPools, Addons and GitSyncs. It omits GitSyncs that manage no Addon.
 	own []*object
-	// liveID and takeover are the target cluster's ID and takeover record.
+	// liveID is the target cluster's current ID. If a restore has set that ID, takeover records whether the
+	// restore finished.
 	liveID   string
 	takeover kube.Takeover
 	// namespaces is the set of namespaces that exist in the cluster. It includes "", for cluster-scoped
@@ -129,7 +130,8 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 	case p.expendable(live):
 		p.replace = append(p.replace, o)
 	case o.GroupVersionKind() == kindSecret && !referenced && o.GetName() != setstore.KeySecret:
-		// The live Secret is a setting of the new installation, or the newer history of a live Addon.
+		// Retain the live Secret. It is either configuration of the new installation, or a newer release history
+		// of an Addon that exists in the cluster.
 		p.retain = append(p.retain, o)
 		if addon := o.GetLabels()[setstore.LabelHistory]; addon != "" {
 			p.warn("the release history of Addon %s (%s) differs from the backup and is retained. "+
@@ -155,9 +157,12 @@ func (p *plan) expendable(live *object) bool {
 	return len(p.own) == 0 && live.GetAnnotations()[annotationRestored] != ""
 }
 
-// checkLive records a conflict for each live object that the restore would harm or that suggests the wrong
-// cluster. An object that is not in the backup is allowed in two cases: it is a new member of a saved pool, or
-// resumed is set. resumed means that an earlier run restored some objects, so workers may have added more.
+// checkLive records a conflict for each live object that the restore would harm, or whose presence suggests that
+// this is the wrong cluster.
+//
+// An object that is not in the backup is allowed in two cases. The first is a new member of a saved pool. The
+// second is when the resumed parameter is true: an earlier run restored some objects, so workers may have added
+// more.
 func (p *plan) checkLive(inBackup map[id]bool, resumed bool) {
 	for _, live := range p.own {
 		switch cluster := origin.Of(live).Cluster; {
@@ -189,9 +194,11 @@ func (p *plan) replacedByPool(o *object) bool {
 	return (live == nil || live.GetDeletionTimestamp() != nil) && p.poolContinues(o)
 }
 
-// poolContinues reports whether o is a Proxy whose live pool once had all the saved members. That is true of
-// the original pool, which has the saved UID. It is also true of a pool that an earlier run restored, because
-// pools are restored after their members.
+// poolContinues reports whether o is a Proxy whose pool exists in the cluster and once had all the members in the
+// backup. If so, any difference in its members is a later change, which the restore must not undo.
+//
+// Two kinds of pool qualify. One is the original pool, recognized by its saved UID. The other is a pool that an
+// earlier run restored, because pools are restored after their members.
 func (p *plan) poolContinues(o *object) bool {
 	pool := p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}]
 	if pool == nil || o.GroupVersionKind() != kindProxy {

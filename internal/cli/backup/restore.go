@@ -178,8 +178,9 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	return f, nil
 }
 
-// dropUnusedKey removes the set store's key from a backup that has no stored sets. Workers accept a restored
-// key only if they can verify a stored set with it.
+// dropUnusedKey removes the key Secret from a backup that has no stored sets (the add-ons' renders, plans and
+// inventories, which the key verifies). A running worker switches to a restored key only after verifying a stored
+// set with it. Without any set, the worker would keep its own key and report the restored one as wrong.
 func (f *file) dropUnusedKey() {
 	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
 	if !slices.ContainsFunc(f.Objects, func(o *object) bool { return secretType(o) == storeType && !isKey(o) }) {
