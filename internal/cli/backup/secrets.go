@@ -71,14 +71,15 @@ func changedKeys(saved *object, live map[string][]byte) (keys []string) {
 	return keys
 }
 
-// savedSecrets lets a set store read from a backup. It implements only Get.
+// savedSecrets is a client that serves the Secrets in a backup, so that setstore can read the add-ons' stored
+// renders from them. It implements only Get.
 type savedSecrets struct {
 	client.Client
 	objects []*object
 }
 
-// Get returns a Secret from the backup. A missing Secret is not reported as NotFound, because the store would
-// then try to create a new key.
+// Get returns a Secret from the backup. The error for a missing Secret is deliberately not a NotFound error. On
+// NotFound, setstore.Open would try to create a new encryption key.
 func (s savedSecrets) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	for _, o := range s.objects {
 		if idOf(o) == (id{kindSecret, key.Namespace, key.Name}) {

@@ -103,9 +103,10 @@ func textOf(object map[string]any) string {
 	return string(text)
 }
 
-// hideRandom masks random values in both before and after. A value is random if it differs between after and
-// again, two renders of the same input. It reports whether after is itself a random scalar, which the caller
-// must replace.
+// hideRandom masks randomly generated values in the old render (before) and the new one (after). The parameter
+// again is a repeat of the new render, from the same input, so any value that differs between the two is random. A
+// scalar cannot be masked in place: if the parameter after is a random scalar, hideRandom returns true and the
+// caller must replace it.
 func hideRandom(before, after, again any) bool {
 	switch now := after.(type) {
 	case map[string]any:

@@ -24,12 +24,13 @@ type tree struct {
 	files  fs.FS
 	addons []*addon
 	unread []checkout.Unread
-	// configMaps are rendered by the add-ons, and supply the variables and values of others.
+	// configMaps are the ConfigMaps that the add-ons render. Other add-ons may read variables and values from
+	// them.
 	configMaps []manifest.Object
 }
 
-// addon is a definition and its render. Besides an invalid definition, the embedded Err records a failed render
-// or a dependency cycle.
+// addon is a definition and its render. The embedded File.Err is set if the definition is invalid, fails to
+// render, or is part of a dependency cycle.
 type addon struct {
 	checkout.File
 	output source.Output

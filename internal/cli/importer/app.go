@@ -49,8 +49,9 @@ func (r ref) String() string { return r.kind + " " + strings.TrimPrefix(r.namesp
 // object is a Kubernetes object from a file, a render or the cluster.
 type object struct {
 	*unstructured.Unstructured
-	// file is the file that the object was read from. For a rendered object it is zero, except that a root app
-	// has the file of its entry.
+	// file is the file that the object was read from. It is zero for a rendered object, unless the object is a
+	// root app (one that no other app deploys). A root app has the kustomization file or Chart.yaml that rendered
+	// it.
 	file location
 	// owner is the app that deploys the object, if that is known.
 	owner *app
@@ -105,19 +106,20 @@ type app struct {
 	filesRead map[location]bool
 
 	addons []*addon
-	// folderAddon is the add-on for a Kustomization's folder. It stays set when that add-on is removed from
-	// addons, because the HelmReleases in the folder may still need its source and settings.
+	// folderAddon is the add-on for a Kustomization's folder. It stays set even if that add-on is dropped from the
+	// addons field, because the HelmReleases in the folder may still need its source and settings.
 	folderAddon *addon
 	// mergedInto is the HelmRelease whose add-on includes this Kustomization's folder.
 	mergedInto *app
 	dependsOn  []ref
-	// release is the Helm release whose records the hand-over script deletes.
+	// release is the Helm release that the app manages. The hand-over script, which the import prints for the user
+	// to run, deletes Helm's records of that release.
 	release ref
 	// credentials are the Secrets to copy into Fairlead's namespace.
 	credentials []ref
 
-	// selected marks an app that the report lists, and that is imported if possible. undeployed marks an app
-	// that is in the files but that nothing deploys; it is never imported.
+	// selected is true if the app is listed in the report and should be imported if possible. undeployed is true
+	// if the app is defined in the files but nothing deploys it. An undeployed app is never imported.
 	selected, undeployed bool
 	// skipped explains why the app needs no add-on. problems explain why it cannot be imported. notes are
 	// warnings for the report.
@@ -135,14 +137,14 @@ type addon struct {
 	checkout *checkout
 	// chart is set if the source includes a Helm chart. mayBeChart is set if the type of the source is unknown.
 	chart, mayBeChart bool
-	// contents are the add-on's objects. They are complete only if inspected is set.
+	// contents are the add-on's objects. The inspected field is true if that list is known to be complete.
 	contents  []object
 	inspected bool
 	// suffix distinguishes the add-ons of one app.
 	suffix string
 	file   string
 	text   []byte
-	// existing is the content of file if an earlier import wrote it.
+	// existing is the current content of the output file, if an earlier import already wrote that file.
 	existing []byte
 }
 

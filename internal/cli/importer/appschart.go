@@ -16,9 +16,9 @@ import (
 // appsChart is the Argo project's chart that renders Applications from its values.
 const appsChart = "argocd-apps"
 
-// appsFromValues returns the apps that the argocd-apps chart would render, if d uses that chart directly or as
-// a dependency. It derives them from d's values, so that this common way of bootstrapping Argo CD can be
-// imported without downloading the chart.
+// appsFromValues returns the apps that the argocd-apps chart would render, if add-on d uses that chart directly or
+// as a dependency. The chart is a common way to bootstrap Argo CD. The apps are derived from d's values, so the
+// chart need not be downloaded.
 func appsFromValues(d *addon) (apps []object) {
 	values, key, uses := appsValues(d)
 	if !uses {
@@ -47,7 +47,8 @@ func appsFromValues(d *addon) (apps []object) {
 func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 	read := func(name string, into any) {
 		if d.checkout != nil {
-			text, _ := fs.ReadFile(d.checkout.files, name) // the add-on reports a missing or malformed file
+			// Errors are ignored here. Rendering the add-on reports a missing or malformed file.
+			text, _ := fs.ReadFile(d.checkout.files, name)
 			_ = yaml.Unmarshal(text, into)
 		}
 	}

@@ -74,9 +74,9 @@ func (c *sourceConverter) helm(r repository) {
 	c.valueFiles(r)
 }
 
-// valueFiles converts the source's values files to spec.valuesFiles. An add-on has only one repository and
-// revision, so the values of a file from any other are copied into the definition. The files after it are
-// copied too, to preserve their precedence.
+// valueFiles converts the source's values files to spec.valuesFiles. An add-on can read from only one git
+// repository and revision. If a file is in a different one, its values are copied into the definition instead.
+// Inline values override values files, so all later files are copied too, to preserve their precedence.
 func (c *sourceConverter) valueFiles(chart repository) {
 	d := c.addon
 	var copied map[string]any
@@ -101,7 +101,8 @@ func (c *sourceConverter) valueFiles(chart repository) {
 	d.values = render.Merge(copied, d.values)
 }
 
-// locate resolves an entry of valueFiles. The repository is zero for a file in a packaged chart.
+// locate returns the repository and path of an entry in helm.valueFiles. The repository is the zero value for a
+// file inside a chart from a Helm repository or registry.
 func (c *sourceConverter) locate(chart repository, name string) (repository, string) {
 	if strings.Contains(name, "://") || strings.ContainsAny(name, "*?[") {
 		c.app.refuse("values file %s: URLs and patterns are not supported", name)

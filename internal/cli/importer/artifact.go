@@ -50,8 +50,9 @@ func (im *importer) artifact(a *app, artifact ref, folder string) (repository, b
 	return repository{}, false
 }
 
-// generators returns the ArtifactGenerators of a namespace, in order of preference: those in the cluster, those
-// that a's tree deploys, and then those in the scanned files, nearest to the root app's file first.
+// generators returns the ArtifactGenerators of a namespace, in order of preference. Those in the cluster come
+// first, then those deployed by the root of app a or by any app below that root. Those in the scanned files come
+// last, starting with the one nearest to the root app's file.
 func (im *importer) generators(a *app, namespace string) []object {
 	var all []object
 	if im.live != nil {
@@ -67,8 +68,8 @@ func (im *importer) generators(a *app, namespace string) []object {
 	})
 }
 
-// commonOrigin returns the source folder, as @alias/path, that all the copy operations map to the root of the
-// artifact. It returns "" if they rearrange or filter files.
+// commonOrigin returns the source folder that corresponds to the root of the artifact, as @alias/path. All the
+// copy operations must agree on that folder. It returns "" if they rearrange or filter files.
 func commonOrigin(copies []artifactCopy) (origin string) {
 	for _, c := range copies {
 		from, to := strings.TrimSuffix(strings.TrimSuffix(c.From, "**"), "/"), strings.TrimPrefix(c.To, "@artifact")

@@ -25,8 +25,8 @@ var (
 type checkout struct {
 	dir   string
 	files fs.FS
-	// urls are the URLs of the repository's remotes. If the apps use none of them, guessURL may prepend
-	// another.
+	// urls are the URLs of the repository's remotes. If the apps refer to the repository by a different URL, as
+	// with a mirror or a fork, guessURL may prepend that URL.
 	urls []string
 	// head holds the checked-out branch and commit.
 	head []string
@@ -107,8 +107,8 @@ func canonical(url string) string {
 type repository struct {
 	url, revision string
 	credentials   ref
-	// top is the directory that the app's paths are relative to. Its checkout is nil if the files are not
-	// available.
+	// top is the directory that the app's paths are relative to. top.in is nil if there is no checkout of the
+	// repository.
 	top location
 }
 
@@ -159,8 +159,9 @@ func (c *checkout) mayBeAt(revision string) bool {
 	return revision == "" || len(c.head) == 0 || slices.Contains(c.head, revision)
 }
 
-// holdsOutput reports whether the definitions will be committed to c. If --out is outside any working copy and
-// c is the only checkout, it assumes that the user will move them there.
+// holdsOutput reports whether the definitions will be committed to checkout c, that is, whether --out is in c. If
+// --out is outside any working copy and c is the only checkout, it assumes that the user will move the definitions
+// into c.
 func (im *importer) holdsOutput(c *checkout) bool {
 	return im.outputCopy == c.dir || im.outputCopy == "" && len(im.checkouts) == 1
 }

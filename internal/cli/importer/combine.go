@@ -15,8 +15,9 @@ import (
 // generatedName matches the hash that a kustomize generator appends.
 var generatedName = regexp.MustCompile(`-[245-9bcdfghkmt]{10}$`)
 
-// attachToParent completes d, the add-on of HelmRelease a, with what the parent Kustomization contributes:
-// variables, generated values and, if the two can be merged, the other objects in its folder.
+// attachToParent completes d, the add-on of HelmRelease a, with the variables and generated values of the
+// Kustomization that deploys the HelmRelease. If canMerge allows it, d also takes over the other objects in that
+// Kustomization's folder.
 func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 	d.setValues(spec)
 	parent := a.parent
@@ -35,7 +36,9 @@ func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 		d.Spec.ReplacePolicy, d.Spec.Omit = folder.Spec.ReplacePolicy, folder.Spec.Omit
 		a.notes, a.credentials = append(a.notes, parent.notes...), append(a.credentials, parent.credentials...)
 		parent.mergedInto, parent.addons = a, nil
-	case generated && compatible: // include the folder only for its generated values; the Kustomization's own add-on applies its objects
+	case generated && compatible:
+		// Include the folder only for its generated values. The empty Omit target drops all of the folder's
+		// objects, because the Kustomization's own add-on applies them.
 		d.include(folder)
 		d.Spec.Omit, a.credentials = []addons.PatchTarget{{}}, append(a.credentials, parent.credentials...)
 	case generated:
@@ -84,8 +87,9 @@ func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 }
 
 // restoreVariables undoes Flux's substitution: it puts the ${VARIABLE} references back into the values and
-// patches. The cluster has only the substituted manifest, so there it restores only the variables from Secrets,
-// which it finds by their values.
+// patches. With -f, the original manifest still has the references. A cluster has only the substituted manifest,
+// so an import from a cluster restores only the variables that come from Secrets. It finds them by searching the
+// manifest for their values.
 func (im *importer) restoreVariables(a *app, d *addon) {
 	v, raw := a.parent.variables, a.raw
 	if v == nil || !v.appliesTo(raw) && d.Spec.Substitute == nil {
@@ -110,14 +114,16 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 		d.Spec.Substitute = v.spec
 	}
 	if im.live == nil {
-		d.Spec.Images = images // keep the substituted images, because an add-on does not substitute variables in spec.images
+		// With -f, the images are the exception: they keep their substituted values.
+		d.Spec.Images = images
 	} else if text := fmt.Sprint(d.Spec.Images); variable.MatchString(text) {
 		a.refuse("an image in postRenderers has a value from a Secret")
 	}
 }
 
-// protectDecrypted keeps values that SOPS may have encrypted out of the definition. With -f, it refuses an app
-// that has encrypted values. From the cluster, it moves the values that look secret to d.private.
+// protectDecrypted keeps SOPS-protected values out of the definition. With -f, the values are still encrypted, so
+// it refuses an app that has any. In a cluster, Flux has already decrypted them. If the parent Kustomization uses
+// decryption, the values that look secret are therefore moved to d.private, to be stored in a Secret.
 func (im *importer) protectDecrypted(a *app, d *addon) {
 	if im.live == nil {
 		a.refuseCiphertext()
@@ -175,8 +181,9 @@ func (d *addon) hasFolder() bool {
 	return git != nil && (git.Manifests != "" || d.Spec.Source.Helm != nil && git.Path != "")
 }
 
-// gitOpsTargets returns selectors for the Argo CD and Flux apps and sources among an add-on's objects. For a
-// folder with neither a checkout nor an inventory, it selects those that this kind of app usually deploys.
+// gitOpsTargets returns selectors for the Argo CD and Flux apps and sources among an add-on's objects. A folder's
+// objects are unknown if there is no checkout of it and the app's status does not list them. In that case, the
+// selectors cover the objects that this kind of app usually deploys.
 func gitOpsTargets(d *addon, kind string) (targets []addons.PatchTarget) {
 	argo := addons.PatchTarget{Group: groupArgo, Kind: "Application|ApplicationSet"}
 	for _, o := range d.contents {

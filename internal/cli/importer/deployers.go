@@ -2,8 +2,9 @@ package importer
 
 import "slices"
 
-// linkDeployers records every app that deploys another. The tree of parents is not enough: a root
-// may list itself beside its children, two apps may list the same one, and apps may list each other.
+// linkDeployers fills in each app's deploys and deployers. The parent and children fields form a tree, which
+// cannot represent every case: a root app may deploy itself along with its children, two apps may deploy the same
+// app, and apps may deploy each other.
 func (im *importer) linkDeployers() {
 	apps := slices.DeleteFunc(flatten(im.roots), func(a *app) bool { return a.undeployed || a.kind == kindFile })
 	for _, a := range apps {
@@ -54,7 +55,8 @@ func (a *app) reachable() []*app {
 	return all
 }
 
-// withAncestors returns the apps and all that deploy them, parents first except within a cycle.
+// withAncestors returns the given apps and every app that deploys them, directly or indirectly. Each app comes
+// after its deployers, except within a cycle.
 func withAncestors(apps []*app) (all []*app) {
 	seen := map[*app]bool{}
 	var visit func(*app)

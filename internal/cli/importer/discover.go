@@ -139,9 +139,9 @@ func (im *importer) argoClusters() (all []appset.Cluster) {
 	return all
 }
 
-// find returns the object that app a refers to as want, before variable substitution. Without a cluster, it
-// searches the objects that a's own tree deploys, then those of the other apps in the same cluster, and then
-// the scanned files, nearest first.
+// find looks up an object that app a refers to. With -f, it returns the object before variable substitution. It
+// first searches the objects deployed by the tree of apps that contains app a, then those of the other apps for
+// the same cluster, and finally the scanned files, nearest to the root app's file first.
 func (im *importer) find(a *app, want ref) (object, bool) {
 	if im.live != nil {
 		o, found := im.live.objects[want]

@@ -20,7 +20,8 @@ var clusterFolder = regexp.MustCompile(`(?:^|/)clusters/([^/]+)/`)
 type entry struct {
 	file  location
 	roots []*app
-	// own holds the files of the entry itself, and deployed those that its apps read.
+	// own holds the files that make up the entry itself. deployed holds the files that were read to render the
+	// entry's apps and their descendants.
 	own, deployed map[location]bool
 }
 
@@ -55,8 +56,8 @@ func (im *importer) discoverFiles(ctx context.Context) []*app {
 	return roots
 }
 
-// entryFiles returns the possible entries, shallowest first. Those are the most likely to deploy the rest,
-// which then need not be rendered as entries.
+// entryFiles returns the files that may be entries, those nearest to the top of the checkout first. Such a file is
+// the most likely to deploy the others, and discoverFiles need not render a file that an earlier entry deploys.
 func (im *importer) entryFiles() []location {
 	files := slices.Concat(im.scan.charts, slices.Collect(maps.Keys(im.scan.unreadable)))
 	seen := map[location]bool{}
@@ -124,8 +125,8 @@ func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 	return e
 }
 
-// includeUnbuilt is the fallback for a kustomization that does not build. It adds the kustomization's apps to
-// holder as they appear in their files, but only from files that -f names.
+// includeUnbuilt is the fallback for a kustomization that does not build. It adds the kustomization's apps, as
+// written in their files, to the placeholder app from readEntry. It uses only the files that -f names.
 func (im *importer) includeUnbuilt(holder *app) {
 	file := holder.object.file
 	holder.notes = nil
@@ -137,9 +138,10 @@ func (im *importer) includeUnbuilt(holder *app) {
 	}
 }
 
-// isUndeployed reports whether e appears to be commented out or never enabled. It assumes so if another entry
-// deploys the app files around e's file, but not that file. Importing e would then install new software. An
-// entry that -f names, by its file or its subfolder, counts as deployed.
+// isUndeployed reports whether e appears to be commented out or never enabled, in which case importing it would
+// install new software. The evidence is that another entry deploys app files near e's file, but not e's file
+// itself. The user can override this by naming e's file or folder with -f. Naming the whole checkout does not
+// count.
 func (im *importer) isUndeployed(e *entry, entries []*entry) bool {
 	if slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
 		return false
@@ -175,7 +177,9 @@ func (im *importer) isWanted(file location) bool {
 	return slices.ContainsFunc(im.wanted, func(w location) bool { return w.contains(file) })
 }
 
-// separateClusters treats folders that define the same app as different clusters.
+// separateClusters handles root apps of the same kind, namespace and name that are defined in different folders.
+// It assumes that each of those folders is for a different cluster, and uses the folder's path as the cluster
+// name.
 func separateClusters(roots []*app) {
 	names := map[location]string{}
 	for _, a := range roots {

@@ -120,9 +120,9 @@ func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSou
 	return helm
 }
 
-// keepVersionMetadata preserves the build metadata ("+...") that Flux appends to a chart's version, because
-// charts put the version in labels. If the deployed version is unknown, it adds a note instead. The argument
-// what names the metadata in that note, as in "a digest".
+// keepVersionMetadata preserves the build metadata ("+...") that Flux appends to a chart's version. Charts put the
+// version in labels, which would otherwise change. If the deployed version is unknown, it adds a note instead. The
+// last parameter describes the metadata for that note, for example "a digest".
 func (a *app) keepVersionMetadata(helm *addons.HelmSource, what string) {
 	deployed := a.deployedVersion()
 	if deployed == "" {

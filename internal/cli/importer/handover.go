@@ -80,8 +80,8 @@ func (h *handover) secrets() (commands []string) {
 // credentialsName is the name of a Secret's copy in Fairlead's namespace.
 func credentialsName(secret ref) string { return secret.namespace + "-" + secret.name }
 
-// pauses returns the commands that pause every imported app and its ancestors, which would otherwise undo the
-// pause.
+// pauses returns the commands that pause every imported app. They also pause the app's ancestors, because a
+// running ancestor would revert the pause on its next sync.
 func (h *handover) pauses() (commands []string) {
 	if slices.ContainsFunc(h.apps, func(a *app) bool { return a.kind == kindApplication && h.affects(a) }) {
 		commands = append(commands, comment("Pausing an Application discards its syncPolicy.automated (prune, selfHeal). To be able to go back, save it first."))
@@ -108,8 +108,9 @@ func (h *handover) pauses() (commands []string) {
 	return commands
 }
 
-// hasUnseenParent reports whether a is affected and presumably deployed by Flux's bootstrap Kustomization,
-// which is often not in the repository.
+// hasUnseenParent reports whether app a is part of this hand-over and is presumably deployed by Flux's bootstrap
+// Kustomization, although the import did not find that Kustomization. This happens with -f, because the bootstrap
+// Kustomization is often not in the repository.
 func (h *handover) hasUnseenParent(a *app) bool {
 	return len(h.files) > 0 && a.parent == nil && a.kind == kindKustomization && a.namespace == fluxSystem && h.affects(a) &&
 		!slices.ContainsFunc(h.apps, func(other *app) bool { return other.ref == bootstrap })
@@ -152,7 +153,8 @@ func retained(r ref, reason string) string {
 	return comment("%s is retained because %s. It stays paused, or it would recreate the imported apps: remove them from its source before you resume it.", r, reason)
 }
 
-// leftRunning explains why the hand-over has no command for a skipped app.
+// leftRunning returns script comments for an app that needs no add-on and deploys no imported app. They tell the
+// user that the app is left running, and how to remove it later.
 func (h *handover) leftRunning(a *app) []string {
 	if !a.selected || a.undeployed || a.kind == kindRelease || a.cluster != h.cluster || h.leavesObjects(a) {
 		return nil
@@ -180,7 +182,9 @@ func (h *handover) removal(a *app) string {
 	switch a.kind {
 	case kindApplication: // remove the resources finalizer, which would delete the app's objects
 		return h.patch(a.ref, `{"metadata":{"finalizers":null}}`) + " && " + remove
-	case kindApplicationSet: // with deletionOrder: Reverse, the controller deletes even orphaned Applications
+	case kindApplicationSet:
+		// Clear the strategy too. With deletionOrder: Reverse, the controller would delete the Applications
+		// despite --cascade=orphan.
 		return h.patch(a.ref, `{"metadata":{"finalizers":null},"spec":{"strategy":null}}`) + " && " + remove + " --cascade=orphan"
 	case kindKustomization: // Flux neither prunes nor uninstalls for a suspended object
 		return h.suspend(a.ref) + " && " + remove

@@ -72,8 +72,8 @@ type localFiles struct {
 	filesRead  map[location]bool
 	incomplete bool
 	hosts      []string
-	// encrypted is set if a file that was read is encrypted with SOPS. withoutAge names such a file that has no
-	// age recipient.
+	// encrypted is true if any file that was read is encrypted with SOPS. withoutAge is the name of an encrypted
+	// file that no age key can decrypt, if there is one. Fairlead supports only age keys.
 	encrypted  bool
 	withoutAge string
 }

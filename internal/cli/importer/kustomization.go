@@ -174,9 +174,10 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 	}
 	o, found := im.find(a, source)
 	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
-		// The bootstrap GitRepository is usually not in the files, so assume that it is this checkout. The
-		// source may also be an artifact built from a subfolder, so try each directory on the way to the root
-		// app's file.
+		// The GitRepository that flux bootstrap creates is usually not in the files, so assume that the missing
+		// source is this checkout. The source may also be an artifact built from a subfolder. So walk down from
+		// the top of the checkout towards the root app's file, and use the first directory that contains the app's
+		// folder.
 		for dir := (location{from.in, "."}); dir.contains(from); dir = dir.join(strings.Split(strings.TrimPrefix(from.path, dir.path+"/"), "/")[0]) {
 			if dir.join("./"+folder).exists() && (source.name == fluxSystem || path.Clean("./"+folder) != ".") {
 				im.remarks = appendNew(im.remarks, source.String()+" is not in the files, and is taken to be "+path.Join(from.in.dir, dir.path))

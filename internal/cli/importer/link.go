@@ -64,7 +64,8 @@ func assignNames(apps []*app) {
 	}
 }
 
-// link sets dependsOn. It omits add-ons that will not exist, which would block the dependent permanently.
+// link sets each add-on's dependsOn. It leaves out dependencies that are not imported, because an add-on would
+// wait forever for a dependency that does not exist.
 func link(apps []*app) {
 	for _, a := range apps {
 		if !a.imported() {
@@ -124,8 +125,8 @@ func (a *app) wave() int {
 	return wave
 }
 
-// addonsOf returns the names of the add-ons that replace the app needed and the apps below it. If one of those
-// apps is not imported, it adds a note to a, the dependent app.
+// addonsOf returns the names of the add-ons that replace a dependency of app a (the parameter needed) and that
+// dependency's descendants. If one of those apps is not imported, it adds a note to app a.
 func (a *app) addonsOf(needed *app) (names []string) {
 	for _, part := range needed.tree() {
 		if part.cluster != a.cluster {
@@ -142,7 +143,9 @@ func (a *app) addonsOf(needed *app) (names []string) {
 	return names
 }
 
-// breakCycles removes the dependencies that merging and nesting made circular.
+// breakCycles removes each dependency that would close a cycle. Cycles can arise because an add-on inherits the
+// dependencies of its app's ancestors, and because a Kustomization and a HelmRelease may be merged into one
+// add-on.
 func breakCycles(apps []*app) {
 	edges := map[string][]addons.Dependency{}
 	var reaches func(from, to string, seen map[string]bool) bool

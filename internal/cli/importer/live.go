@@ -179,9 +179,10 @@ func deploys(parent, child *app) bool {
 	return slices.ContainsFunc(parent.contents, func(o object) bool { return o.ref() == child.ref })
 }
 
-// hideSecretVariables finds the secret values that the parent substituted into app a, and replaces them with
-// the unresolved marker. It covers only the fields in which an add-on cannot substitute them again. If the
-// marker reaches a definition, app.format refuses the app.
+// hideSecretVariables keeps secret values out of the definitions of app a. Flux may have substituted variables
+// from the parent's Secrets into the app's manifest. In the fields where an add-on cannot repeat that
+// substitution, each such value is replaced with a marker (the constant unresolved). If the marker ends up in a
+// definition, app.format refuses the app.
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return

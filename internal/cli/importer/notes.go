@@ -29,7 +29,7 @@ func (a *app) noteUnread(d *addon) {
 	}
 }
 
-// sharedNotes returns the notes that many of the ready apps have, with the number of those apps.
+// sharedNotes returns the notes that at least minSharedNote imported apps have, each with its number of apps.
 func sharedNotes(apps []*app) map[string]int {
 	counts := map[string]int{}
 	for _, a := range apps {

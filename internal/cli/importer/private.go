@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 )
 
-// minEmbedded is the minimum length for substring matches. A shorter value counts as secret only if it equals a
-// Secret's value.
+// minEmbedded is the minimum length of a value for substring matching against Secret data. A shorter value would
+// match by coincidence, so it is compared only for equality.
 const minEmbedded = 4
 
 var (
@@ -28,8 +28,8 @@ type classifier struct {
 	// secrets holds the data of the release's Secrets, and public the text of its other objects.
 	secrets []string
 	public  string
-	// substitutes is true if the values may contain variable references, which would not be substituted in a
-	// Secret.
+	// substitutes is true if the add-on substitutes ${VARIABLE} references in its values. A value with such a
+	// reference must stay public, because values that are read from a Secret are not substituted.
 	substitutes bool
 }
 

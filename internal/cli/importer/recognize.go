@@ -12,8 +12,9 @@ import (
 
 var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 
-// guessURL guesses the URL by which apps refer to checkout c when none of c's remotes match, as with a mirror
-// or a fork. It picks the URL with the most referenced paths that exist in c.
+// guessURL guesses the URL by which apps refer to checkout c when they use none of c's remotes, as with a mirror
+// or a fork. Each path that an app refers to counts as a vote for its repository URL if the path exists in c. The
+// URL with the most votes is added to c.urls.
 func (im *importer) guessURL(c *checkout, objects []object) {
 	votes := map[string]int{}
 	for _, o := range objects {

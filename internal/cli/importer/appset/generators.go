@@ -188,9 +188,9 @@ func (e *expansion) matrix(g *combination) ([]params, error) {
 	return all, nil
 }
 
-// interpolate renders a matrix's second generator with the parameters p of the first. An entry in the
-// generator's "values" may also refer to the generator's own parameters, so an entry that cannot be rendered
-// yet is left for withValues.
+// interpolate renders a matrix's second generator with p, a parameter set from the first generator. An entry in
+// the second generator's "values" may also use that generator's own parameters, which are not known yet. Such an
+// entry is left unrendered, and withValues renders it later.
 func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, error) {
 	strict := *e
 	strict.GoTemplateOptions = []string{"missingkey=error"}

@@ -74,7 +74,7 @@ func matchDirectory(pattern, name string) bool {
 	return ok
 }
 
-// matchFile follows Argo CD's default, git ls-files, in which * also matches a slash.
+// matchFile matches a pattern as Argo CD does by default. Argo CD uses git ls-files, where * also matches a slash.
 func matchFile(pattern, name string) bool {
 	g, err := glob.Compile(path.Clean(pattern))
 	return err == nil && g.Match(name)
