@@ -36,7 +36,8 @@ func (r *request) alerts() []alert {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Now().After(c.expires) {
-		// A browser that disconnects must not empty the cache for other users.
+		// Ignore the request's cancellation. Otherwise a browser that disconnects would make the reads fail, and
+		// the empty result would be cached for all users.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), alertsTimeout)
 		defer cancel()
 		bounded := *r

@@ -43,7 +43,7 @@ type Options struct {
 	// LoginCode, if set, enables a single-use link, /login?code=LoginCode, that signs a browser in with
 	// LoginToken.
 	LoginCode, LoginToken string
-	// SignIn, if set, offers single sign-on. The API must accept its sessions.
+	// SignIn, if set, offers single sign-on. The API must accept the session tokens that this client issues.
 	SignIn *signin.Client
 	Log    *slog.Logger
 }

@@ -22,7 +22,8 @@ type revision struct {
 	Diff []diffLine
 }
 
-// commit makes an API call that commits, and redirects to a page that names the commit.
+// commit calls an API endpoint that creates a git commit. It then redirects to the path in next, where the page
+// shows the commit ID.
 func (r *request) commit(method, path string, body any, next string) error {
 	var done client.Commit
 	if err := r.call(method, "/v1"+path, body, &done); err != nil {

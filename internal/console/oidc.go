@@ -13,10 +13,9 @@ import (
 // maxNext limits the length of the post-login redirect path, which must fit in a cookie.
 const maxNext = 1024
 
-// startURL returns the URL that starts single sign-on, or "" if it is disabled. The URL is on the same host as
-// the callback, so that the browser sends the attempt cookie to the callback. The login page links to the URL
-// instead of submitting a form, because the Content-Security-Policy stops a form from redirecting to another
-// origin.
+// startURL returns the URL that starts single sign-on, or "" if it is disabled. That URL sets a cookie that the
+// OAuth callback must read, so it is on the same host as the callback. The login page links to the URL instead of
+// submitting a form, because the Content-Security-Policy stops a form from redirecting to another origin.
 func (c *console) startURL() string {
 	if c.SignIn == nil {
 		return ""

@@ -76,7 +76,8 @@ func (p proxy) Address() string {
 	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
 }
 
-// lease is a lease as the console shows it. It omits the ID, which holders use to renew and release.
+// lease is a lease as the console shows it. It omits the lease ID, so that no page reveals the value that a holder
+// uses to renew or release the lease.
 type lease struct {
 	Proxy                   struct{ Namespace, Name string }
 	Client, Target, Session string

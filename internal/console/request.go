@@ -31,7 +31,7 @@ type httpError struct {
 	status  int
 	Code    string `json:"error"`
 	Message string `json:"message"`
-	// Current is the newer definition after a conflict.
+	// Current is set if an edit conflicts with git. It is the add-on definition that git currently holds.
 	Current *client.Definition `json:"current"`
 }
 
@@ -63,7 +63,7 @@ func (c *console) handle(h handler) http.HandlerFunc {
 			return
 		}
 		if r.isHTMX() && httpErrorOf(err).status == http.StatusNotFound {
-			w.Header().Set("HX-Refresh", "true") // the object was deleted
+			w.Header().Set("HX-Refresh", "true") // the polled object was deleted, so reload to show the error page
 		}
 		if err := r.show("error", http.StatusText(httpErrorOf(err).status), nil, err); err != nil {
 			c.Log.ErrorContext(r.Context(), "cannot render the error page", "error", err)
@@ -119,8 +119,8 @@ func (r *request) objectPath() string {
 	return path + url.PathEscape(r.PathValue("name"))
 }
 
-// act calls an API subresource of the object in the URL, then redirects to the object's page. notice is a key
-// of notices.
+// act calls an API subresource of the object in the URL, then redirects to the object's page. The notice parameter
+// is a key in the notices map, and selects the confirmation that the page shows.
 func (r *request) act(method, subresource string, body any, notice string) error {
 	if err := r.call(method, "/v1"+r.objectPath()+subresource, body, nil); err != nil {
 		return err

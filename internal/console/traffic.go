@@ -23,7 +23,8 @@ type trafficCard struct {
 // Idle reports whether the window has no traffic.
 func (t trafficCard) Idle() bool { return t.Total == counts{} }
 
-// Restarted reports whether the window starts before the API began to count.
+// Restarted reports whether the API began to count traffic after the start of the charts' time window. The counts
+// are in memory, so a restart of the API or a change of its leader clears them.
 func (t trafficCard) Restarted() bool { return t.CountingSince.After(t.From) }
 
 // Step describes the time that one bar covers, such as "minute" or "15 minutes".

@@ -24,7 +24,8 @@ import (
 const (
 	// stopTimeout is how long the local stack may take to stop.
 	stopTimeout = 30 * time.Second
-	// serverExitGrace is how long Fairlead's components may take to stop after a server exits.
+	// serverExitGrace is how long Fairlead's components may take to stop after one of the stack's servers, such as
+	// Temporal or the Kubernetes API server, exits unexpectedly.
 	serverExitGrace = 2 * time.Second
 )
 
@@ -153,7 +154,7 @@ func (o devOptions) serve(ctx context.Context, stack *local.Stack, report *progr
 	select {
 	case err := <-ended:
 		return errors.Join(stack.Err(), err)
-	case <-time.After(serverExitGrace): // a request is blocked on the dead server
+	case <-time.After(serverExitGrace): // stop waiting: a component may be stuck in a call to the dead server
 		return stack.Err()
 	}
 }

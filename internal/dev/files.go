@@ -42,7 +42,8 @@ providers:
 	return nil
 }
 
-// stopProxies stops the local proxies before their records are deleted.
+// stopProxies stops the local proxy processes. It runs before --clean deletes the state directory, which holds the
+// only record of them.
 func stopProxies(ctx context.Context, stateDir string) error {
 	p, err := process.New(process.Options{Settings: process.Settings{StateDir: proxiesDir(stateDir)}, ClusterID: "any"})
 	if err != nil {

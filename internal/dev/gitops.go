@@ -18,8 +18,9 @@ import (
 	"example.com/fairlead/deploy/local/samples"
 )
 
-// setUpConsole completes the console's settings, and gives the local cluster a repository to
-// commit to. An existing cluster gets no GitSync: its own workers could not read a local path.
+// setUpConsole completes the console's settings, and creates a GitSync for a local repository that the console can
+// commit to. With --kubeconfig it creates no GitSync, because Fairlead workers that run in that cluster could not
+// read a path on this machine.
 func (o *devOptions) setUpConsole(ctx context.Context, stack *local.Stack) error {
 	token, err := os.ReadFile(o.tokenFile())
 	if err != nil {

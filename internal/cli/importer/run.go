@@ -51,7 +51,8 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	return im.report(stdout, apps, clusters)
 }
 
-// discover returns all apps, converted, parents first.
+// discover finds all apps in the -f files or in the cluster, and converts them to add-ons. Parents come before
+// their children in the result.
 func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app, err error) {
 	if len(im.files) > 0 {
 		if err = im.readFiles(stdin); err == nil {
@@ -121,7 +122,8 @@ func (im *importer) byCluster(apps []*app) map[string][]*app {
 	return clusters
 }
 
-// finish names, links and formats the add-ons of one cluster.
+// finish completes the add-ons of one cluster: it assigns their names, sets their dependencies and formats their
+// definitions.
 func finish(dir string, apps []*app) {
 	for i, a := range apps {
 		if a.kind != kindFile && !a.undeployed && slices.ContainsFunc(apps[:i], func(b *app) bool { return b.ref == a.ref && b.cluster == a.cluster && !b.undeployed }) {
@@ -133,7 +135,9 @@ func finish(dir string, apps []*app) {
 	defined := definedIn(dir)
 	for _, a := range apps {
 		a.notePrivate()
-		a.format() // the first pass finds invalid definitions, which other add-ons must not depend on
+		// This first call to format refuses the apps with invalid definitions, so that link, below, does not
+		// make other add-ons depend on them.
+		a.format()
 		a.checkFiles(dir, defined)
 	}
 	dedupeNamespaceMetadata(apps)
@@ -143,7 +147,8 @@ func finish(dir string, apps []*app) {
 	}
 }
 
-// report prints one line per app, and the hand-over commands of each cluster.
+// report prints one line per app. For each cluster, it then prints the commands that hand the apps over from
+// Argo CD, Flux or Helm to Fairlead.
 func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app) error {
 	var b strings.Builder
 	for _, remark := range im.remarks {
@@ -165,7 +170,8 @@ func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app)
 	return nil
 }
 
-// summarize writes the shared notes and one line per app, and counts the apps in each state.
+// summarize writes the notes that many apps share, then one line per app. It returns the number of apps in each
+// state.
 func summarize(b *strings.Builder, apps []*app) map[string]int {
 	shared := sharedNotes(apps)
 	for _, note := range slices.Sorted(maps.Keys(shared)) {
@@ -181,8 +187,8 @@ func summarize(b *strings.Builder, apps []*app) map[string]int {
 	return counts
 }
 
-// summary returns the app's state and its line in the report, without the shared notes. The state is empty for
-// a Kustomization that is reported with its HelmRelease.
+// summary returns the app's state and its line in the report, without the shared notes. The state is empty for a
+// Kustomization that was merged into a HelmRelease's add-on, because the HelmRelease's line covers both.
 func (a *app) summary(shared map[string]int) (state, line string) {
 	line = a.String()
 	if a.parent != nil && a.parent.mergedInto == a {

@@ -30,7 +30,7 @@ var (
 	manifestName = regexp.MustCompile(`\.(ya?ml|json)$|(^|/)Kustomization$`)
 )
 
-// scan is what a search of the checkouts finds, before anything is rendered.
+// scan holds the results of searching the input files, before any chart or kustomization is rendered.
 type scan struct {
 	objects []object
 	// includes maps a file or folder to the kustomizations that list it.
@@ -205,7 +205,8 @@ func hasKustomization(dir location) bool {
 	return slices.ContainsFunc(konfig.RecognizedKustomizationFileNames(), func(name string) bool { return dir.join(name).exists() })
 }
 
-// chartOf returns the Chart.yaml of the chart that file is a template of.
+// chartOf reports whether the file is in the templates folder of a Helm chart, and returns that chart's
+// Chart.yaml.
 func chartOf(file location) (location, bool) {
 	for dir := file.dir(); dir.path != "."; dir = dir.dir() {
 		if chart := dir.dir().join(chartFile); path.Base(dir.path) == "templates" && chart.exists() {

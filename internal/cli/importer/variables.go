@@ -30,12 +30,13 @@ type variables struct {
 	im    *importer
 	owner *app
 	spec  *addons.Substitute
-	// resolving prevents infinite recursion when the Kustomization itself deploys the source of its variables.
+	// resolving is true while resolve runs. A Kustomization may deploy the ConfigMap or Secret that holds its own
+	// variables. Without this flag, substituting variables in that object would call resolve again, forever.
 	resolving bool
 }
 
-// substituted returns o with its owner's variables substituted. Objects from the cluster are already
-// substituted.
+// substituted returns o after substituting the variables of the app that deploys it. Objects from the cluster are
+// already substituted.
 func (im *importer) substituted(o object) object {
 	if o.owner == nil || im.live != nil {
 		return o
@@ -107,8 +108,9 @@ func refOfVariables(from addons.VariablesSource) ref {
 	return ref{kindConfigMap, from.ConfigMapRef.Namespace, from.ConfigMapRef.Name}
 }
 
-// secrets returns the variables whose effective value is from one of the cluster's Secrets. It omits the values
-// "", "true" and "false", which would match unrelated fields. It refuses app a if a required Secret is missing.
+// secrets returns the variables whose effective value is from one of the cluster's Secrets. Callers search objects
+// for these values, so it omits "", "true" and "false", which would match unrelated fields. If a required Secret
+// is missing, it refuses the given app.
 func (v *variables) secrets(a *app) map[string]string {
 	secret := map[string]string{}
 	for _, from := range v.spec.From {
@@ -139,8 +141,8 @@ type reversal struct {
 	embedded *strings.Replacer
 }
 
-// newReversal returns a reversal that replaces each secret value with mark(name). extraPairs are additional
-// old, new pairs, as for strings.NewReplacer.
+// newReversal returns a reversal that replaces each secret value with mark(name). extraPairs lists further
+// replacements as alternating old and new strings, as for strings.NewReplacer.
 func newReversal(secrets map[string]string, mark func(name string) string, extraPairs ...string) reversal {
 	r := reversal{whole: map[string]string{}}
 	var pairs []string

@@ -73,7 +73,8 @@ func (d *addon) marshal() ([]byte, error) {
 	return yaml2.Marshal(ordered)
 }
 
-// gitFields is a git source whose repo may be absent.
+// gitFields marshals a git source, and omits repo if it is empty. A definition without a repo refers to the
+// repository that contains the definition.
 type gitFields struct {
 	Repo string `json:"repo,omitempty"`
 	*addons.GitSource
@@ -150,7 +151,8 @@ func (a *app) write() error {
 	return nil
 }
 
-// printSecrets prints the Secrets that hold the private values of the imported apps.
+// printSecrets prints the Secrets that the imported apps need. They hold the private values: the Helm values that
+// may be secret, and are therefore left out of the definitions.
 func printSecrets(w io.Writer, apps []*app) error {
 	for _, a := range slices.DeleteFunc(slices.Clone(apps), func(a *app) bool { return !a.imported() }) {
 		for _, d := range a.addons {
@@ -177,7 +179,8 @@ func printSecrets(w io.Writer, apps []*app) error {
 	return nil
 }
 
-// notePrivate names the values that are left out of a's definitions.
+// notePrivate adds a note that lists the values that are left out of the app's definitions, and names the Secret
+// that must hold them.
 func (a *app) notePrivate() {
 	for _, d := range a.addons {
 		if len(d.private) > 0 {

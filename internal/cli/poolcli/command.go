@@ -157,8 +157,8 @@ func (i *importer) connect() error {
 	if err != nil {
 		return err
 	}
-	// Disable client-side rate limiting: near the deadline, the limiter fails with its own error instead of a
-	// timeout.
+	// Disable client-side rate limiting. When --timeout is about to expire, the limiter returns an error of its
+	// own, which i.wait would not recognize as a timeout.
 	config.QPS = -1
 	i.cluster, err = client.New(config, client.Options{Scheme: scheme})
 	return err

@@ -53,8 +53,8 @@ func (e *Emulator) boot(vm *instance) *errorDetail {
 	return nil
 }
 
-// startGuest serves the VM's proxy on the IP addresses exit and internal, which may be equal. The proxy's
-// outgoing connections use exit as their source address.
+// startGuest serves the VM's proxy on both of the given IP addresses, which may be equal. The proxy's outgoing
+// connections come from the exit address.
 func (e *Emulator) startGuest(vm *instance, exit, internal string) error {
 	userData, port := cmp.Or(vm.metadata()["user-data"], vm.metadata()["startup-script"]), "3128"
 	if match := portLine.FindStringSubmatch(userData); match != nil {

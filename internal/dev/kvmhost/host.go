@@ -1,6 +1,6 @@
-// Package kvmhost runs a libvirt host with sshd in namespaces of this machine,
-// and builds guest images for it, for `fairlead dev --kvm` and for tests. It
-// requires root on Debian for amd64. Guests run under software emulation.
+// Package kvmhost runs a libvirt host with sshd on this machine, isolated in Linux namespaces, and builds guest
+// images for it. It is used by `fairlead dev --kvm` and by tests. It requires root on Debian for amd64. Guests run
+// under software emulation.
 package kvmhost
 
 import (
@@ -192,7 +192,7 @@ func (h *Host) boot(ctx context.Context) error {
 
 func (h *Host) powerOff() {
 	_ = h.stdin.Close()
-	_ = h.cmd.Wait() // However it exits, its namespaces are gone.
+	_ = h.cmd.Wait() // The exit status does not matter: any exit removes the host's namespaces.
 }
 
 func tail(output []byte) []byte { return output[max(0, len(output)-2000):] }
