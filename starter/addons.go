@@ -42,7 +42,8 @@ func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) e
 
 func addonKind(s *Signaller) kind[*addons.Addon] {
 	return kind[*addons.Addon]{
-		// Do not repeat signals while the worker clears a backlog. A thousand add-ons take minutes.
+		// Wait long before repeating a signal, because the worker may only be busy: a backlog of a thousand
+		// add-ons takes minutes to clear.
 		resend:    10 * time.Minute,
 		name:      "Addon",
 		newObject: func() *addons.Addon { return &addons.Addon{} },
@@ -87,8 +88,8 @@ func dependents(cache client.Reader) handler.TypedMapFunc[*addons.Addon, key] {
 	}
 }
 
-// AddonDrifted asks the workflow of an add-on to restore the objects that drift names. If drift names no
-// object, the call is equivalent to AddonChanged.
+// AddonDrifted asks the workflow of an add-on to restore the objects in drift.Objects. If that list is empty, the
+// call is equivalent to AddonChanged.
 func (s *Signaller) AddonDrifted(ctx context.Context, drift wire.AddonDrift) error {
 	return s.signalWithStart(ctx, addonWorkflow(drift.Addon), wire.SignalChanged, wire.AddonDrift{Objects: drift.Objects})
 }

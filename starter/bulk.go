@@ -19,14 +19,15 @@ import (
 )
 
 const (
-	// bulkWorkers limits how many bulk members the starter signals and waits for at a time.
+	// bulkWorkers limits how many bulk members the starter signals and waits for at a time. A bulk member is a
+	// Proxy that a pool imported from a long proxy list.
 	bulkWorkers = 4
 	// bulkPriority is Temporal's lowest task priority. Servers without task priorities ignore it.
 	bulkPriority = 5
 	// importGap is the time without a new bulk member after which an import counts as finished.
 	importGap = 3 * time.Second
-	// importWait limits the wait for an import to finish, and workflowWait the wait for one member's workflow.
-	// The limits ensure that the lane always makes progress.
+	// importWait limits the wait for an import to finish. workflowWait limits the wait for one member's workflow.
+	// Without these limits, an endless import or a stuck workflow could hold up the other members forever.
 	importWait   = time.Minute
 	workflowWait = 10 * time.Second
 	bulkPoll     = 25 * time.Millisecond

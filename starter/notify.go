@@ -17,7 +17,8 @@ import (
 
 const notifyTimeout = 10 * time.Second
 
-// Notify starts the workflow of a delivery, unless it has been started before.
+// Notify starts the workflow that delivers one notification to one receiver, unless that workflow has been started
+// before.
 func (s *Signaller) Notify(ctx context.Context, d wire.Delivery) error {
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()

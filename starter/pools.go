@@ -33,7 +33,8 @@ const (
 	poolCheckInterval = time.Minute
 )
 
-// AddPools watches ProxyPools, their members and their list Secrets. The CRD must be installed.
+// AddPools watches ProxyPools, their member Proxies and the Secrets that hold their proxy lists. The ProxyPool CRD
+// must be installed.
 func AddPools(mgr manager.Manager, s *Signaller) error {
 	w := &poolWatch{signaller: s, watch: &watch[*crawl.ProxyPool]{kind: poolKind(s), reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}}
 	c, err := controller.NewTyped("proxypool", mgr, controller.TypedOptions[key]{Reconciler: w, MaxConcurrentReconciles: workers})

@@ -50,8 +50,8 @@ type Schedules struct {
 	AddonsEvery time.Duration
 	Log         *slog.Logger
 
-	// known holds the IDs of the Schedules that this process has reconciled. deleteOthers adds them to
-	// Temporal's list of Schedules, which can omit a new one.
+	// known holds the IDs of the Schedules that this process has reconciled. Temporal's list of Schedules can omit
+	// a recently created one, so deleteOthers checks these IDs as well.
 	known map[string]bool
 }
 

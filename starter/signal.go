@@ -26,7 +26,8 @@ func (s *Signaller) Changed(ctx context.Context, ref wire.ProxyRef) error {
 	return s.signalWithStart(ctx, proxyWorkflow(ref), wire.SignalChanged, nil)
 }
 
-// Observed notifies the workflow of ref that its instance may differ from its status.
+// Observed notifies the workflow of ref that the Proxy's actual instance, such as its VM or pod, may no longer
+// match the Proxy's status.
 func (s *Signaller) Observed(ctx context.Context, ref wire.ProxyRef) error {
 	return s.signalWithStart(ctx, proxyWorkflow(ref), wire.SignalObserved, nil)
 }

@@ -23,8 +23,8 @@ import (
 // workers is the number of concurrent signals per kind.
 const workers = 16
 
-// addWatch registers a controller for kind k. It is triggered by changes to the objects of that kind and by the
-// sources in others.
+// addWatch registers a controller for kind k. The controller is triggered by changes to the objects of that kind,
+// and by any additional sources that the caller passes.
 func addWatch[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[key]) error {
 	w := &watch[O]{kind: k, reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}
 	c, err := controller.NewTyped(strings.ToLower(k.name), mgr, controller.TypedOptions[key]{

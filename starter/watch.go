@@ -47,8 +47,8 @@ type kind[O object] struct {
 	observed func(O) string
 	// resend is how long to wait for the status to reflect a signal before sending it again.
 	resend time.Duration
-	// changed signals the workflow and starts it if needed. gone is called for an object that is deleted or
-	// Released, and only signals a workflow that is running.
+	// The changed callback signals the workflow, and starts it if needed. The gone callback is used once the
+	// object is deleted or its Released method returns true. It signals a running workflow but never starts one.
 	changed, gone func(context.Context, key) error
 	// selects, if set, limits the watch to some objects. workers, if set, overrides the default number of
 	// concurrent reconciles.

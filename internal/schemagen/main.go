@@ -84,8 +84,8 @@ func generate(text []byte) ([]byte, error) {
 	return append(out, '\n'), err
 }
 
-// definition converts the schema of an Addon's spec into the schema of a definition file, as package definition
-// reads it.
+// definition converts the schema of an Addon's spec into the schema of a definition file, which declares an add-on
+// in git. The result must match the format that the Go package named definition parses.
 func definition(s *schema) *schema {
 	s.Dialect, s.Title = "http://json-schema.org/draft-07/schema#", "Fairlead add-on definition"
 	s.Description = "An add-on in a GitSync's folder."

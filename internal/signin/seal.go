@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// A sealed value starts with its purpose. The prefix is authenticated, so an attempt cannot be used as a
-// session or vice versa.
+// A sealed (encrypted) value starts with a prefix that names its purpose: a sign-in attempt in progress, or a
+// session. The prefix is authenticated, so a value that was sealed for one purpose cannot be used for the other.
 const (
 	purposeAttempt = "attempt."
 	purposeSession = "session."

@@ -129,7 +129,8 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 	if err := c.admit(&who); err != nil {
 		return Result{}, err
 	}
-	// The state is recorded last, so that only people with access can cause a write.
+	// Marking the OAuth state as used writes to Kubernetes. Do it after the checks above, so that only people with
+	// access can cause a write.
 	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
 		return Result{}, err
 	}

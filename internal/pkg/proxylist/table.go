@@ -13,7 +13,8 @@ import (
 const (
 	// maxAttributeBytes is the longest value that a lease selector can match.
 	maxAttributeBytes = 253
-	// maxCodeBytes is the length up to which a value, such as a country code, is too short to be a password.
+	// maxCodeBytes is the maximum length of a short code, such as a country code. A value this short is assumed
+	// not to be a password.
 	maxCodeBytes = 3
 )
 
@@ -23,9 +24,10 @@ type table struct {
 	names                                  []string
 	kinds                                  []kind
 	host, port, username, password, scheme int
-	// portScheme is the scheme that the name of the port's column implies.
+	// portScheme is "socks5" if the port is read from a column whose heading names a SOCKS port, and otherwise "".
 	portScheme string
-	// byProtocol means that each column is headed by a protocol and holds whole entries.
+	// byProtocol is true if every heading is a protocol, as in "http,socks5". Each cell then holds a complete
+	// proxy entry, and its heading is the default scheme.
 	byProtocol bool
 	// keys has the JSON key of each column, and is nil for other layouts.
 	keys []string
@@ -97,8 +99,8 @@ func (r row) cell(i int) string {
 	return r[i]
 }
 
-// parseRow parses one row into an entry. It calls withheld for each non-empty column that does not become an
-// attribute because it may hold a credential.
+// parseRow parses one row into an entry. A non-empty cell that may hold a credential does not become an attribute;
+// its column is reported to the callback withheld instead.
 func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, error) {
 	if r == nil {
 		return item{}, errors.New("a quoted cell does not end on this line")
@@ -173,7 +175,8 @@ func (t *table) impliedScheme(r row) string {
 	return strings.Join(flagged, ",")
 }
 
-// checkNoLoginIsLost refuses a row without a complete login if its other cells could hold one.
+// checkNoLoginIsLost is called for a row in which no complete login was found. It returns an error if the
+// remaining cells could hold the login, because the proxy would otherwise be imported without it.
 func (t *table) checkNoLoginIsLost(r row, hasUser bool) error {
 	var suspects []int
 	for i, k := range t.kinds {

@@ -50,7 +50,8 @@ type Grant struct {
 	Endpoint Endpoint `json:"endpoint"`
 	// ExitIP is the address that the latest probe saw. A rotating proxy has none.
 	ExitIP string `json:"exitIP,omitempty"`
-	// Exit is the sequence number of the session's current exit address on a rotating proxy.
+	// Exit identifies the session's current exit address on a rotating proxy. It starts at 0, and increases
+	// whenever a report moves the session to a new address.
 	Exit         int    `json:"exit,omitempty"`
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Trial marks a reservation that tests whether a ban is over. It serves only one request.
@@ -106,7 +107,8 @@ type Synced struct {
 type Cursor struct {
 	Epoch    string `json:"epoch,omitempty"`
 	Position int    `json:"position,omitempty"`
-	// Pulse counts the feed's changes of any kind, including changes in demand, which do not advance Position.
+	// Pulse is a counter that increases with every change in the feed. Unlike Position, it also increases when
+	// only the requests that wait for a proxy have changed (see Update.Wanted).
 	Pulse int `json:"pulse,omitempty"`
 }
 
@@ -124,7 +126,8 @@ type Update struct {
 	Snapshot bool     `json:"snapshot,omitempty"`
 	Proxies  []Proxy  `json:"proxies,omitempty"`
 	Removed  []string `json:"removed,omitempty"`
-	// Budgeted lists the targets for which every request needs its own grant.
+	// Budgeted lists the targets that have a budget, which is a limit on leases per minute. Each request to such a
+	// target must count against the budget, so the gateway cannot reuse a reservation for it.
 	Budgeted []string             `json:"budgeted,omitempty"`
 	Bans     map[string][]BanRule `json:"bans,omitempty"`
 	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.
@@ -146,7 +149,8 @@ type Proxy struct {
 	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
 	Available bool                `json:"available,omitempty"`
 	Cooldowns map[string]Cooldown `json:"cooldowns,omitempty"`
-	// Rejections lists the latest reports on a rotating proxy, which has no cooldowns.
+	// Rejections lists the latest bans and rate limits that were reported for a rotating proxy. Each affects only
+	// one exit address, so it does not put the proxy into a cooldown.
 	Rejections []Rejection `json:"rejections,omitempty"`
 }
 
@@ -155,7 +159,8 @@ type Rejection struct {
 	// ID is random. It lets a gateway recognize a rejection that it has already applied.
 	ID     string `json:"id"`
 	Target string `json:"target"`
-	// Exit is the SessionID of the reported lease.
+	// Exit identifies the rejected exit address. It is the value that the function SessionID returns for the lease
+	// on which the ban or rate limit was reported.
 	Exit   string `json:"exit"`
 	Banned bool   `json:"banned,omitempty"`
 }
@@ -167,7 +172,8 @@ type Cooldown string
 const (
 	Cooling Cooldown = "cooling"
 	Banned  Cooldown = "banned"
-	// TrialDue means that the API grants one trial lease.
+	// TrialDue means that the waiting time after a ban has passed. The API grants one trial lease, which tests
+	// whether the target accepts the proxy again.
 	TrialDue Cooldown = "trial"
 )
 

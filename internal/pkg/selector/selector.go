@@ -44,7 +44,8 @@ func (t Terms) Selector() Selector {
 	return s
 }
 
-// Exact reports whether the Selector key name belongs to an exact term, rather than to an AnyOf or NoneOf term.
+// Exact reports whether name, a key of a Selector, belongs to an exact term rather than to an AnyOf or NoneOf
+// term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
 // Matches reports whether a proxy satisfies s. placeholders names the attributes that are filled into the proxy's
@@ -60,9 +61,10 @@ func Matches(s Selector, attributes map[string]string, placeholders []string) bo
 
 // MatchesEntry is Matches for one entry of a selector.
 //
-// A proxy with a placeholder for the attribute matches an exact or AnyOf term if a requested value passes
-// placeholder.Valid. It matches a NoneOf term only if attributes holds a value that is not excluded; without one,
-// the vendor might choose an excluded value.
+// If the proxy has a placeholder for the attribute, its vendor can be asked for any value. The proxy then matches
+// an exact or AnyOf term as long as a requested value passes placeholder.Valid. A NoneOf term requests no value,
+// so the vendor might choose an excluded one. The proxy therefore matches a NoneOf term only if it has its own
+// value for the attribute, and that value is not excluded.
 func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
 	if Exact(name) {
 		have, ok := attributes[name]

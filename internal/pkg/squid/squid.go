@@ -129,8 +129,9 @@ func render(name string, data any) (string, error) {
 	return text.String(), nil
 }
 
-// aclValue formats a CIDR for Squid, which would apply a /0 to both address
-// families. The ipv4 keyword is no substitute: in Squid 5 it matches no client.
+// aclValue formats a CIDR for a Squid ACL. Squid would apply a /0 to both IPv4 and IPv6, so a /0 is written as two
+// narrower ranges of its own address family. Squid's ipv4 keyword cannot be used instead: in Squid 5 it matches no
+// client.
 func aclValue(cidr string) (string, error) {
 	prefix, err := netip.ParsePrefix(cidr)
 	switch {

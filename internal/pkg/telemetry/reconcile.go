@@ -14,7 +14,7 @@ import (
 // their object. The SDK puts all runs of a workflow in the trace that started the first one.
 // Here, activities join the trace of the latest signal, which yields one trace per reconcile.
 //
-// The inbound chain is runTracing, the SDK's interceptor, signalTracing.
+// A call into the workflow passes through runTracing, then the SDK's interceptor, then signalTracing.
 type reconcileTracing struct {
 	interceptor.Interceptor
 	tracer interceptor.Tracer
@@ -34,7 +34,7 @@ type runTracing struct {
 func (r *runTracing) ExecuteWorkflow(ctx workflow.Context, in *interceptor.ExecuteWorkflowInput) (any, error) {
 	next := r.WorkflowInboundInterceptor
 	if workflow.GetInfo(ctx).ContinuedExecutionRunID != "" {
-		next = r.inner // a span for this run would mostly measure idle time
+		next = r.inner // skip the SDK's interceptor: its span for a continued run would mostly measure idle time
 	}
 	result, err := next.ExecuteWorkflow(ctx, in)
 	if r.inner.continueAsNew != nil {
@@ -66,8 +66,8 @@ func (s *signalTracing) ExecuteWorkflow(ctx workflow.Context, in *interceptor.Ex
 	return result, err
 }
 
-// HandleSignal reads the sender's span from the signal's header. Unlike a span started by
-// the worker, the header is the same on replay.
+// HandleSignal remembers the sender's span, which it reads from the signal's header. The header stays the same
+// when the workflow is replayed, whereas a span that the worker starts would be different each time.
 func (s *signalTracing) HandleSignal(ctx workflow.Context, in *interceptor.HandleSignalInput) error {
 	var carrier propagation.MapCarrier
 	header := interceptor.WorkflowHeader(ctx)[s.tracer.Options().HeaderKey]

@@ -91,9 +91,9 @@ func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
 	return entries
 }
 
-// addonRemoval returns the entry for the deletion of an Addon. It must be given the Addon as it was when the
-// deletion began, because the annotations that select an uninstall or an eject are removed before the finalizer
-// is.
+// addonRemoval returns the entry for the deletion of an Addon. Pass the Addon as it was when the deletion began.
+// Its annotations show whether an uninstall or an eject (a handover to Helm) was requested, and they are removed
+// before the deletion completes.
 func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], directUser)}
 	switch {
@@ -120,7 +120,7 @@ func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
 		return nil
 	}
 	last := lastSync(a)
-	retried := was == addons.PhaseSyncing && is == addons.PhaseError // the history records a repeated failure only once
+	retried := was == addons.PhaseSyncing && is == addons.PhaseError // a retry that fails with the same error adds no history entry
 	if last.Outcome == api.SyncFailed && (retried || last != lastSync(old)) {
 		return nil
 	}
@@ -134,8 +134,8 @@ func lastSync(a *addons.Addon) api.Activity {
 	return api.Activity{}
 }
 
-// planApproval reports an approval once the workflow has accepted it. Only the status says whether
-// the approver's name is verified.
+// planApproval returns the entry for a newly approved plan. It reads the approval from the status, where it
+// appears once the workflow has accepted it, because only the status says whether the approver's name is verified.
 func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := lastApproval(old, now), lastApproval(a, now)
 	resumed := is.Time.Before(a.CreationTimestamp.Time) && a.Status.Sync == nil // the approval is from the history of an earlier Addon with this name

@@ -53,7 +53,7 @@ func (f Filter) Page(all []*api.Activity) api.ActivityPage {
 	slices.SortStableFunc(all, func(a, b *api.Activity) int { return b.Time.Compare(a.Time) })
 	page, seen := api.ActivityPage{Entries: []api.Activity{}}, map[api.Activity]bool{}
 	for _, e := range all {
-		if seen[*e] { // a recreated Addon resumes the history that was stored at its deletion
+		if seen[*e] { // a recreated Addon inherits its predecessor's history, which is also in the Store
 			continue
 		}
 		if page.More = len(page.Entries) == f.limit; page.More {

@@ -19,8 +19,8 @@ import (
 const (
 	flushInterval = 3 * time.Second
 	flushTimeout  = 10 * time.Second
-	// maxSingles is the size of the largest group of similar Proxy entries that a flush stores individually. A
-	// larger group is merged into one entry.
+	// maxSingles is how many similar Proxy entries one flush stores individually. If there are more, they are all
+	// merged into one entry.
 	maxSingles = 5
 	// maxUnsaved limits the entries that are buffered while the Store is unavailable. The oldest are dropped
 	// first.

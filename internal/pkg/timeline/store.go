@@ -185,6 +185,6 @@ func unpack(segment *corev1.ConfigMap) ([]byte, error) {
 }
 
 func sequenceOf(meta metav1.ObjectMeta) int {
-	n, _ := strconv.Atoi(meta.Annotations[annotationSequence]) // an invalid one sorts first
+	n, _ := strconv.Atoi(meta.Annotations[annotationSequence]) // a missing or invalid number yields 0, so the segment sorts as the oldest
 	return n
 }

@@ -8,8 +8,9 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// window is a reporting period. length is its duration, and fine and coarse are its two bucket sizes, all in
-// seconds. A window starts at a multiple of coarse, so that series of both resolutions have the same sums.
+// window is a reporting period, such as the last hour. The field length is its duration, and the fields fine and
+// coarse are its two bucket sizes, all in seconds. A window starts at a multiple of the coarse size. Fine and
+// coarse buckets thus cover the same time span, and add up to the same totals.
 type window struct {
 	name                 client.Window
 	length, fine, coarse int64
@@ -67,10 +68,11 @@ type entry struct {
 }
 
 // table tracks a bounded number of keys, and prefers those with the highest weight (see counts.weight). It uses
-// the Space-Saving algorithm: a new key starts with the weight of previously evicted keys, so that it can
-// displace keys that no longer have traffic.
+// the Space-Saving algorithm: a new key starts with the weight of the keys that were last evicted, instead of 0.
+// Without that head start, it could rarely displace an old key that has a high weight but no more traffic.
 type table[K comparable] struct {
-	// When a new key arrives and the table has limit entries, it first shrinks to keep entries.
+	// limit is the maximum number of entries. keep is the number that remain after a full table has evicted
+	// entries to admit a new key.
 	keep, limit int
 	// fine selects the resolution of the series.
 	fine          bool

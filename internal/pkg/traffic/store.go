@@ -118,9 +118,9 @@ func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 	return t
 }
 
-// Sites returns the tracked sites that had traffic in window w, in any order. It does not count each site's
-// failing proxies. The caller derives those counts from failing, which maps each failing pair of host and proxy
-// to the time when its failures began.
+// Sites returns the tracked sites that had traffic in window w, in any order. The second result maps each pair of
+// host and proxy that is failing to the time when its failures began. The sites' counts of failing proxies are
+// left at zero, for the caller to fill in from that map.
 func (s *Store) Sites(w client.Window, now time.Time) (list client.SiteList, failing map[Key]time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,7 +173,7 @@ func (s *Store) FailingSince(key Key) time.Time {
 	return time.Time{}
 }
 
-// period is a window at one moment.
+// period is the time range that a window, such as the last hour, covers at the time of a query.
 type period struct {
 	client.TrafficPeriod
 	index int

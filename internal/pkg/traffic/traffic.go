@@ -18,8 +18,8 @@ const (
 	HeaderCounted = "X-Fairlead-Counted"
 )
 
-// banGracePeriod is the time after a ban or rate limit during which successful tunnels do not count as a
-// recovery.
+// banGracePeriod is the time after a ban or rate limit during which a successful tunnel does not count as a
+// recovery. A tunnel is weak evidence: it can open even if the site rejects every request inside it.
 const banGracePeriod = time.Minute
 
 // Result is the outcome of one use of a proxy.
@@ -41,7 +41,7 @@ type Event struct {
 	Key
 	At     time.Time
 	Result Result
-	// Reported is true for a lease report.
+	// Reported is true if the event comes from a client's report on a lease, rather than from the gateway.
 	Reported bool
 	// Latency is 0 if it is unknown.
 	Latency        time.Duration

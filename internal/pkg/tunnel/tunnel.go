@@ -136,10 +136,10 @@ func (t *Tunnel) burst(dst, src net.Conn, count Counter) error {
 }
 
 func (t *Tunnel) copyOnce(dst, src net.Conn, buffer []byte, deadline time.Time, count Counter) (int, error) {
-	_ = src.SetReadDeadline(deadline) // a closed connection fails the read
+	_ = src.SetReadDeadline(deadline) // fails only on a closed connection, which Read then reports
 	n, err := src.Read(buffer)
 	if t.write(dst, buffer[:n], count) != nil {
-		return 0, io.ErrShortWrite // unlike a read timeout, a write timeout has lost data
+		return 0, io.ErrShortWrite // data was lost, so do not return a timeout error, which relay would retry
 	}
 	return n, err
 }
