@@ -19,7 +19,7 @@ type target struct {
 	// path includes the query.
 	path   string
 	secure bool
-	// header holds the client's CONNECT header lines, for the proxy.
+	// header holds the header lines of the client's CONNECT request that are forwarded to the upstream proxy.
 	header string
 }
 
@@ -83,7 +83,9 @@ func (t *target) normalize() (err error) {
 	if t.host == "" {
 		return errNotProxied
 	}
-	t.host = strings.Clone(t.host) // copy, or a key in the broker's tables would keep the whole request head in memory
+	// The host is stored as a long-lived map key in slots.Broker. Copy it, because as a substring of the request
+	// head it would keep the whole head in memory.
+	t.host = strings.Clone(t.host)
 	return nil
 }
 

@@ -40,7 +40,8 @@ type Options struct {
 	// Cluster reads any object, as the add-on service account.
 	Cluster client.Reader
 	Mapper  meta.RESTMapper
-	// OpenStore returns the store of renders and inventories.
+	// OpenStore returns the store that holds each add-on's renders (its rendered manifests) and its inventory (the
+	// list of objects that it owns).
 	OpenStore func(context.Context) (kept.Store, error)
 	// Values returns the secrets that an Addon's spec references.
 	Values func(context.Context, *addons.Addon) ([][]byte, error)
@@ -54,7 +55,8 @@ type Inspector struct {
 	reading          singleflight.Group
 }
 
-// member is an object of the inventory, or a hook.
+// A member is a Kubernetes object that belongs to an add-on. It is either listed in the add-on's inventory of
+// owned objects, or is one of its Helm hooks.
 type member struct {
 	health.Owned
 
@@ -104,8 +106,9 @@ func (i *Inspector) Object(ctx context.Context, addon string, wanted api.Object)
 	})
 }
 
-// cached returns the result of read for one view of an add-on, from the cache if possible. Concurrent callers
-// share one read, which continues even if they cancel. Any change to the Addon invalidates the result.
+// cached calls the function read for an add-on, unless the result is already in the cache. The parameter view is
+// part of the cache key: it is the path of one object, or "" for the list of all objects. Concurrent callers share
+// one call of read, which continues even if they cancel. Any change to the Addon invalidates the result.
 func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {
 	var a addons.Addon
 	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
@@ -150,7 +153,8 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		return nil, fmt.Errorf("read the inventory: %w", err)
 	}
 	for _, o := range inventory {
-		// An object that a plan has yet to create is listed only during a sync, when it may already exist.
+		// New marks an object that is planned but not yet recorded as created. It is listed only while a sync is
+		// running, because the sync may have just created it.
 		if !o.New || a.Status.Sync != nil {
 			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}})
 		}

@@ -30,7 +30,8 @@ const (
 
 var secretKind = schema.GroupKind{Kind: "Secret"}
 
-// recentRenders returns the renders whose objects may be in the cluster, the applied one first.
+// recentRenders returns the add-on's renders (its stored sets of rendered manifests) whose objects may be in the
+// cluster. The currently applied render comes first.
 func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addons.Addon) (sets []manifest.Set, err error) {
 	var digests []string
 	if a.Status.Sets != nil {
@@ -111,7 +112,7 @@ func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
 	return mask.ForSet(all, secrets), nil
 }
 
-// maskedYAML returns live as YAML with secrets masked. It modifies live.
+// maskedYAML returns the object as YAML with secrets masked. It modifies the object in place.
 func maskedYAML(live *unstructured.Unstructured, secrets mask.Mask) (string, error) {
 	live.SetManagedFields(nil)
 	// This annotation can contain the values that a Secret had before the add-on adopted it.

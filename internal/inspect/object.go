@@ -30,8 +30,9 @@ const (
 	maxGeneratedPrefix = 58
 )
 
-// controllers are the workload kinds that can lie between an object and its pods in a chain of owner
-// references. Owners come before the kinds that they own, so one pass finds the whole chain.
+// controllers are the workload kinds that can lie between an object and its pods in a chain of owner references.
+// An owner kind is listed before the kinds that it owns (Deployment before ReplicaSet), so one pass over this
+// slice finds the whole chain.
 var controllers = []schema.GroupVersionKind{
 	{Group: "apps", Version: "v1", Kind: "DeploymentList"}, {Group: "apps", Version: "v1", Kind: "StatefulSetList"},
 	{Group: "apps", Version: "v1", Kind: "DaemonSetList"}, {Group: "batch", Version: "v1", Kind: "JobList"},
@@ -81,8 +82,8 @@ func (i *Inspector) describe(ctx context.Context, r *release, m member) (*api.Li
 	return out, err
 }
 
-// ownerTreeOf finds the controllers and pods that live owns. It follows owner references, so it also finds the
-// pods of a CronJob or a custom resource.
+// ownerTreeOf finds the controllers and pods that the given object owns. It follows owner references, so it also
+// finds the pods of a CronJob or a custom resource.
 func (i *Inspector) ownerTreeOf(ctx context.Context, live *unstructured.Unstructured) (tree ownerTree, err error) {
 	if live.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Pod"}) && live.GetUID() != "" {
 		tree.pods = make([]corev1.Pod, 1)
@@ -162,7 +163,9 @@ func (i *Inspector) events(ctx context.Context, m member, tree ownerTree) ([]api
 	var list corev1.EventList
 	err := i.Cluster.List(ctx, &list, options...)
 	events := []api.Event{}
-	for n := range slices.Backward(list.Items) { // names sort by creation time, so this puts the newer of two Events with equal timestamps first
+	// The API server lists Events by name, and the names of one object's Events sort by creation time. Iterate
+	// backward, so that the stable sort below leaves the newer Event first when two timestamps are equal.
+	for n := range slices.Backward(list.Items) {
 		if e := &list.Items[n]; len(tree.names) == 0 || tree.includes(e.InvolvedObject) {
 			events = append(events, describeEvent(e))
 		}

@@ -25,8 +25,9 @@ const (
 	signatureLifetime = 5 * time.Minute
 )
 
-// Remote queries a worker's Inspector, so that the API needs no access to the objects. Requests
-// are signed with the key of the add-on store, which both components can read.
+// Remote is the API's client for the Inspector that runs in a worker. With it, the API needs no Kubernetes
+// permissions on the add-ons' objects. Requests are signed with the key of the store that holds the add-ons'
+// rendered manifests. The API and the worker can both read that key.
 type Remote struct {
 	// URL is the worker's metrics address.
 	URL    string
@@ -94,7 +95,8 @@ func (r *Remote) get(ctx context.Context, query url.Values, result any) error {
 	return json.NewDecoder(resp.Body).Decode(result)
 }
 
-// signature signs a query. The prefix separates it from approvals, which use the same key.
+// signature signs a query. The same key also signs approvals of add-on plans, so the prefix ensures that one kind
+// of signature cannot be passed off as the other.
 func signature(sign func([]byte) string, query string) string {
 	return sign([]byte("fairlead add-on objects v1\n" + query))
 }

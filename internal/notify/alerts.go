@@ -48,8 +48,8 @@ type subject struct {
 	Name      string `json:"name"`
 }
 
-// finding is the current state of one alert. If an object yields no finding for an alert, as during a retry,
-// the alert keeps its previous state.
+// A finding is the current state of one alert for one object. An object may yield no finding for an alert, for
+// example while its sync is being retried. The alert then keeps its previous state.
 type finding struct {
 	alert  string
 	active bool
@@ -73,7 +73,8 @@ func addonFindings(a *addons.Addon) []finding {
 		return nil
 	}
 	if _, requested := a.RollbackRequest(); s.Rollback != nil && !requested {
-		// The pending plan would reapply the source that was rolled back, so no approval is requested for it.
+		// After a rollback, the Addon's pending plan would reapply the very source that was rolled back. Report
+		// the rollback, and do not ask anyone to approve that plan.
 		message := text.Joined(fmt.Sprintf("rolled back to revision %d", s.Rollback.Revision), s.Rollback.Reason)
 		return []finding{
 			{alert: syncFailed, message: message}, {alert: approvalNeeded, message: message},

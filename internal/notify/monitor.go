@@ -49,8 +49,9 @@ type Monitor struct {
 	stored *corev1.ConfigMap
 	// activeSince records when each alert that is in its grace period became active.
 	activeSince map[alertKey]time.Time
-	// last holds the ID of each subject's newest notification, which its next notification waits for. After a
-	// restart, it is restored only from the active alerts.
+	// last maps each subject (the object that an alert is about) to the ID of its newest notification. The
+	// subject's next notification waits until that one is delivered, so that they arrive in order. After a
+	// restart, the map is rebuilt from the stored active alerts, so it lacks the IDs of "resolved" notifications.
 	last map[subject]string
 }
 
@@ -59,7 +60,7 @@ type alertKey struct {
 	Type string `json:"type"`
 }
 
-// announced is an active alert whose notification was started.
+// The announced type records an active alert for which the delivery of a notification has been started.
 type announced struct {
 	alertKey
 	Episode string `json:"episode,omitempty"`
@@ -67,8 +68,9 @@ type announced struct {
 }
 
 type state struct {
-	// Sequence counts the checks that started a notification. It is hashed into notification IDs, so that an
-	// alert that recurs gets a new ID, while a check that is repeated after a crash derives the same IDs.
+	// Sequence counts the checks that started a notification. It is hashed into notification IDs, so an alert that
+	// recurs gets a new ID. If the process crashes before it saves the state, the repeated check has the same
+	// Sequence and derives the same IDs, so nothing is delivered twice.
 	Sequence int         `json:"sequence"`
 	Alerts   []announced `json:"alerts"`
 }

@@ -55,7 +55,9 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 		}
 		err = post(ctx, r, d.Notification, s.Now())
 	}
-	// Heartbeat details mean that an earlier attempt has already recorded a failure in the timeline.
+	// Record a success, a permanent failure, and only the first of the retryable failures. A failed attempt sends
+	// a heartbeat (below), and Temporal passes its details to later attempts. So if there are heartbeat details,
+	// an earlier attempt has already recorded a failure in the timeline.
 	if err == nil || errors.Is(err, outcome.ErrPermanent) || !activity.HasHeartbeatDetails(ctx) {
 		s.record(ctx, d, err)
 	}
@@ -69,8 +71,8 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	return nil
 }
 
-// awaitPrevious returns a retryable error while the subject's previous notification is being delivered, so that
-// a recovery cannot arrive before its failure.
+// awaitPrevious returns a retryable error while the previous notification about the same Kubernetes object is
+// still being delivered. This prevents "Sync recovered" from arriving before "Sync failed".
 func (s *Sender) awaitPrevious(ctx context.Context, d wire.Delivery) error {
 	if d.After == "" {
 		return nil
@@ -139,8 +141,8 @@ func withoutURL(err error, u *url.URL) error {
 	return errors.New(strings.ReplaceAll(err.Error(), u.Hostname(), "<host>"))
 }
 
-// record adds the result of a delivery to the activity timeline. It only logs an error, because failing the
-// activity would repeat the delivery.
+// record adds the result of a delivery to the activity timeline. If that write fails, the error is only logged:
+// returning it would make Temporal retry Deliver, and send the notification again.
 func (s *Sender) record(ctx context.Context, d wire.Delivery, failure error) {
 	n := d.Notification
 	e := api.Activity{

@@ -28,7 +28,8 @@ const (
 
 // Route describes a connection. Requests with equal routes can share one.
 type Route struct {
-	// Endpoint has its placeholders filled.
+	// Endpoint is the proxy's address and login. Placeholders in the login, such as {session}, are already filled
+	// in.
 	reservation.Endpoint
 	// Target is the host:port to tunnel to. If it is empty, requests go to the proxy itself.
 	Target string
@@ -36,7 +37,8 @@ type Route struct {
 	ServerName string
 	// Header holds the header lines to add to a CONNECT request.
 	Header string
-	// Session separates the connections of sessions on a rotating proxy.
+	// Session identifies the client's session if the proxy is a rotating one, whose exit address can differ for
+	// each connection. It makes the routes of different sessions unequal, so that they never share a connection.
 	Session string
 }
 
@@ -48,8 +50,9 @@ func (r *Route) Authorization() string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(r.Username+":"+r.Password))
 }
 
-// UnreachableError is a failure that occurred before the proxy knew the target, and that the
-// gateway's own host did not cause. It is evidence against the proxy.
+// UnreachableError is a failure to connect or log in to a proxy, for which the proxy itself is to blame. The
+// target cannot be the cause, because the proxy has not been given the target yet. Failures of the gateway's own
+// host, such as running out of file descriptors, do not have this type.
 type UnreachableError struct{ error }
 
 func (e UnreachableError) Unwrap() error { return e.error }
@@ -93,7 +96,8 @@ func (p *Pool) handshake(ctx context.Context, c *Conn) error {
 	if c.ReadUntil(time.Time{}); err != nil || r.ServerName == "" {
 		return err
 	}
-	// There is no session cache: a resumed session would link two exit addresses.
+	// TLS session resumption is deliberately not enabled. If a TLS session were resumed through another proxy, the
+	// target could tell that both exit addresses belong to the same client.
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: r.ServerName, RootCAs: p.options.TargetRoots, NextProtos: []string{"http/1.1"}}
 	err = p.startTLS(ctx, c, config, deadline)
 	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
@@ -170,7 +174,9 @@ func (c *Conn) connect() error {
 	refused := &RefusedError{Head: head}
 	if !strings.Contains(head.Get("Content-Type"), "html") {
 		body := c.Body(head)
-		text := body.Peek(maxExplanation, 100*time.Millisecond) // many proxies announce no length and stay connected
+		// Wait only briefly for the body. Many proxies send no Content-Length and leave the connection open, so
+		// the end of the body cannot be detected.
+		text := body.Peek(maxExplanation, 100*time.Millisecond)
 		refused.Explanation = strings.Join(strings.Fields(strings.ToValidUTF8(string(text), "")), " ")
 	}
 	return refused

@@ -30,8 +30,9 @@ type Options struct {
 	TargetRoots *x509.CertPool
 }
 
-// Pool tracks the connections to each proxy. Vendors limit open connections, so before Dial would exceed a
-// proxy's maxLeases, it closes idle connections to that proxy. Pool is safe for concurrent use.
+// Pool tracks the connections to each proxy. Vendors limit the number of open connections. If a proxy already has
+// MaxLeases connections open, Dial therefore closes idle ones before it opens another. Pool is safe for concurrent
+// use.
 type Pool struct {
 	options Options
 
@@ -102,9 +103,10 @@ func (p *Pool) takeSurplus(proxy *reservation.Proxy) *Conn {
 	return nil
 }
 
-// Reuse returns an idle connection with route r to the proxy with this UID, or nil. It discards connections
-// that the peer has closed. If check is false, Reuse skips that test for a connection that has been idle for
-// less than a second, so the caller must be able to repeat its request.
+// Reuse returns an idle connection with route r to the proxy with this UID, or nil. It tests each candidate, and
+// discards those that the peer has closed. If the parameter check is false, a connection that has been idle for
+// less than a second is returned untested. It may turn out to be closed, so pass false only if the request can be
+// sent again.
 func (p *Pool) Reuse(uid string, r *Route, check bool) *Conn {
 	for {
 		c := p.takeIdle(uid, r)

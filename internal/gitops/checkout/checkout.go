@@ -52,7 +52,8 @@ type Checkout struct {
 	FolderMissing bool
 	// Files are the definition files, in the order of fs.WalkDir.
 	Files []File
-	// Unread lists the definitions that are in or below the folder, but are excluded by the layout.
+	// Unread lists the definition files in or below the folder that are skipped because of their path, such as a
+	// file in a subfolder when Recursive is false. See Layout.Excludes.
 	Unread []Unread
 
 	guesses *lru.Cache
@@ -98,9 +99,9 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 	return c, c.read()
 }
 
-// Find returns the file that defines the named add-on, or nil. current is the path of the file that the Addon
-// was last synced from. Find returns that file if it still defines the add-on, or if it is invalid. Otherwise
-// it returns the first valid file that defines the add-on, or else the first invalid one.
+// Find returns the file that defines the named add-on, or nil. The parameter current is the path of the file that
+// the Addon was last synced from. That file is preferred, unless it is valid and defines a different add-on.
+// Otherwise Find returns the first valid file that defines the add-on, or else the first invalid one.
 func (c *Checkout) Find(name, current string) *File {
 	var found *File
 	for i := range c.Files {

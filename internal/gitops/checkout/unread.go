@@ -35,12 +35,12 @@ type Layout struct {
 	Recursive bool
 }
 
-// guess is the classification of a file by its content.
+// A guess records whether a file looks like an add-on definition, judging only by its content.
 type guess struct {
 	// name is the add-on's name, if the file has one.
 	name string
-	// valid is true if the file parses as a definition. similar is true if it does not, but has most of the
-	// required fields.
+	// valid is true if the file parses as a definition. The field similar is true if the file fails to parse but
+	// has most of a definition's required fields.
 	valid, similar bool
 }
 
@@ -66,7 +66,8 @@ func (l Layout) Excludes(file string) string {
 	return ""
 }
 
-// Elsewhere searches the whole commit for definitions that are not read.
+// Elsewhere searches the whole commit, not only the folder, for definitions that a sync skips because the layout
+// excludes their path.
 func (c *Checkout) Elsewhere() (found []Unread, err error) {
 	err = c.walk(".", func(file string, e fs.DirEntry) error {
 		reason := c.Excludes(file)

@@ -38,8 +38,9 @@ type Editor struct {
 	locks sync.Map
 }
 
-// edit describes one commit. text is the new content of the definition, or nil to delete the file. verb goes
-// into the commit's subject, and body is the rest of its message.
+// An edit describes one commit. The text field is the new content of the definition, or nil to delete the file.
+// The verb field, such as "install", goes into the commit's subject, and the body field is the rest of the
+// message.
 type edit struct {
 	text       []byte
 	verb, body string

@@ -89,7 +89,8 @@ func (t *target) fetch(ctx context.Context, source *checkout.Source) (err error)
 	return nil
 }
 
-// asUTF8 converts a UTF-16 file, which is valid YAML but cannot be edited as it is.
+// asUTF8 converts UTF-16 text to UTF-8, and returns any other text unchanged. YAML files may be UTF-16, but the
+// editor works only on UTF-8.
 func asUTF8(text []byte) []byte {
 	if converted, err := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Bytes(text); err == nil && len(converted) > 0 {
 		return converted

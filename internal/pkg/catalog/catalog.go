@@ -60,8 +60,8 @@ type Field struct {
 	Description string `json:"description,omitempty" yaml:"description"`
 }
 
-// Load returns the entries in file, followed by the built-in entries that file does not override by ID. If file
-// is "", it returns only the built-in entries.
+// Load returns the entries of the given catalog file, followed by the built-in entries. An entry in the file
+// replaces the built-in entry with the same ID. If the path is "", Load returns only the built-in entries.
 func Load(file string) ([]Entry, error) {
 	entries, err := parse(builtin)
 	if err != nil || file == "" {

@@ -50,7 +50,8 @@ func (s *Scalar) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// file is a definition with its keys in the order they are written.
+// The file type is the YAML form of an add-on definition. Its field order determines the order of the keys in the
+// generated text.
 type file struct {
 	Name            string     `yaml:"name"`
 	Title           string     `yaml:"title,omitempty"`

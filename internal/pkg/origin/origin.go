@@ -18,13 +18,15 @@ import (
 const (
 	// Annotation holds an Origin as JSON.
 	Annotation = crawl.AnnotationOrigin
-	// AnnotationSkipWait stops a restored object from waiting for the rest of its backup, if set to "true".
+	// AnnotationSkipWait, if set to "true", skips the wait after a restore. See Wait.
 	AnnotationSkipWait = "fairlead.example.com/skip-restore-wait"
-	// Wait is how long after its creation a restored object waits for the rest of its backup.
+	// Wait is the longest time that a restored object waits, from its creation, for the related objects in the
+	// same backup to be restored too. For example, a ProxyPool waits for its Proxies.
 	Wait = 10 * time.Minute
 	// Poll is the time between checks during Wait.
 	Poll = 3 * time.Second
-	// UnknownUID is recorded for a copy whose original had no annotation.
+	// UnknownUID is recorded as the original UID of a restored object that was backed up without the origin
+	// annotation.
 	UnknownUID types.UID = "unknown"
 )
 

@@ -30,7 +30,8 @@ import (
 const maxNameLength = 50
 
 // AnnotationBy records on a ProxyPool who replaced its list, as "<revision> <caller>". The revision is the
-// status.list.revision of the list being replaced, so the annotation does not apply to later replacements.
+// status.list.revision of the old list. It ties the annotation to that one replacement, so that the activity
+// timeline does not credit later replacements to the same caller.
 const AnnotationBy = "crawl.example.com/list-replaced-by"
 
 const (
@@ -57,7 +58,8 @@ type Import struct {
 	Who string
 
 	data []byte
-	// placeholder describes a login that only a rotating pool can fill in, or is empty.
+	// placeholder is set if a login in the list has a placeholder such as {session}, which only a rotating pool
+	// fills in. It holds a description of that login, for CheckRotating's error message.
 	placeholder string
 }
 
@@ -115,7 +117,7 @@ func (i *Import) Read(data []byte) (list *proxylist.List, err error) {
 func findPlaceholder(list *proxylist.List) string {
 	for _, e := range list.Entries {
 		for _, name := range placeholder.Names(e.Username, e.Password) {
-			if name == placeholder.Session || name == "country" { // other braces may be part of a password
+			if name == placeholder.Session || name == "country" { // any other {name} may be literal text in a password
 				return fmt.Sprintf("the login of %s has the placeholder {%s}", e, name)
 			}
 		}
@@ -160,7 +162,7 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		}
 		return nil
 	}); err != nil {
-		if annotated { // the next change of the list must not be credited to this caller
+		if annotated { // remove the annotation, or the next list change would be credited to this caller
 			err = errors.Join(err, i.annotate(ctx, c, nil))
 		}
 		return Stored{}, fmt.Errorf("write Secret %s: %w", ref.Name, err)

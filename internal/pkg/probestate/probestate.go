@@ -1,6 +1,6 @@
-// Package probestate defines the Proxy annotations through which the prober and the HTTP API
-// communicate. They bypass the workflow, which remains the only writer of the status, so a dead
-// proxy is withdrawn even while Temporal is down.
+// Package probestate defines the Proxy annotations through which the prober and the HTTP API communicate. Only a
+// Proxy's Temporal workflow may write its status. The annotations do not depend on that workflow, so the API stops
+// leasing a dead proxy even while Temporal is down.
 package probestate
 
 import (
@@ -16,10 +16,11 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// The prefix differs from the API group so that Proxy.Inputs ignores these annotations, and
-// changing them wakes no workflow.
+// These annotations deliberately do not use the prefix crawl.example.com/. Annotations with that prefix are hashed
+// by Proxy.Inputs, so every change to them wakes the Proxy's workflow.
 const (
-	// AnnotationResult holds a Result for as long as the Healthy condition contradicts it.
+	// AnnotationResult holds the prober's Result as JSON while the Healthy condition in the Proxy's status says
+	// the opposite. The prober removes it once the status has caught up.
 	AnnotationResult = "probe.crawl.example.com/result"
 	// AnnotationRequested triggers a probe whenever its value changes.
 	AnnotationRequested = "probe.crawl.example.com/requested"

@@ -21,9 +21,11 @@ const (
 	idLength = 12
 )
 
-// Verdicts hold the probe results of a pool's bulk members (see Proxy.Bulk) whose status has no result yet.
-// They make a member leasable long before its workflow runs, with one write per pool instead of one per member.
-// They are stored in a Secret only because every component already watches labeled Secrets.
+// Verdicts map the IDs of a pool's members to their probe results. They cover only bulk members (the Proxies of a
+// pool with a long proxy list, see Proxy.Bulk) whose status has no probe result yet. Such a member can wait a long
+// time for its workflow to write the status, and a verdict makes it leasable in the meantime. This takes one write
+// per pool instead of one per member. Verdicts are not confidential: they are stored in a Secret only because
+// every component already watches labeled Secrets.
 type Verdicts map[string]string
 
 // VerdictsName returns the name of the Secret that holds the Verdicts of a pool.

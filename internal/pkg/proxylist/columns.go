@@ -43,8 +43,8 @@ func words(s, extra string) []string {
 	})
 }
 
-// findColumn returns the column of the first alias present, with or without the prefix "proxy",
-// or -1.
+// findColumn returns the index of the column name that matches one of the aliases, or -1. A name may have the
+// extra prefix "proxy", as in "proxy_host". If several columns match, the earliest alias wins.
 func findColumn(names, aliases []string) int {
 	column, rank := -1, len(aliases)
 	for i, name := range names {
@@ -56,8 +56,8 @@ func findColumn(names, aliases []string) int {
 	return column
 }
 
-// kind determines whether a column's values may become attributes. The columns of the address, scheme and login
-// have the kind ignored.
+// A kind classifies a column, and determines whether its values may become attributes of the proxy. The address,
+// scheme and login columns never become attributes, so their kind is the constant ignored.
 type kind int
 
 const (
@@ -69,7 +69,8 @@ const (
 
 func kindOf(heading string) kind {
 	name := words(camelHump.ReplaceAllString(heading, "$1 $2"), "")
-	// A second password may be headed "Clave2".
+	// Trailing digits are trimmed, because a second password column may have a heading such as "Password2" or
+	// "Clave2" (Spanish).
 	isPassword := func(word string) bool {
 		word = strings.TrimRight(word, "0123456789")
 		return word == "pin" || word == "otp" || slices.Contains(passwordColumns, word)

@@ -31,7 +31,8 @@ var (
 	hostName = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 )
 
-// item is an entry as it is written, with the ports from Port to lastPort.
+// An item is a parsed entry whose port range is not expanded yet. It stands for one Entry for each port from Port
+// to lastPort.
 type item struct {
 	Entry
 	lastPort int32
@@ -88,8 +89,8 @@ func parseURL(text string) (item, bool) {
 	e, err := parseAddress(u.Host + lastPort)
 	e.Scheme, e.Username = u.Scheme, u.User.Username()
 	e.Password, _ = u.User.Password()
-	// scheme://host:port@user:1234 also parses as a URL. Reject this reading if the user looks more like a host
-	// than the host does.
+	// A vendor's scheme://host:port@user:1234, with a numeric password, also parses as a URL, but with the address
+	// and the login swapped. So reject the result if its user name looks more like a host than its host does.
 	other, otherErr := newItem(e.Username, e.Password)
 	return e, err == nil && (otherErr != nil || hostRank(other.Host) <= hostRank(e.Host))
 }
@@ -111,8 +112,9 @@ func parseWithProtocolField(text string) (item, error) {
 	return parseBare(text)
 }
 
-// parseBare parses an entry without a scheme. It tries each field order and picks the one whose host has the
-// highest hostRank. A tie is errAmbiguous, except at rank 0, where the more common order wins.
+// parseBare parses an entry without a scheme. It tries each field order, and picks the one whose host looks most
+// like a host (see hostRank). If two orders tie, it returns errAmbiguous. The exception is a tie between hosts
+// of rank 0 (single words such as "proxy"), where the more common field order wins.
 func parseBare(text string) (item, error) {
 	best, err := parseAddressFirst(text)
 	tied := false

@@ -125,8 +125,8 @@ func (f *format) split(line string) row {
 	return splitCells(line, ',')
 }
 
-// restrict marks the unrecognized and confidential columns of t as ignored. Unrecognized columns that f names
-// become attributes instead.
+// restrict applies the user's format to t, the columns of a JSON object. An unrecognized column becomes an
+// attribute if the format names it, and is ignored otherwise. Confidential columns are always ignored.
 func (f *format) restrict(t *table) {
 	for i, k := range t.kinds {
 		if k == unrecognized && slices.Contains(f.names, t.names[i]) {

@@ -76,15 +76,16 @@ func (p *parser) walkEnvelope(object map[string]any, outer Entry) {
 		}
 		if text, ok := object[key].(string); ok {
 			if e, err := parseItem(text); err != nil || hostRank(e.Host) == 0 {
-				continue // a message or a link
+				continue // not a proxy address, but probably a status message or a link
 			}
 		}
 		p.walk(object[key], inner)
 	}
 }
 
-// holdsRecords reports whether object wraps a list of entries. Such an envelope may include the caller's own IP
-// address, and must not be mistaken for an entry.
+// holdsRecords reports whether the JSON object wraps a list of entries, as in {"ip": "…", "data": […]}. Vendors
+// may put the IP address of the client that downloaded the list in such a wrapper, and that address must not be
+// mistaken for a proxy.
 func holdsRecords(object map[string]any) bool {
 	for key, value := range object {
 		list, _ := value.([]any)

@@ -36,8 +36,9 @@ func splitItems(line string) []string {
 				valid, qualified = valid+1, qualified+min(1, hostRank(e.Host))
 			}
 		}
-		// If exactly one part has a qualified host, a part such as "alice:1234" is its login and not a second
-		// entry.
+		// A part such as "alice:1234" parses as host:port, but may be a login. So if exactly one part has a
+		// qualified host (an IP address, a name with a dot or localhost), the line is treated as one entry with
+		// its login rather than as two entries.
 		if _, err := parseItem(line); valid > 1 && qualified != 1 || err != nil && valid == len(parts) && valid == 1 {
 			return parts
 		}
@@ -54,8 +55,9 @@ func parseLine(line string) (item, error) {
 	}
 	for _, separator := range ",;|\t" {
 		if cells := splitCells(line, separator); len(cells) > 1 {
-			// If the whole line parsed as an entry, the separator is part of its login, unless splitting on it
-			// reveals a protocol field.
+			// If the whole line also parsed as one entry, the separator is probably a character in its user name
+			// or password, so the cells are not used. The exception is when one cell turns out to name the
+			// protocol, as in "host:port:user:password,socks5".
 			if row, found, rowErr := parseCells(cells); found && (err != nil || rowErr == nil && row.Scheme != "" && row.Scheme != e.Scheme) {
 				return row, suggestFormat(rowErr, cells, row.Host)
 			}
@@ -111,9 +113,9 @@ func parseCells(cells []string) (e item, found bool, err error) {
 	return e, found, errExtraFields
 }
 
-// parseWords parses a line of words that starts with an address or a protocol. It returns notFound for any
-// other line. Two extra words could be either a login or a note, so they are read as a login only if the host
-// is a word of its own, as in "host port user password".
+// parseWords parses a line of words that starts with an address or a protocol. For any other line, it returns the
+// error passed as notFound. Two words after the address could be either a login or a free-text note. They are read
+// as a login only if the host and port are separate words too, as in "host port user password".
 func parseWords(words []string, notFound error) (item, error) {
 	e, rest, found := takeAddress(words)
 	switch {

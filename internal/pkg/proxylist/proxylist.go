@@ -245,7 +245,8 @@ func (p *parser) insert(e Entry) {
 		return
 	}
 	p.list.Duplicates++
-	// Which of two duplicates is retained must not depend on their order.
+	// Duplicates can differ in their attributes. Retain the one whose attributes sort first, so that the result
+	// does not depend on the order of the lines.
 	if first := &p.list.Entries[i]; !maps.Equal(e.Attributes, first.Attributes) && fmt.Sprint(e.Attributes) < fmt.Sprint(first.Attributes) {
 		*first = e
 	}
