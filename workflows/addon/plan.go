@@ -8,7 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Next returns the next step for the add-on, given the workflow's state and the claim. It is a pure function.
+// Next returns the next step for the add-on, given the workflow's state and the claim (a snapshot of the Addon's
+// desired state and status). It is a pure function.
 func Next(s State, c wire.AddonClaim, now time.Time) Step {
 	switch {
 	case c.Gone:
@@ -52,9 +53,11 @@ func (s *State) parkUntilRetry(c wire.AddonClaim) Step {
 	return publishOr(*s, status, Step{Kind: Park, Until: s.Failure.Until})
 }
 
-// nextOfPreview checks the previewed plan against the gates, the conditions for a sync: the plan is not
-// blocked, any changes to adopted objects are allowed, the dependencies are ready, and the plan is approved or
-// needs no approval.
+// nextOfPreview decides whether the previewed plan may be synced. The plan must pass four checks, called gates:
+//   - The plan is not blocked.
+//   - If adopting existing objects would change them, the user has allowed that.
+//   - The add-on's dependencies are ready.
+//   - The plan is approved, or needs no approval.
 func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	waits := cmp.Or(c.Waits, p.Waits)
@@ -125,7 +128,9 @@ func nextOfNoChanges(s State, c wire.AddonClaim, now time.Time) Step {
 	if s.Stored.Adopted && s.Stored.AppliedHash == p.Hash && s.Sync == nil {
 		return publishOr(s, status, Step{Kind: Park})
 	}
-	return s.finished(status, now) // a first sync, or new content, that needs no writes
+	// Nothing has to be written, but the status must still record a completed sync. This happens, for example, if
+	// the cluster already matches a new add-on or a new render.
+	return s.finished(status, now)
 }
 
 // nextOfApproval publishes that the plan is waiting for approval, and parks.
@@ -139,7 +144,9 @@ func nextOfApproval(s State, c wire.AddonClaim) Step {
 		message = fmt.Sprintf("%s; staying there until the source changes or someone syncs; %s", rolledBack(s.Stored.Rollback), message)
 	}
 	status := s.planned(c, wire.AddonOutOfSync, asRollback(p, message))
-	if s.requested(c) { // the request approved an earlier plan, so mark it as handled
+	if s.requested(c) {
+		// The pending sync request was for an earlier plan. Mark the request as handled, so that it cannot approve
+		// this plan once the status shows it.
 		status.AppliedSyncRequest = c.SyncRequest
 	}
 	return publishOr(s, status, Step{Kind: Park})

@@ -17,7 +17,8 @@ func nextOfFailure(s State, c wire.AddonClaim) Step {
 	if s.Work.Preview == nil || s.stage() < stageRunning || !remediates(c, s.Sync.Lifecycle) {
 		return s.parkUntilRetry(c)
 	}
-	// The decision is published first, so the rollback survives the loss of the workflow.
+	// Write the decision to the status before the rollback starts. If this workflow is terminated, the next one
+	// then continues the rollback.
 	rollback := wire.AddonRollback{Revision: c.LastHealthy, SourceHash: s.Sync.Hash, Automatic: true, Reason: s.Failure.Message}
 	status := s.status(c, wire.AddonSyncing, fmt.Sprintf("rolling back to revision %d: %s", rollback.Revision, rollback.Reason))
 	status.Sequence++

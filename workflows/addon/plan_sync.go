@@ -54,8 +54,8 @@ func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks 
 	return publishOr(*s, status, Step{Kind: Park})
 }
 
-// progressMessage describes what remains of a sync or uninstall: the next hook, if any, and rest, which
-// describes the changes to the objects.
+// progressMessage describes what remains of a sync or uninstall: the next hook, if any, and the changes to the
+// objects. The parameter rest is the text for those changes.
 func (s *State) progressMessage(hooks []wire.AddonHook, rest string) string {
 	text := rest
 	done := s.Sync.Pre + s.Sync.Post
@@ -119,8 +119,9 @@ func (s *State) apply(part string) Step {
 	return Step{Kind: Apply, Plan: s.Stored.Sets.Plan, Part: part, Approved: approved}
 }
 
-// nextHook returns the step that runs the next of one event's hooks, or cleans up after the last. done is the
-// number that have succeeded. It returns false if the event is finished.
+// nextHook returns the next step for the hooks of one event, such as pre-install. The step runs a hook or, after
+// the last hook, cleans up. The parameter done is the number of these hooks that have succeeded, including in
+// earlier reconciles. nextHook returns false once all have succeeded and the cleanup has run.
 func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	if len(hooks) == 0 {
 		return Step{}, false
@@ -132,7 +133,9 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	switch {
 	case done >= len(hooks) && s.Sync.Tidied == event:
 		return Step{}, false
-	case ran < len(hooks) && (done < len(hooks) || ran > 0): // a hook remains, unless an earlier reconcile finished them all
+	case ran < len(hooks) && (done < len(hooks) || ran > 0):
+		// Each reconcile goes through the hooks from the first, and the variable ran is the index of the next one.
+		// This case is skipped if an earlier reconcile finished every hook, because only the cleanup is left then.
 		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.hookRunID(event, ran)}
 		// A workload that has already succeeded, such as a Job, is not repeated: an empty Run skips it. Other
 		// hook objects, such as a ServiceAccount, are applied again. A later hook may need them, and the
@@ -200,7 +203,7 @@ func (s *State) historyEntry(outcome, message string, now time.Time) wire.AddonS
 	if p != nil {
 		end.Revision = p.Revision
 	}
-	if s.Sync != nil && (p == nil || s.Sync.Hash == p.Hash) { // ignore an abandoned sync of other content
+	if s.Sync != nil && (p == nil || s.Sync.Hash == p.Hash) { // if the hashes differ, s.Sync is an abandoned sync of an older render
 		end.PlanHash, end.Approver = s.Sync.PlanHash, s.Sync.Approver
 	}
 	return end

@@ -79,9 +79,9 @@ const maxRequestField = 253
 // maxPendingRequests limits the sync requests that wait to be written to the Addon.
 const maxPendingRequests = 10
 
-// queueSyncRequest queues a sync request. If the request has no plan hash, it gets the one that the status
-// shows now. By the time the request is written to the Addon, the status may show a plan that the requester has
-// not seen.
+// queueSyncRequest queues a sync request. A request without a plan hash gets the hash that the status shows at
+// this moment. Filling it in later would be unsafe: by the time the request is written to the Addon, the status
+// may show a plan that the requester has not seen.
 //
 // The request is silently dropped if a field is too long, the status has no plan for it, or the queue is full.
 func (r *run) queueSyncRequest(req wire.SyncInput) {

@@ -6,8 +6,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// stage is how far the sync of the previewed content has advanced. Stages are ordered. The gates are the checks
-// in nextOfPreview that a plan must pass before it is applied.
+// stage is how far the sync of the previewed content has advanced. Stages are ordered.
+//
+// The content is the rendered source. The plan is the list of changes that make the cluster match the content, so
+// the plan can change while the content stays the same. The gates are the checks in nextOfPreview that a plan must
+// pass before it is applied.
 type stage int
 
 const (
@@ -16,8 +19,8 @@ const (
 	// stageOutdated: a sync of this content began, but the plan has changed since. The new plan
 	// must pass the gates. Hooks that succeeded are not repeated.
 	stageOutdated
-	// stageUnpublished: the plan passed the gates, but the status does not list it and its
-	// inventory yet, so nothing may be written.
+	// stageUnpublished: the plan passed the gates, but the status does not record the plan and its inventory (the
+	// objects that may exist once it is applied) yet. Until then, no object may be written.
 	stageUnpublished
 	// stageRunning: an automatic sync is executing the previewed plan.
 	stageRunning
@@ -57,5 +60,6 @@ func covers(sets wire.AddonSets, p *wire.AddonPreview) bool {
 	return p.Writes == 0 && p.Rollback.Revision == 0 || sets.Plan == p.Plan && (p.Inventory == "" || sets.Inventory == p.Inventory)
 }
 
-// planHash identifies the previewed plan, or its content if there is nothing to write.
+// planHash returns the hash of the previewed plan. A plan with nothing to write has no hash, so the hash of the
+// rendered content is returned instead.
 func (s *State) planHash() string { return cmp.Or(s.Work.Preview.PlanHash, s.Work.Preview.Hash) }

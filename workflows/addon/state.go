@@ -35,15 +35,15 @@ type Input struct {
 }
 
 // State is carried from run to run. The essential parts are also in the Addon's status, so the workflow can be
-// terminated safely. That resets the retry backoff and ends the health poll.
+// terminated safely. Terminating it resets the retry backoff and stops the polling of the objects' health.
 type State struct {
 	Version int `json:"version"`
 	// Stored is the last status known to be on the Addon.
 	Stored wire.AddonStatus `json:"stored"`
 	// Sync is the progress of the current sync or uninstall.
 	Sync *wire.AddonSync `json:"sync,omitempty"`
-	// LostPlan is the digest of a plan whose apply failed with wire.FailureLost, for example because the plan
-	// is missing from the set store. The plan must be computed again.
+	// LostPlan is the digest of a plan whose apply failed with wire.FailureLost, for example because the plan is
+	// missing from the store that holds renders and plans (see wire.AddonSets). The plan must be computed again.
 	LostPlan string `json:"lostPlan,omitempty"`
 	// Work holds the results of the current reconcile.
 	Work Work `json:"work,omitzero"`
@@ -55,7 +55,8 @@ type State struct {
 	Retired bool `json:"retired,omitempty"`
 }
 
-// Work holds the results of one reconcile. A new claim discards all but Stopped, Ran and Ended.
+// Work holds the results of one reconcile. Each time the Addon is read again (a claim), State.merge clears every
+// field except Stopped, Ran and Ended.
 type Work struct {
 	Preview *wire.AddonPreview `json:"preview,omitempty"`
 	// Stopped counts the syncs of this reconcile that stopped because objects changed after the preview.
@@ -128,7 +129,7 @@ func (s *State) merge(c wire.AddonClaim) {
 		return
 	}
 	if !equal(c.Stored, s.Stored) { // the status was written by another workflow, or restored from a backup
-		newer := c.Stored.Sequence > s.Stored.Sequence // for example, after a workflow reset
+		newer := c.Stored.Sequence > s.Stored.Sequence // the Addon's status is ahead, for example after a workflow reset
 		c.Stored.Sequence = max(c.Stored.Sequence, s.Stored.Sequence)
 		s.Stored = c.Stored
 		if s.Sync == nil || newer {

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// settleTimeout is how long the workflow polls applied objects until they are healthy. After that, the sweep
-// checks them.
+// settleTimeout is how long the workflow polls applied objects until they are healthy. After that, the periodic
+// add-on sweep checks their health.
 const settleTimeout = time.Hour
 
 // sleep waits for a signal, the next retry, or a change in the health of the applied objects. It also returns
@@ -33,7 +33,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 			switch err := f.Get(ctx, &now); {
 			case err != nil && r.state.Failure == nil:
 				r.state.Settled = time.Time{} // stop polling; the sweep checks the health
-			case err != nil: // the next retry checks the health
+			case err != nil: // a retry of the sync is scheduled, and will check the health
 			default:
 				r.health = &now
 			}
@@ -121,9 +121,9 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 	return future.Get(ctx, out)
 }
 
-// claimOutdated reads the Addon again. It reports whether, since claim, the spec was edited, a rollback was
-// requested, or the Addon's deletion, uninstall, eject or suspension state changed. A change to the contents of
-// the source or of referenced values does not count.
+// claimOutdated reads the Addon again. It reports whether the Addon differs from the earlier snapshot in the
+// parameter claim: the spec was edited, a rollback was requested, or the deletion, uninstall, eject or suspension
+// state changed. A change to the contents of the source or of referenced values does not count.
 func (r *run) claimOutdated(ctx workflow.Context, claim wire.AddonClaim) bool {
 	var latest wire.AddonClaim
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "check "+r.addon.String()+" for changes"), wire.ActivityAddonClaim, r.addon).Get(ctx, &latest)

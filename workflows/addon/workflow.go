@@ -64,7 +64,8 @@ type run struct {
 	// dirty means that the Addon must be claimed (read) again before the next step. reclaimLater means the
 	// same, but only after the current steps have finished.
 	dirty, reclaimLater bool
-	// replanned is true once a sync in this run has scheduled another reconcile because of Work.Defined.
+	// replanned is true once this run has scheduled an extra reconcile because a sync may have changed the result
+	// of the preview, for example by changing CRDs (see Work.Defined). A run does that only once, to avoid a loop.
 	replanned bool
 	// superseded is true if an activity has failed with wire.FailureSuperseded or wire.FailureLost since the
 	// last published status.

@@ -17,8 +17,8 @@ import (
 // starts.
 const Version = 1
 
-// Workflow runs until the GitSync is deleted. Every run starts with a full sync, which covers
-// the signals that the previous run discarded when it continued as new.
+// Workflow runs until the GitSync is deleted. A run discards its unread signals when it continues as new. No
+// change is missed, because every run starts with a full sync.
 func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	changed := workflow.GetSignalChannel(ctx, wire.SignalChanged)
 	drain := func() {
@@ -35,7 +35,8 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	if changed.Len() == 0 {
 		state := report.Reason + ": " + report.Message
 		workflow.SetCurrentDetails(ctx, state)
-		// The poll is read-only, so it is safe to abandon. Its retries add no history events.
+		// The activity polls git for a change by being retried, which adds no history events. It only reads, so it
+		// is safe to abandon when a signal arrives first.
 		poll := workflow.ExecuteActivity(withSummary(ctx, "poll while "+state), wire.ActivityGitAwait, ref, report.PollAfter)
 		workflow.NewSelector(ctx).
 			AddFuture(poll, func(workflow.Future) {}).
@@ -48,11 +49,12 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	return workflow.NewContinueAsNewError(ctx, wire.WorkflowGitSync, ref)
 }
 
-// sync fetches and applies the branch. It returns a failed step as a report instead of an error, because the
-// poll that follows retries it.
+// sync fetches and applies the branch. If an activity fails with an application error, sync returns the failure in
+// the report instead of as an error. The workflow then stays alive and polls, and its next run retries the sync.
 func sync(ctx workflow.Context, ref wire.GitSyncRef) (report wire.GitSyncReport, err error) {
 	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
-		// The activity returns a wire.GitSyncResult, whose fields are a subset of wire.GitSyncReport's.
+		// A run that started before Version was introduced fetches and applies in one activity. That activity
+		// returns a wire.GitSyncResult, whose fields are a subset of wire.GitSyncReport's.
 		err = workflow.ExecuteActivity(withSummary(ctx, ""), wire.ActivityGitSync, ref).Get(ctx, &report)
 		return report, err
 	}

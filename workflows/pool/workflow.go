@@ -35,8 +35,8 @@ type Input struct {
 	Pool wire.PoolRef `json:"pool"`
 	// Idle makes the run wait for a signal before it reconciles.
 	Idle bool `json:"idle,omitempty"`
-	// Known is the wire.PoolPlan.State with which the previous run ended. If the run starts without a signal,
-	// it polls the pool's proxy list until that state changes or a step is due.
+	// Known is the pool's state (see wire.PoolPlan.State) at the end of the previous run. If Known is set and no
+	// signal is pending, the new run polls the pool's proxy list until the state changes or a step is due.
 	Known string `json:"known,omitempty"`
 }
 
@@ -100,8 +100,9 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 	return wire.PoolPlan{}, false
 }
 
-// plan runs the planning activity. The activity polls for finished drains and changed proxy lists by asking to
-// be retried, so waiting adds no history events. A signal cancels the poll, but lets a running attempt finish.
+// plan runs the planning activity. If r.request.Known is set, the activity may poll, for example for a finished
+// drain or a changed proxy list. It does so by returning a retryable error until there is something new, and
+// Temporal's retries add no history events. A signal cancels the poll, but lets a running attempt finish.
 func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
 	if drain(r.changed) {
 		r.request.Known = ""

@@ -13,8 +13,9 @@ import (
 // maxBanTries limits the replacements when the provider keeps reassigning a banned address.
 const maxBanTries = 3
 
-// Suspicion tracks a possible ban of the address. A lease signal raises it, and the API's count of ban reports
-// confirms it.
+// Suspicion tracks a possible ban of the address. It starts when the API sends a lease signal (see
+// recordLeaseSignal). The workflow then queries the API for the number of ban reports, which confirms or dismisses
+// the ban.
 type Suspicion struct {
 	// Until is when to stop querying the API; zero before the first query.
 	Until time.Time `json:"until,omitzero"`
@@ -49,7 +50,8 @@ func (s *State) bansPublished() bool {
 	return c != nil && (c.Reason == wire.ReasonBanned || c.Reason == wire.ReasonSameAddress)
 }
 
-// setBanLimit stores the claimed limit, and discards a count that was based on the previous claim.
+// setBanLimit stores the limit on ban reports that was just read from the Proxy. It discards any earlier count of
+// reports, because the limit or its time window may have changed since that count.
 func (s *State) setBanLimit(limit *wire.BanLimit) {
 	s.Bans = limit
 	switch {
@@ -72,8 +74,9 @@ func (s *State) recordBans(bans int) {
 	}
 }
 
-// ban is a banned address, as encoded in the replace annotation. The annotation and status.observedReplace
-// survive a terminated workflow, so a replacement that got the same address is still recognized as banned.
+// ban is a banned address, as encoded in the replace annotation. The value is stored on the Proxy, in the
+// annotation and in status.observedReplace. So even after the workflow was terminated, the next workflow notices
+// if the new instance got the banned address again.
 type ban struct {
 	// tries counts the replacements for this address, including the one that the annotation requests.
 	tries   int
@@ -127,7 +130,8 @@ func decideRunning(s State, want wire.Claim, cur *Record) decision {
 	return v
 }
 
-// exitAddress returns the best known value of the address from which targets see cur's requests.
+// exitAddress returns the address from which targets see cur's requests. It prefers the exit IP that a probe
+// found, then the exit IP that the provider reported, and then the instance's host.
 func (s *State) exitAddress(cur *Record) string {
 	if h := s.healthOf(cur.Incarnation); h != nil && h.ExitIP != "" {
 		return h.ExitIP
@@ -156,7 +160,9 @@ func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned
 		v.msg = s.message(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
-		v.msg.key = string(msgExternalBanned) // The message is published once per endpoint and then reused, so its key omits the arguments.
+		// Later reconciles reuse the published text (see the first case) and no longer have its arguments. Leave
+		// the arguments out of the key, or the message would seem to have changed and be published again.
+		v.msg.key = string(msgExternalBanned)
 	default:
 		v.step = Step{Kind: Count}
 	}

@@ -23,11 +23,13 @@ const (
 	prepareAttempt = 2 * time.Hour
 	// scheduleToStart is how long a call may wait for a worker that serves the provider.
 	scheduleToStart = 90 * time.Second
-	// The initial and maximum values of waitInterval, for Settle and for Vanish.
+	// The initial and maximum values of waitInterval for the two waiting steps. Settle waits for an instance to
+	// start, and Vanish waits for its deletion.
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
-	// firstAttempts limits the attempts of a call that is not Quiet (see Step.Quiet). The default backoff
-	// between them adds up to 31 seconds. Settle and Vanish poll by retrying, so they have no such limit.
+	// firstAttempts limits the attempts of a provider call before its failure is reported in the status. The
+	// default backoff between them adds up to 31 seconds. The limit does not apply once the failure is reported
+	// (see Step.Quiet), nor to Settle and Vanish, which poll by retrying.
 	firstAttempts = 6
 )
 
@@ -56,8 +58,8 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 			in.Patience = 0 // No deletion is in progress, so there is nothing to wait for.
 		}
 	}
-	// A Create or Delete takes effect even if it is cancelled, so a signal interrupts them only during a Quiet
-	// retry.
+	// A signal may interrupt the steps that can take long: Prepare, Settle, Vanish and a Quiet retry. A first
+	// Create or Delete is not interrupted, because it would take effect even if it were cancelled.
 	if s.Kind == Prepare || s.Kind == Settle || s.Kind == Vanish || s.Quiet && s.Kind != Disown {
 		wait, cancel := workflow.WithCancel(ctx)
 		future := workflow.ExecuteActivity(withCallOptions(wait, s), stepActivities[s.Kind], in)
@@ -163,8 +165,9 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.providerConfig
 	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
-		// Read the Proxy again before the entry is dropped as unused: if this run is the result of a reset, the
-		// original run may have sent a Create for it.
+		// After a failed Prepare, Next may drop the entry without calling the provider, because no Create was sent
+		// for it. But if the workflow was reset in Temporal, the original run may have sent one. Read the Proxy
+		// again first, which detects a reset.
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}
@@ -178,9 +181,12 @@ func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	return nil
 }
 
-// createEnded updates the entry's AttemptUntil after a Create has returned. If the Create took one attempt, and
-// the run was not reset since the claim, no other attempt of it can still be running. Otherwise one may be, and
-// its deadline is recorded.
+// createEnded runs after a Create has returned. It updates the entry's AttemptUntil, the time until which a Create
+// may still be running.
+//
+// If the result came from the first attempt, and the workflow has not been reset since it last read the Proxy,
+// this Create is certainly over. Otherwise another attempt may still be running, and createEnded records the
+// deadline of that attempt.
 func (r *run) createEnded(ctx workflow.Context, e wire.Entry, by wire.FailureDetail) {
 	if by.Attempt != 1 || by.Run != r.claimedBy {
 		r.boundLostAttempt(ctx, e)

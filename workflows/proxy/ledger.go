@@ -7,7 +7,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Record is a ledger entry together with the observed state of its instance.
+// Record is a ledger entry together with the observed state of its instance. The ledger lists every instance of
+// the Proxy that exists or may exist, and is published (written to the Proxy's status) as status.instances.
 type Record struct {
 	wire.Entry
 	// Fresh means that a Create is due. The entry is published, or is about to be.
@@ -32,8 +33,9 @@ type Record struct {
 	// time.
 	Prepared     bool   `json:"prepared,omitempty"`
 	PreparedWith string `json:"preparedWith,omitempty"`
-	// Unused means that no Create can have been sent and no resources were inherited, so the entry can be
-	// removed even if its place is unreachable or does not exist.
+	// Unused means that the provider holds nothing for this entry: no Create can have been sent, and the entry
+	// inherited no resources (see Vacant). It can be removed without calling the provider, even if its place (zone
+	// or host) is unreachable or does not exist.
 	Unused bool `json:"unused,omitempty"`
 	// Unresponsive means that the instance was deleted because of replacement.unhealthyAfter.
 	Unresponsive bool `json:"unresponsive,omitempty"`
@@ -42,15 +44,16 @@ type Record struct {
 	// Vacant means that the instance is gone, but resources such as its static address remain. The entry is
 	// retained until a replacement inherits them or a Delete purges them.
 	Vacant bool `json:"vacant,omitempty"`
-	// Tracked means that every Create of the instance was sent by this run or by the runs that it continues, so
-	// no unknown Create can be in progress.
+	// Tracked means that every Create of the instance was sent by this workflow, in this run or before a
+	// continue-as-new. No Create can then be in progress without the workflow knowing of it.
 	Tracked bool `json:"tracked,omitempty"`
 	// BootingSince is when the instance was first seen waiting for an address, or zero.
 	BootingSince time.Time `json:"bootingSince,omitzero"`
 }
 
 // mergeEntry adds an entry from the stored status to the ledger. A provider identifies an instance by place and
-// name, so if two entries share those, the newer incarnation wins.
+// name, so only one instance can exist for each such pair. If two entries share a place and name, the ledger
+// retains the newer entry, which has the higher Incarnation.
 func (s *State) mergeEntry(e wire.Entry) {
 	i := slices.IndexFunc(s.Ledger, func(r Record) bool {
 		return r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
@@ -76,8 +79,9 @@ func lostAttemptEnds(now time.Time) time.Time {
 	return now.Add(wire.CreateAttempt + wire.AttemptSlack + time.Second).Truncate(time.Second)
 }
 
-// observe records the provider's report. The hash on the instance overrides the ledger's, unless their hash
-// versions differ, which makes them incomparable.
+// observe records the provider's report. The spec hash that is stored on the instance replaces the hash in the
+// ledger. The exception is a hash with a different version prefix, because hashes of different versions cannot be
+// compared.
 func (r *Record) observe(i wire.Instance) {
 	r.Seen = i
 	if i.Hash != "" && (r.Hash == "" || hashVersion(i.Hash) == hashVersion(r.Hash)) {
@@ -119,8 +123,8 @@ func (s *State) find(e wire.Entry) *Record {
 	return nil
 }
 
-// drop removes e from the ledger. If the instance had stopped, vanished or become unresponsive, it counts
-// against the creation budget.
+// drop removes e from the ledger. If the instance had stopped, vanished or become unresponsive, it counts against
+// the creation budget, which delays new instances after too many losses (see maxRecreations).
 func (s *State) drop(e wire.Entry, now time.Time) {
 	if r := s.find(e); r != nil && !r.Vacant && (r.Unresponsive || r.Seen.State == wire.StateStopped || r.Seen.State == wire.StateGone) {
 		s.recordLoss(now)

@@ -87,9 +87,10 @@ var wording = map[messageID]string{
 	msgNeverHealthy:     "no new instance has passed a probe, so replacement has stopped; check the firewall between the worker and the proxy's port, and the instance's boot log; to try another instance, set the annotation " + wire.AnnotationReplace,
 }
 
-// message formats a message. The arguments are hashed into the key, so they must be the same on replay. Do not
-// pass the text of another message, which may be reworded, unless that text was read from the history or the
-// caller overrides the key.
+// message formats a message. The arguments are hashed into the key, so they must be the same on replay.
+//
+// Do not pass the text of another message as an argument, because rewording that message would change the key. It
+// is safe only if the text was read from the workflow history, or if the caller overrides the key.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
 	if s.planAtMost4() {

@@ -10,7 +10,8 @@ import (
 
 const (
 	// placeRetry is the delay before a place (a zone or host) that had no capacity is tried again. It limits a
-	// Proxy to 12 insert operations an hour there.
+	// Proxy to 12 insert operations an hour there. An insert operation is a cloud provider's asynchronous creation
+	// of an instance.
 	placeRetry = 5 * time.Minute
 	// prepareRetry is the delay before a place is tried again after Prepare failed there with a transient error.
 	// Other places are tried in the meantime.
@@ -27,10 +28,12 @@ type rejection struct {
 	RetryAt time.Time `json:"retryAt"`
 }
 
-// recordRejection handles a failed Prepare or Create that an activity retry cannot fix, because the next attempt
-// needs a new insert operation or another place. It records a rejection for decideRejected and returns true; for
-// any other failure it returns false. After a failed insert, it always increments InsertNumber and removes
-// FailureInsertPrefix from t.Type.
+// recordRejection examines a failed Prepare or Create. An activity retry cannot fix some failures, because the
+// next attempt needs another place or a new insert operation. For such a failure, recordRejection records a
+// rejection for decideRejected and returns true. For any other failure, it returns false.
+//
+// After a failed insert operation, recordRejection always increments InsertNumber and removes FailureInsertPrefix
+// from t.Type.
 func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	r := s.find(step.Entry)
 	delay := min(firstInsertRetry<<min(max(r.InsertNumber, 0), 6), placeRetry)
@@ -70,14 +73,15 @@ func (s *State) bestPlace(want wire.Claim) string {
 	})
 }
 
-// movable reports whether cur may be created elsewhere. An instance that exists,
-// such as a halted one, stays where it is.
+// movable reports whether cur may be created elsewhere. An instance that already exists cannot move, even if a
+// Create is due to restart it after a halt.
 func (s *State) movable(want wire.Claim, cur *Record) bool {
 	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }
 
-// decideRejected waits for the next retry, or gives up a place that is full or
-// unreachable. It returns false if the rejections do not prevent a Create now.
+// decideRejected handles an instance whose creation failed in its current place. It waits for the next retry, or
+// removes the entry so that another place is tried if this one is full or unreachable. It returns false if a
+// Create may go ahead now.
 func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decision, bool) {
 	last := s.rejectionAt(cur.Place)
 	if last.RetryAt.IsZero() || !cur.Fresh {
@@ -101,14 +105,16 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 	return v, true
 }
 
-// decideNew adds the next instance to the ledger, or waits if the creation budget is used up. vacant is the record
-// of a deleted instance, or nil. If it is set, the new instance is created in vacant.Place and inherits the
-// retained resources.
+// decideNew adds the next instance to the ledger (status.instances), or waits if too many instances were lost
+// recently (see maxRecreations). The parameter vacant is nil, or the record of a deleted instance that left
+// resources behind, such as a static address. If vacant is set, the new instance is created in the same place and
+// inherits those resources.
 func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision {
 	if until := s.budgetUntil(now); until.After(now) {
 		return decideBudget(s, until)
 	}
-	// The incarnation is the sequence number of the status that first publishes the entry, so it is unique.
+	// Incarnation distinguishes successive instances with the same name. It is the sequence number of the status
+	// that first lists the entry, so it is unique.
 	e := wire.Entry{Provider: want.Provider, Place: s.bestPlace(want), Name: want.InstanceName, Incarnation: s.Stored.Sequence + 1, Hash: want.Hash}
 	if vacant != nil {
 		e.Place = vacant.Place

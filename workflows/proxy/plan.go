@@ -14,14 +14,15 @@ const (
 	quietWindow  = 24 * time.Hour
 )
 
-// Next returns the next step for the Proxy, given the workflow's state and the claim. It is a pure function.
+// Next returns the next step for the Proxy, given the workflow's state and the claim (a snapshot of the Proxy's
+// desired state and status). It is a pure function.
 func Next(s State, want wire.Claim, now time.Time) Step {
 	if want.ClusterID != s.ClusterID {
 		return nextInWrongCluster(s, want, now)
 	}
 	if want.Gone {
 		// The finalizer was removed manually. The orphan sweep finds the remaining instances once this workflow
-		// has ended, and deletes them within its kill budget.
+		// has ended, and deletes them, subject to its limit on deletions.
 		return Step{Kind: End}
 	}
 	v := decide(s, want, now)
@@ -108,7 +109,9 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	switch {
 	case s.Trouble != nil:
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
-	case v.step.Kind == Delete && s.providerMissing(r, want): // only before Delete: if a Delete was accepted, some worker serves the provider
+	case v.step.Kind == Delete && s.providerMissing(r, want):
+		// Report a missing provider only while the Delete is still due. If a Delete was accepted, some worker does
+		// serve the provider.
 		v.reason = wire.ReasonUnavailable
 		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true
@@ -151,7 +154,8 @@ func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	return decideEndpoint(s, want, now)
 }
 
-// withAttemptDeadline returns e with a deadline that allows another Create.
+// withAttemptDeadline returns e with AttemptUntil, the time after which no Create may run, set far enough ahead
+// for one more Create and its retries.
 func withAttemptDeadline(e wire.Entry, quiet bool, now time.Time) wire.Entry {
 	e.AttemptUntil = now.Add(window(quiet) + wire.AttemptSlack).Truncate(time.Second)
 	return e

@@ -58,7 +58,8 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decisio
 	case cur.Deleting:
 		return retire(s, want, cur, now, why)
 	case hashVersion(cur.Hash) != hashVersion(want.Hash):
-		// The hashes are not comparable. Create will find the instance and adopt it.
+		// Spec hashes of different versions cannot be compared, so a mismatch does not mean that the spec changed.
+		// Give the entry the new hash and repeat the Create, which finds the existing instance and adopts it.
 		adopted := withAttemptDeadline(cur.Entry, s.Trouble != nil, now)
 		adopted.Hash = want.Hash
 		return decision{step: Step{Kind: Enter, Entry: adopted}}
@@ -122,7 +123,9 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	case wire.StateHalted:
 		return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 	case wire.StateGone:
-		if cur.AttemptUntil.After(now) { // A lost Create may still succeed. Repeating it with the same name yields the same instance.
+		if cur.AttemptUntil.After(now) {
+			// The instance was not found, but an earlier Create whose result never arrived may still succeed.
+			// Create again: the name is the same, so both calls yield the same instance.
 			return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 		}
 		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
@@ -141,7 +144,9 @@ func removalStep(s State, r *Record) Step {
 	if r.Unused {
 		return step(s, Forget, r)
 	}
-	if r.Fresh { // The pending Create is not running, so only lost attempts need to be waited for.
+	if r.Fresh {
+		// A Create is due but not running, so the removal need not wait for its deadline. Wait only for earlier
+		// attempts whose result never arrived (LostUntil).
 		unsent := *r
 		unsent.AttemptUntil = r.LostUntil
 		r = &unsent

@@ -22,8 +22,8 @@ type cause struct {
 	banned, unresponsive bool
 }
 
-// replacementCause reports whether cur must be replaced, and why. If due is false, why is still set, and
-// explains a deletion that may already be in progress.
+// replacementCause reports whether cur must be replaced, and why. The cause is set even if no replacement is due,
+// because the caller uses it to explain a deletion that is already in progress.
 func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (why cause, due bool) {
 	switch {
 	case cur.Hash != want.Hash:

@@ -16,10 +16,11 @@ type turn struct {
 	Granted  bool
 }
 
-// needsTurn reports whether replacing r must wait for the provider's maxUnavailable. An instance that cannot be
-// leased does not wait, so that the limit never blocks the fix for a failed rollout. The exception is an
-// instance that is replaced only for being unresponsive: it waits, because a network fault can make the whole
-// fleet unresponsive at once.
+// needsTurn reports whether replacing r must wait for the provider's maxUnavailable.
+//
+// A healthy instance waits. An instance that cannot be leased is replaced at once, so that the limit never blocks
+// the fix for a failed rollout. The exception is an instance whose only reason for replacement is that it is
+// unresponsive. It waits too, because a network fault can make the whole fleet unresponsive at once.
 func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	started := s.Stored.Phase == wire.PhaseDraining || s.Stored.Phase == wire.PhaseReplacing || s.Turn == turn{s.Stored.Sequence, true}
 	if s.planAtMost4() || !want.Rolling || started || !s.serving(r) {
@@ -68,10 +69,11 @@ func (s *State) trackDead(now time.Time) {
 	}
 }
 
-// unresponsive reports whether replacement.unhealthyAfter has expired for cur. Until a replacement has started,
-// it returns false while a Get is pending, because the Get may show that the instance's host is down. In that
-// case the instance is restarted when the host returns, and must not count against maxUnavailable in the
-// meantime.
+// unresponsive reports whether replacement.unhealthyAfter has expired for cur.
+//
+// It returns false while the instance's state still has to be read from the provider, unless the replacement has
+// already started. The provider may report that the instance's host is down. Such an instance is restarted when
+// the host returns, and must not count against maxUnavailable in the meantime.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
 	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing

@@ -53,9 +53,9 @@ func (in inbox) wait(ctx workflow.Context, r *run) {
 	in.add(selector, r).Select(ctx)
 }
 
-// add registers a handler for each signal with s. A health signal that cannot be decoded is dropped. The
-// handlers use ReceiveAsync, because after such a signal Receive would block until the next one and starve the
-// other channels.
+// add registers a handler for each signal with s. A health signal that cannot be decoded is dropped. The handlers
+// use ReceiveAsync instead of Receive. Receive would skip the undecodable signal and block until another arrives
+// on that channel, which would starve the other channels.
 func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	s.AddReceive(in.health, func(c workflow.ReceiveChannel, _ bool) {
 		var h wire.Health

@@ -15,9 +15,10 @@ const (
 	maxUnproven = 2
 )
 
-// replacementFutile reports whether a new instance would probably fail like the current one. That is the case
-// after maxUnproven instances have never passed a probe, or after one if no pool member with the same revision
-// is healthy. It returns false in the Replacing phase, so that a replacement that has started is finished.
+// replacementFutile reports whether a new instance would probably fail like the current one. That is the case once
+// maxUnproven instances in a row have never passed a probe. For a pool member, one such instance is enough if no
+// other member with the same revision is healthy. It returns false in the Replacing phase, so that a replacement
+// that has started is finished.
 func (s *State) replacementFutile(want wire.Claim) bool {
 	return s.planAtLeast6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }

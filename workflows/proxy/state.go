@@ -59,7 +59,8 @@ type State struct {
 	DeadSince time.Time `json:"deadSince,omitzero"`
 	// Unproven counts the consecutive instances that have not passed a probe.
 	Unproven int32 `json:"unproven,omitempty"`
-	// Turn is not carried between runs: requesting it again is idempotent.
+	// Turn records whether the provider's maxUnavailable allows this Proxy to replace its instance. It is not
+	// carried between runs, because the request can safely be repeated.
 	Turn turn `json:"-"`
 }
 
@@ -109,12 +110,13 @@ func (s *State) paused(want wire.Claim) bool {
 	return want.Paused && !want.Deleting
 }
 
-// merge updates the state from a claim. The ledger becomes the union of the workflow's entries and those in the
-// Proxy's status, so that no instance known to either is lost.
+// merge updates the state from a claim, a snapshot of the Proxy's desired state and status. The ledger becomes the
+// union of the workflow's entries and those in the Proxy's status, so that no instance known to either is lost.
 func (s *State) merge(c wire.Claim, now time.Time) {
 	s.ClusterID = cmp.Or(c.Origin, s.ClusterID, c.ClusterID)
-	// Ignore a claim from another cluster, unless the Proxy records the cluster that owns its instances
-	// (Origin). Such a Proxy is known to be this workflow's, so its ledger must be retained.
+	// Ignore a claim that was read from another cluster, for example through a wrong kubeconfig. The exception is
+	// a Proxy that records which cluster owns its instances (Origin), as a restored one does. That object is known
+	// to be this workflow's Proxy, so the instances in its status must be retained.
 	if c.Gone || c.ClusterID != s.ClusterID && c.Origin == "" {
 		return
 	}
@@ -134,7 +136,8 @@ func (s *State) merge(c wire.Claim, now time.Time) {
 	}
 }
 
-// confirmSent accepts stored as this workflow's own status if it matches the unconfirmed write in Sent.
+// confirmSent checks whether the status on the Proxy is the one in s.Sent, whose write was never confirmed. If so,
+// the write did succeed, and confirmSent records that status as this workflow's own.
 func (s *State) confirmSent(stored wire.ProxyStatus) {
 	if s.Sent != nil && s.Sent.Sequence == stored.Sequence && equal(*s.Sent, stored) {
 		s.Stored = *s.Sent
@@ -165,7 +168,8 @@ func (s *State) noteEdits(c wire.Claim) {
 	}
 }
 
-// takeOver adopts a status that neither this run nor the runs that it continues wrote.
+// takeOver adopts a status that this workflow has no record of writing, such as the status of a terminated
+// workflow or one restored from a backup.
 func (s *State) takeOver(c wire.Claim, now time.Time) {
 	stored := c.Stored
 	if p := condition(stored.Conditions, wire.ConditionProvisioned); s.Trouble == nil && p != nil && stored.Phase == wire.PhaseFailed && p.Reason == wire.ReasonPermanent {
@@ -222,7 +226,8 @@ func healthFrom(st wire.ProxyStatus) *wire.Health {
 	return h
 }
 
-// healthOf returns the probe result of an incarnation, or nil if there is none yet.
+// healthOf returns the probe result of the instance with the given incarnation number, or nil if there is none
+// yet. Incarnation 0 stands for an External proxy.
 func (s *State) healthOf(incarnation int64) *wire.Health {
 	if s.Health == nil || s.Health.Incarnation != incarnation {
 		return nil

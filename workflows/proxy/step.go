@@ -13,7 +13,8 @@ type StepKind string
 const (
 	// Park waits for a signal.
 	Park StepKind = "Park"
-	// Enter adds or renews a ledger entry in State. It runs no activity.
+	// Enter adds or renews an entry in State.Ledger, the list of instances that exist or may exist. It runs no
+	// activity.
 	Enter StepKind = "Enter"
 	// Forget removes an unused entry from the ledger without calling the provider.
 	Forget StepKind = "Forget"
@@ -57,23 +58,23 @@ type Step struct {
 	Entry wire.Entry
 	// Until is when Drain, Rest and (if set) Settle end at the latest.
 	Until time.Time
-	// Deadline means that the Proxy must be claimed again when Until is reached, because the next decision
-	// depends on the state of other Proxies.
+	// Deadline means that the Proxy must be read again when Until is reached. Whether its instance is then
+	// replaced depends on the current health of the other pool members (see wire.Claim.PoolUnproven).
 	Deadline bool
-	// Quiet marks the repetition of a step that failed or was denied, once the status reports that. The step
-	// then retries within one activity, which adds no history events and which a signal can interrupt.
+	// Quiet is set when a step is repeated after the status has reported its failure (for AwaitTurn, its denial).
+	// A Quiet step keeps retrying within one activity, so it adds no history events. A signal can interrupt it.
 	Quiet bool
 	// Value is the replace annotation that Condemn writes.
 	Value string
 	// Status is the status to publish.
 	Status wire.ProxyStatus
 
-	// Movable means that another place can be tried if this one has no capacity.
+	// Movable means that another place (zone or host) can be tried if this one has no capacity.
 	Movable bool
 	// Retain makes Delete keep resources such as a static address, because the instance will be recreated in
 	// the same place.
 	Retain bool
 	// Unresponsive means that the instance is deleted for being unresponsive, which counts against the creation
-	// budget.
+	// budget (see maxRecreations).
 	Unresponsive bool
 }

@@ -9,7 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// oldestVersion is the plan version of release 0.1.0. A run whose input has a lower version uses this one.
+// oldestVersion is the plan version (the version of the workflow logic; see Version) of release 0.1.0. A run whose
+// input has a lower version uses this one.
 const oldestVersion = 4
 
 func (s *State) planAtMost4() bool { return s.Version <= oldestVersion }

@@ -62,8 +62,8 @@ func (r *run) countBans(ctx workflow.Context) error {
 	return nil
 }
 
-// requestNewAddress records the ban in the replace annotation, where it survives this workflow. The next claim
-// treats it like any other replacement request.
+// requestNewAddress records the ban in the replace annotation, where it survives this workflow. The next reconcile
+// reads the annotation and treats it like any other replacement request.
 func (r *run) requestNewAddress(ctx workflow.Context, s Step) error {
 	in := wire.ReplaceInput{Proxy: r.proxy, Value: s.Value}
 	wait, cancel := workflow.WithCancel(ctx)

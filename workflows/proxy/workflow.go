@@ -61,8 +61,9 @@ type run struct {
 	dirty bool
 	// providerConfig is the hash of the provider's settings in the last claim.
 	providerConfig string
-	// claimedBy is the ID of the run that made the last claim. After a reset, it is the original run's ID until
-	// the next claim.
+	// claimedBy is the ID of the run that made the last claim. A Temporal reset starts a new run from the history
+	// of the original run, so claimedBy holds the original run's ID until the next claim. That is how a reset is
+	// detected.
 	claimedBy string
 	// superseded is true if an activity has failed with wire.FailureSuperseded since the last published status.
 	superseded bool

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the version of the workflow logic, and labels the recorded histories in the replay tests. Replay
-// matters although a run lasts only seconds, because one may be in progress during an upgrade.
+// Version is the version of the workflow logic, and labels the recorded histories in the replay tests. A run lasts
+// only seconds, but it may be in progress during an upgrade, so new code must still replay old histories.
 const Version = 1
 
 const (
