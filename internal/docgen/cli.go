@@ -20,7 +20,7 @@ func commandSection(cmd *cobra.Command) string {
 	if cmd.Long == "" {
 		page += prose(cmd.Short) + ".\n"
 	} else {
-		page += "```text\n" + strings.TrimSpace(cmd.Long) + "\n```\n" // laid out for a terminal
+		page += "```text\n" + strings.TrimSpace(cmd.Long) + "\n```\n" // a code block preserves the terminal layout
 	}
 	if cmd.Runnable() {
 		page += "\nUsage: " + code(cmd.UseLine()) + "\n"

@@ -15,7 +15,8 @@ import (
 
 type schema = apiextensions.JSONSchemaProps
 
-// crdPage documents the CRD in text, with one table per object in its schema.
+// crdPage takes the YAML of a CRD, and returns its kind and its reference page. The page has one table per object
+// in the schema.
 func crdPage(text []byte) (kind, page string, err error) {
 	var crd apiextensions.CustomResourceDefinition
 	if err := yaml.Unmarshal(text, &crd); err != nil {
@@ -119,7 +120,7 @@ func valueConstraints(s *schema) []string {
 	if s.Maximum != nil {
 		list = append(list, fmt.Sprintf("maximum %.0f", *s.Maximum))
 	}
-	if s.Pattern != "" && !s.XIntOrString { // the pattern of a quantity is unreadable
+	if s.Pattern != "" && !s.XIntOrString { // omit the unreadable pattern of a resource.Quantity
 		list = append(list, "matches "+code(s.Pattern))
 	}
 	return list

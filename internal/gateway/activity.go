@@ -29,8 +29,9 @@ const (
 	// finishedSHA256 and finishedSHA384 are the sizes of a TLS 1.3 Finished record.
 	finishedSHA256 = 53
 	finishedSHA384 = 69
-	// maxFinished12 is an upper bound on the size of a TLS 1.2 Finished record. A TLS 1.3 ServerHello is
-	// larger, so the size of the server's last handshake record tells the versions apart.
+	// maxFinished12 is an upper bound on the size of a TLS 1.2 Finished record. It tells the TLS versions apart.
+	// The server's last record of type handshake is its Finished message in TLS 1.2, and the larger ServerHello in
+	// TLS 1.3, which sends the rest of its handshake as applicationData.
 	maxFinished12 = 80
 	maxTicket     = 2 << 10
 	// maxSettings bounds the record with which an HTTP/2 server opens a connection.
@@ -60,15 +61,16 @@ type activity struct {
 	// has sent a request.
 	encrypted, requested bool
 	ticketsDone, greeted bool
-	// hello is true if the server's last handshake record is a ServerHello, as in TLS 1.3.
+	// hello is true if the server's latest record of type handshake is large enough to be a ServerHello. If
+	// applicationData follows such a record, the connection uses TLS 1.3 (see maxFinished12).
 	hello bool
 	// previousSize is the size of the server's previous encrypted handshake record or possible session ticket,
 	// or 0.
 	previousSize int
 }
 
-// Quiet implements slots.Tunnel. It subtracts three times the longest pause in the current response, so that a
-// slow stream does not look idle.
+// Quiet implements slots.Tunnel. It returns the time since the last write, minus three times the longest pause in
+// the current response, so that a slow stream does not look idle.
 func (a *activity) Quiet(now time.Time) (quiet time.Duration, sure bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -166,9 +168,9 @@ func (a *activity) handshake(kind byte, size int) {
 	}
 }
 
-// possibleTicket handles the first two small records after a TLS 1.3 handshake that included no session
-// tickets. Two records of the same size are taken to be OpenSSL's tickets. A single one may be a ticket or a
-// short response.
+// possibleTicket is called for the server's first two small records after a TLS 1.3 handshake that included no
+// session tickets. The first record may be a ticket or a short response. If the second has the same size, both are
+// taken to be tickets, because OpenSSL sends two.
 func (a *activity) possibleTicket(size int) {
 	switch a.ticketsDone = a.previousSize > 0; {
 	case !a.ticketsDone:

@@ -20,8 +20,8 @@ import (
 const (
 	// maxSearched is how many bytes of a decoded body the ban rules are matched against.
 	maxSearched = 64 << 10
-	// maxEncoded is how many bytes of an encoded body are read. It covers a whole Zstandard block, which cannot
-	// be decoded in part.
+	// maxEncoded is how many bytes of a compressed body are read. It leaves room for the largest Zstandard block,
+	// because an incomplete block cannot be decoded.
 	maxEncoded = 132 << 10
 	// maxWindow is the largest Zstandard window that RFC 9659 allows in HTTP.
 	maxWindow = 8 << 20

@@ -13,8 +13,8 @@ import (
 
 const (
 	established = "HTTP/1.1 200 Connection established\r\n"
-	// maxAlert is the size of the largest write in a TLS tunnel that is assumed to only close or ping the
-	// connection. A parked tunnel (see slots.Hold) may forward such a write without a slot.
+	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. A tunnel that
+	// gave up its slot while idle (see slots.Hold) may forward such a write without getting a new slot.
 	maxAlert = 39
 )
 
@@ -43,7 +43,8 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 	return false
 }
 
-// openTunnel tries one proxy after another. The caller must pass the slot of f.latest to relay.
+// openTunnel tries one proxy after another until one opens a tunnel to the target. On success, the caller must
+// pass the connection and f.latest.Slot to relay, which releases both.
 func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 	for f.attempts < maxAttempts {
 		a, err := f.next(ctx, false)
@@ -71,9 +72,9 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 	return nil, f.err
 }
 
-// relay sends reply to the client, and then copies bytes in both directions until the tunnel ends. It takes
-// ownership of s and conn. If evictable is true, the broker may park or close the tunnel while it is idle, to
-// free the slot for another request.
+// relay sends the client the given reply, and then copies bytes in both directions until the tunnel ends. It takes
+// ownership of s and conn. If evictable is true, the broker may take the slot away for another request while the
+// tunnel is idle. The tunnel is then either closed or left open without a slot (see slots.Hold).
 func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
 	p := f.peer
 	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}

@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// maxAttempts limits the attempts for one request. Each uses a different proxy, unless the proxy is rotating.
+// maxAttempts limits the attempts for one request. Each attempt uses a different proxy. The exception is a
+// rotating proxy, which has many exit addresses and may be tried again.
 const maxAttempts = 4
 
 // proxyError is a failure of a proxy, or of the proxy's connection to the target.
@@ -31,7 +32,8 @@ type attempt struct {
 	slots.Use
 	// detour is true if a session's request uses a proxy that the session is not bound to.
 	detour bool
-	// nextExit is true if the attempt uses the session's next exit address on a rotating proxy.
+	// nextExit is true if the attempt stays on the session's rotating proxy, but tries the exit address that
+	// follows the session's current one.
 	nextExit bool
 }
 
@@ -42,8 +44,7 @@ type failover struct {
 	attempts int
 	latest   attempt
 	tried    []string
-	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit makes it use the session's next
-	// exit address.
+	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit sets nextExit on that attempt.
 	sameProxy, tryExit bool
 	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
 	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
@@ -69,7 +70,7 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
 		a.Use, err = f.slots.Get(ctx, other)
 	}
-	// Another connection to a rotating proxy is as good as another proxy.
+	// If no other proxy is available, retry a rotating proxy: a new connection to it can get a new exit address.
 	if f.attempts == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
 		a = attempt{nextExit: f.tryExit}
 		a.Use, err = f.slots.Get(ctx, r)
@@ -90,8 +91,8 @@ func (f *failover) slotRequest() slots.Request {
 	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Client: f.peer}
 }
 
-// markTried makes further attempts avoid the attempt's proxy, although next may still reuse a rotating one.
-// cause is the reason to report if the session moves.
+// markTried excludes the attempt's proxy from further attempts, although f.next may still reuse a rotating proxy.
+// The parameter cause is the reason to give the client if the session moves to another proxy.
 func (f *failover) markTried(a attempt, cause string) {
 	f.tried, f.cause = append(f.tried, a.Proxy.UID), cause
 }
@@ -114,8 +115,8 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 	return true
 }
 
-// finalError returns the error for the client when no further attempt is possible. err is the error from next,
-// or nil if next did not fail.
+// finalError returns the error for the client when no further attempt is possible. The parameter err is the error
+// that f.next returned, or nil if that call did not fail.
 func (f *failover) finalError(err error) error {
 	switch {
 	case f.err == nil || errors.Is(err, context.Canceled):
@@ -126,9 +127,9 @@ func (f *failover) finalError(err error) error {
 	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
 }
 
-// recordSuccess records that an attempt reached the target. That shows that the earlier failures were not the
-// target's fault, so it blames f.suspects and reports f.forbidden as banned. If the attempt was a detour, it
-// moves the session to the new proxy.
+// recordSuccess records that an attempt reached the target, which shows that the earlier failures were not the
+// target's fault. The proxies in f.suspects become a last resort for this host, and those in f.forbidden are
+// reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
 func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	f.slots.Served(a.Slot, f.target.host, f.suspects)
 	for _, s := range f.forbidden {

@@ -19,9 +19,9 @@ import (
 const (
 	// maxReplay is the largest request body that is buffered for further attempts.
 	maxReplay = 64 << 10
-	// hedgeAfter is how long a repeatable request waits for a response before it also tries another proxy. A
-	// hung proxy and a slow target look the same, so the first attempt continues. The wait is capped at a third
-	// of IdleTimeout, and then doubled for each additional pending attempt.
+	// hedgeAfter is how long a repeatable request waits for a response before it also tries another proxy in
+	// parallel (hedging). The first attempt continues, because a hung proxy and a slow target look the same. The
+	// wait is capped at a third of IdleTimeout, and then doubled for each additional pending attempt.
 	hedgeAfter = 15 * time.Second
 	// pollSingle is how often a request with one pending attempt checks whether its client has disconnected. A
 	// request with several pending attempts waits up to pollHedged for each in turn.
@@ -35,12 +35,13 @@ var idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, h
 // exchange is one HTTP request, with all attempts to obtain its response.
 type exchange struct {
 	failover
-	// body is the buffered request body. A body that is chunked or larger than maxReplay is read from stream
-	// instead, and can be sent only once.
+	// body is the buffered request body. A body that is chunked or larger than maxReplay is not buffered. It is
+	// read from the stream field, and can be sent only once.
 	body    []byte
 	stream  *http1.Body
 	upgrade bool
-	// upload receives the result of sending stream. It is nil unless an upload is pending.
+	// upload receives the result of the goroutine that sends a streamed body. It is nil unless an upload is
+	// pending.
 	upload chan error
 	// lastProgress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
 	lastProgress atomic.Int64
@@ -49,7 +50,8 @@ type exchange struct {
 	needsAttempt bool
 	// pending holds the attempts that await a response.
 	pending []*response
-	// final is the response to pass on, and fallback the one to use if no attempt does better.
+	// final is the response to send to the client. fallback is an earlier error response, such as a 429, which is
+	// sent instead if no retry succeeds.
 	final, fallback *response
 }
 

@@ -47,7 +47,7 @@ type Options struct {
 	TLS *tls.Config
 	// Authority, if set, enables interception.
 	Authority *authority.Authority
-	// TargetRoots verifies targets. Nil uses the system's roots.
+	// TargetRoots holds the CAs that verify the targets' certificates. Nil uses the system's roots.
 	TargetRoots *x509.CertPool
 	// Networks holds the logins, by source address, for clients that send no credentials.
 	Networks Networks

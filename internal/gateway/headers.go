@@ -28,7 +28,7 @@ var droppedFields = func() (byLength [32][]string) {
 	return byLength
 }()
 
-// endToEnd reports whether a field of h is passed on.
+// endToEnd reports whether header field f of message h should be forwarded.
 func endToEnd(h *http1.Head, f http1.Field) bool {
 	if len(f.Name) < len(droppedFields) {
 		for _, name := range droppedFields[len(f.Name)] {
@@ -54,7 +54,8 @@ func appendFields(b []byte, h *http1.Head, skip ...string) []byte {
 	return b
 }
 
-// appendUpgrade appends the fields that switch protocols, which endToEnd drops.
+// appendUpgrade appends the Connection and Upgrade fields for a protocol switch. They must be added separately,
+// because endToEnd filters them out.
 func appendUpgrade(b []byte, h *http1.Head) []byte {
 	return http1.AppendField(append(b, "Connection: Upgrade\r\n"...), "Upgrade", h.Get("Upgrade"))
 }

@@ -20,8 +20,8 @@ func (p *peer) checkInterception(ctx context.Context) error {
 	return nil
 }
 
-// intercept sends reply to accept a tunnel, and then serves the HTTP requests inside the tunnel. An idle
-// intercepted tunnel holds no slot.
+// intercept accepts a tunnel by sending the client the given reply, and then serves the HTTP requests inside the
+// tunnel. Each request gets its own slot (a lease on a proxy), so an idle intercepted tunnel holds none.
 func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	if _, err := p.conn.Write(reply); err != nil {
 		return
@@ -41,9 +41,9 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	}
 }
 
-// certificate returns a certificate for the intercepted target. If the target is an IP address, the TLS server
-// name becomes its host: a client that resolves names itself, as SOCKS clients do, reveals the name only in the
-// handshake.
+// certificate returns a certificate for the intercepted target. If the target's host is an IP address, it is
+// replaced with the server name (SNI) from the TLS handshake. A client that resolves names itself, as SOCKS
+// clients do, reveals the name nowhere else.
 func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	t := p.intercepted
 	if name, err := hostname.Normalize(hello.ServerName); err == nil && name != "" && net.ParseIP(t.host) != nil {

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// A response that is set aside as the fallback is buffered if it fits in maxSetAside bytes and arrives
-	// within setAsideWait. Buffering frees its slot for other requests.
+	// While a request is retried, its error response is set aside in case no retry succeeds. The response is
+	// buffered if it fits in maxSetAside bytes and arrives within setAsideWait. Buffering frees its slot for other
+	// requests.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
 	// lastProxyCooldown replaces the default cooldown when the last available proxy gets a 429 without
@@ -57,7 +58,8 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {
-	if r.head.Status >= http.StatusInternalServerError { // a 5xx does not show that an earlier 403 was a ban
+	// An earlier 403 counts as a ban only if a retry succeeds. A 5xx is not a success, so forget those 403s.
+	if r.head.Status >= http.StatusInternalServerError {
 		x.forbidden = nil
 	}
 	x.final = r
@@ -78,7 +80,7 @@ func (x *exchange) handleRateLimit(ctx context.Context, r *response) {
 	x.handleRejection(ctx, r, client.Report{Result: client.RateLimited, RetryAfter: wait}, retry)
 }
 
-// handleRejection reports a ban or a rate limit to the API, and passes r and retry to setAside.
+// handleRejection reports a ban or a rate limit to the API, and then calls setAside, which may schedule a retry.
 func (x *exchange) handleRejection(ctx context.Context, r *response, report client.Report, retry bool) {
 	x.report(ctx, r.Slot, report)
 	x.markTried(r.attempt, client.MovedCooldown)
@@ -93,7 +95,9 @@ func (x *exchange) handleForbidden(r *response) {
 	x.sameProxy = r.Proxy.Rotating
 	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)
-	x.setAside(r, !r.nextExit) // stop after trying the next exit, because a report advances a session by only one exit
+	// Do not retry if this attempt already used the session's next exit address on a rotating proxy. A ban report
+	// advances the session by only one address, so the session could not move to a later one.
+	x.setAside(r, !r.nextExit)
 }
 
 // setAside schedules another attempt if retry is true and the request is repeatable. It stores r as the

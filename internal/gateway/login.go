@@ -84,8 +84,9 @@ func parseLogin(user, token string) (*login, error) {
 			return nil, errOptions
 		}
 	}
-	// Send a single pool as an exact match. That is the only way for the API to attribute demand to a pool that
-	// has no proxies, for its metrics and autoscaling.
+	// If the client names exactly one pool, send it to the API as an exact match. Otherwise the API could not
+	// attribute the demand to that pool while the pool has no proxies. Metrics and autoscaling rely on that
+	// demand.
 	if pools := terms.AnyOf["pool"]; len(pools) == 1 {
 		terms.Exact = map[string]string{"pool": pools[0]}
 		delete(terms.AnyOf, "pool")

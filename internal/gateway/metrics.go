@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/internal/gateway/slots"
 )
 
-// metrics take their pool and client labels from grants, never from a request, so clients
-// cannot create series.
+// metrics holds the gateway's Prometheus metrics. The pool and client labels come from the leases that the API
+// grants, never from a request, so clients cannot create arbitrary series.
 type metrics struct {
 	requests, bytes, failures, errors *prometheus.CounterVec
 	connections, waiting              prometheus.Gauge

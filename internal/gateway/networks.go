@@ -29,7 +29,8 @@ type networkEntry struct {
 	Options   string `json:"options"`
 }
 
-// LoadNetworks reads a clients file. A relative tokenFile is relative to that file.
+// LoadNetworks reads the file that --gateway-clients names. A relative tokenFile is resolved against that file's
+// directory.
 func LoadNetworks(path string) (Networks, error) {
 	data, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {

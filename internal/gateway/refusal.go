@@ -24,7 +24,7 @@ func invalidRequest(message string) *slots.Refusal {
 	return &slots.Refusal{Status: http.StatusBadRequest, Code: "invalid_request", Message: message}
 }
 
-// refusalOf classifies an error and counts it.
+// refusalOf returns the status and error code to send to the client for err, and counts the error in the metrics.
 func (g *Gateway) refusalOf(err error) *slots.Refusal {
 	reason, ok := errors.AsType[*slots.Refusal](err)
 	_, badCertificate := errors.AsType[upstream.CertificateError](err)
@@ -52,7 +52,8 @@ func (p *peer) refuse(err error, f *failover) bool {
 	}
 	reason, body := p.refusalOf(err), "fairlead gateway: "+err.Error()+"\n"
 	phrase := http.StatusText(reason.Status)
-	// Many clients show nothing but the status line of a failed CONNECT.
+	// Put the upstream proxy's status in the reason phrase, because many clients show only the status line of a
+	// failed CONNECT.
 	refused, _ := errors.AsType[*upstream.RefusedError](err)
 	if refused != nil {
 		phrase += " (proxy: " + strconv.Itoa(refused.Head.Status) + " " + refused.Head.Reason + ")"

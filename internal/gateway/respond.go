@@ -33,7 +33,9 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		r.received.Add(int64(n))
 	})
 	if err != nil && length == http1.UntilClose {
-		x.abort() // with other framings, the client notices the missing end
+		// This body ends when the connection closes, so reset the connection to show that it is truncated. With
+		// Content-Length or chunks, the client detects the truncation itself.
+		x.abort()
 	}
 	return err == nil && !closing
 }

@@ -18,16 +18,19 @@ import (
 // incomplete.
 const uploadGrace = 100 * time.Millisecond
 
-// response is an attempt with its connection, and what has arrived on it.
+// response holds the state of one attempt to send a request: the proxy, the connection to it, and as much of the
+// HTTP response as has arrived.
 type response struct {
 	attempt
 	usage
 	conn *upstream.Conn
 	head http1.Head
 	body http1.Body
-	// tunneled is true if the connection leads to the target, so the proxy cannot respond itself.
+	// tunneled is true if the connection is a CONNECT or SOCKS tunnel. Any response on it comes from the target,
+	// not from the proxy.
 	tunneled bool
-	// reused is true for a pooled connection until it has delivered a byte.
+	// reused is true if the connection came from the pool and no byte of the response has arrived yet. A failure
+	// in that state usually means that the other side closed the connection while it was idle.
 	reused   bool
 	poolable bool
 	finished bool
@@ -156,7 +159,7 @@ func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, er
 	}
 }
 
-// startUpload streams the request in the background, since the response may begin before it ends.
+// startUpload streams the request in the background, because the response may begin before the upload is complete.
 func (x *exchange) startUpload(r *response, head []byte) {
 	result, dst, tcp, sent := make(chan error, 1), r.conn.Conn, r.conn.TCP, x.metrics.of(r.Slot).sent
 	x.upload = result

@@ -26,7 +26,7 @@ type Finder struct {
 	StateDir string
 	// BinDir is the absolute path of the directory for compiled servers and node images.
 	BinDir string
-	// BinDirOnly disables every other source.
+	// BinDirOnly restricts Find to the servers that are already in BinDir.
 	BinDirOnly bool
 	// BuildScript, if set, compiles the programs named by its arguments into BinDir.
 	BuildScript string
@@ -179,8 +179,8 @@ func (f Finder) check(dir string) error {
 	return fmt.Errorf("%v not found in %s", missing, dir)
 }
 
-// link fills StateDir/bin with symlinks to the servers and kubectl in dir (or on PATH if dir is empty), and to
-// the node images. It returns the path of StateDir/bin.
+// link fills StateDir/bin with symlinks to the servers, kubectl and the node images, and returns its path. It
+// looks for the servers and kubectl in dir, or on PATH if dir is empty.
 func (f Finder) link(dir string) (string, error) {
 	// Remove the old links before looking for the servers. If the user has added StateDir/bin to PATH, the
 	// search would otherwise find the links themselves.

@@ -52,8 +52,8 @@ func (c *Conn) Body(h *Head) Body {
 // Complete reports whether the whole body has been read from the connection.
 func (b *Body) Complete() bool { return errors.Is(b.err, io.EOF) }
 
-// Peek returns up to limit bytes of the body without consuming them. It stops waiting for more data once within
-// has elapsed.
+// Peek returns up to limit bytes of the body without consuming them. It stops waiting for more data after the
+// given duration.
 func (b *Body) Peek(limit int, within time.Duration) []byte {
 	for deadline := time.Now().Add(within); b.err == nil && len(b.peeked) < limit; {
 		if _, err := b.conn.Await(time.Until(deadline)); errors.Is(err, os.ErrDeadlineExceeded) {
@@ -105,7 +105,8 @@ func (b *Body) read(p []byte) (n int) {
 	return n
 }
 
-// endChunk consumes the line end after a chunk, so that Await sees only new data.
+// endChunk consumes the CRLF after a chunk's data. If the CRLF stayed in the buffer, Conn.Await would mistake it
+// for more data.
 func (b *Body) endChunk() error {
 	b.inChunk = false
 	end, err := b.conn.reader.ReadSlice('\n')
@@ -153,8 +154,8 @@ func (b *Body) nextChunk() error {
 	return io.EOF
 }
 
-// Send writes a head and streams b after it, in chunks if chunked is true. It calls progress with
-// the size of each piece of the body. After an error, the message on dst is incomplete.
+// Send writes head (the start line and header fields) to dst and streams b after it, in chunks if chunked is true.
+// It calls progress with the size of each piece of the body. After an error, the message on dst is incomplete.
 func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)) error {
 	buffer, _ := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buffer)

@@ -19,11 +19,11 @@ type Conn struct {
 
 	reader *bufio.Reader
 	idle   time.Duration
-	// until replaces the idle timeout for reads while it is not zero.
+	// until is a fixed deadline for reads. If it is zero, reads use the idle timeout instead.
 	until time.Time
 }
 
-// NewConn wraps c. Each read or write on c fails if it takes longer than idle.
+// NewConn wraps c. The parameter idle is the timeout of each read and write.
 func NewConn(c net.Conn, idle time.Duration) *Conn {
 	conn := &Conn{Conn: c, idle: idle}
 	conn.reader, _ = readers.Get().(*bufio.Reader)
@@ -115,7 +115,8 @@ func (c *Conn) ReadRequest(h *Head) error {
 	return h.parseRequest(text)
 }
 
-// ReadResponse reads the head of a response to method into h, reusing its Fields.
+// ReadResponse reads the head of a response into h, reusing h.Fields. The parameter method is the request's
+// method.
 func (c *Conn) ReadResponse(h *Head, method string) error {
 	text, err := c.readLines(true)
 	if err != nil {

@@ -134,7 +134,8 @@ func (h *Head) Bodyless(method string) bool {
 		method == http.MethodConnect && h.Status < http.StatusMultipleChoices
 }
 
-// parseFields rejects an invalid name if strict is true, and otherwise drops its line.
+// parseFields appends the header lines in text to h.Fields. A line with an invalid name is an error if strict is
+// true, and is skipped otherwise.
 func (h *Head) parseFields(text string, strict bool) error {
 	for line, rest := cutLine(text); line != ""; line, rest = cutLine(rest) {
 		if last := len(h.Fields) - 1; last >= 0 && (line[0] == ' ' || line[0] == '\t') { // obsolete line folding

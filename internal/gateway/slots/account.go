@@ -15,9 +15,9 @@ const (
 	checkEvery = time.Second
 	// forgetAfter is how long an account without slots outlives its last request.
 	forgetAfter = 30 * time.Second
-	// maxOutage is how long a tunnel may continue while its slot cannot be renewed. The TTL applies instead if
-	// it is longer. Continuing past the TTL is possible because the API does not count its own downtime toward
-	// a lease's TTL.
+	// maxOutage is how long a tunnel may continue while its slot cannot be renewed. If Options.TTL is longer, it
+	// is the limit instead. A slot can still be valid after its TTL, because a lease does not age while the API is
+	// down.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
 )
@@ -27,8 +27,8 @@ type account struct {
 	token, name string
 	quota       int
 	slots       map[*Slot]struct{}
-	// ordering counts the orders (API calls that acquire a slot) in flight. queued counts, by host, those that
-	// are waiting at the API for capacity.
+	// ordering counts the orders (API calls that acquire a slot) in flight. The queued map counts, by target host,
+	// the orders that are waiting at the API for capacity.
 	ordering int
 	queued   map[string]int
 	// released lists the slots whose release the API has not confirmed.
@@ -45,8 +45,8 @@ func (b *Broker) Login(ctx context.Context, token string) error {
 	return err
 }
 
-// login returns the account of a token, waiting for the feed's first snapshot if necessary. It requires b.mu,
-// and unlocks it while it waits.
+// login returns the account of a token. If the API's feed has not yet delivered the list of proxies, login waits
+// for it. It requires b.mu, and unlocks it while it waits.
 func (b *Broker) login(ctx context.Context, token string) (*account, error) {
 	if a := b.accounts[token]; a != nil && b.fleet.known {
 		return a, nil

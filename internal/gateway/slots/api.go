@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/traffic"
 )
 
-// apiTimeout is longer than the time for which the API holds a long poll of the feed.
+// apiTimeout limits each API call. It must exceed the time for which the API holds a long poll open.
 const apiTimeout = 10 * time.Second
 
 // Refusal is an error that the gateway reports to its client.

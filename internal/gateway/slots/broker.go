@@ -5,8 +5,8 @@
 // locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
 // a request for a new slot.
 //
-// Two kinds of request always need their own order: a request that counts against a target's budget, and a
-// trial, which tests a proxy after a ban.
+// Two kinds of request never reuse a slot, and always need their own order. One is a request to a target that has
+// a budget (a rate limit that the API enforces). The other is a trial, which tests a proxy after a ban.
 package slots
 
 import (
@@ -50,8 +50,8 @@ type Options struct {
 type Broker struct {
 	options Options
 	api     *api
-	// ctx is the lifetime of the background tasks. tasks tracks them, and orders tracks the API calls that
-	// acquire slots.
+	// ctx is canceled to stop the background goroutines. Those that request a slot from the API are tracked in
+	// b.orders, and all others in b.tasks.
 	ctx           context.Context
 	tasks, orders sync.WaitGroup
 
@@ -66,7 +66,7 @@ type Broker struct {
 	waiters  []*waiter
 	// tunnels holds the slots that carry a tunnel.
 	tunnels map[*Slot]struct{}
-	// parked holds the tunnels without a slot, by proxy UID.
+	// parked holds the open tunnels that gave up their slot while idle (see Hold), by proxy UID.
 	parked map[string]map[*Hold]struct{}
 	// slotsToFree is how many slots the broker should release for the requests that are waiting at the API.
 	slotsToFree int
@@ -83,7 +83,8 @@ func New(o Options) (*Broker, error) {
 	}, err
 }
 
-// Start starts the broker's background tasks. stop releases every slot; call it after the last Put.
+// Start starts the broker's background tasks. The returned function stops them and releases every slot; call it
+// after the last Put.
 func (b *Broker) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.ctx = ctx
@@ -95,7 +96,9 @@ func (b *Broker) Start(ctx context.Context) (stop func()) {
 		b.stopping = true
 		b.mu.Unlock()
 		deadline := time.AfterFunc(2*time.Second, cancel)
-		b.orders.Wait() // canceling an order could lose its grant
+		// Let the orders in flight finish first. If an order is canceled after the API has granted its lease, the
+		// broker cannot release that lease.
+		b.orders.Wait()
 		deadline.Stop()
 		cancel()
 		b.tasks.Wait()

@@ -2,10 +2,13 @@ package slots
 
 import "time"
 
-// An idle tunnel cannot be distinguished from one that is pausing within a response. But the more tunnels
-// appear idle, the likelier it is that the quietest one really is. A tunnel may therefore be closed once it has
-// been silent for quietShare divided by the number of candidate tunnels whose last request was answered. That
-// time is clamped between minQuiet and maxQuiet, and then capped at half of Options.Wait.
+// The broker evicts an idle tunnel to free its slot for another request. It either closes the tunnel or parks it.
+// A parked tunnel stays open without a slot (see Hold).
+//
+// An idle tunnel cannot be distinguished from one that is pausing within a response. But the more tunnels appear
+// idle, the likelier it is that the quietest one really is. The silence required before closing a tunnel is
+// therefore quietShare / n, where n counts the candidate tunnels whose last request was answered. That time is
+// clamped between minQuiet and maxQuiet, and then capped at half of Options.Wait.
 const (
 	quietShare = 10 * time.Second
 	minQuiet   = 250 * time.Millisecond
@@ -20,8 +23,8 @@ const (
 
 // The methods below require b.mu.
 
-// freeForAPIWaiters releases idle slots and evicts idle tunnels on the proxies that requests are waiting for at
-// the API.
+// freeForAPIWaiters frees capacity for the requests that are queued at the API. On the proxies that those requests
+// are waiting for, it releases idle slots and evicts idle tunnels.
 func (b *Broker) freeForAPIWaiters(now time.Time) {
 	for _, p := range b.fleet.wanted {
 		for len(p.idle) > 0 {
@@ -71,7 +74,8 @@ func (b *Broker) evict(s *Slot, now time.Time) {
 }
 
 // evictionCandidate returns a matching slot whose tunnel has been silent long enough to be evicted, or nil. It
-// prefers the quietest tunnel that can be parked to the quietest one that must be closed.
+// picks the quietest tunnel that can be parked. If none qualifies, it picks the quietest tunnel that would have to
+// be closed.
 func (b *Broker) evictionCandidate(matches func(*Slot) bool, now time.Time) *Slot {
 	var best [2]struct { // the best candidate to close, and the best to park
 		slot  *Slot

@@ -12,7 +12,8 @@ import (
 // constantly.
 const minPoll = 5 * time.Millisecond
 
-// followFeed starts polling the feed if that is not already running, and returns b.synced. It requires b.mu.
+// followFeed starts polling the API's feed of proxy updates, unless polling is already running. The returned
+// channel is closed once the first snapshot has arrived. It requires b.mu.
 func (b *Broker) followFeed() <-chan struct{} {
 	if b.synced == nil {
 		b.synced = make(chan struct{})
@@ -93,9 +94,9 @@ func (b *Broker) update(state reservation.Proxy) {
 	b.closeTunnels(p)
 }
 
-// reject applies a target's rejection of one exit address of the rotating proxy p. It retires the session slots
-// that use this address for the target. After a ban, it also aborts the tunnels from this address to the
-// target.
+// reject handles a target that has banned or rate-limited one exit address of the rotating proxy p. It stops the
+// reuse of the session slots that reach the target from this address. After a ban, it also aborts the tunnels from
+// this address to the target.
 func (b *Broker) reject(p *proxy, r reservation.Rejection) {
 	for s := range p.slots {
 		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {
@@ -111,9 +112,9 @@ func (s *Slot) exit(session string) string {
 	return reservation.SessionID(s.ID, s.Client, session, s.Exit)
 }
 
-// markDoubtful stops the reuse of the slots on p. The next sweep renews those that are in use, to find out
-// whether they are still valid. The feed alone cannot show that a slot is lost, because a grant may be newer
-// than a feed update.
+// markDoubtful stops the reuse of the slots on p. Those in use are renewed at the next Broker.sweep, to find out
+// whether they are still valid. The feed alone cannot show that a slot is lost, because the API may have granted
+// the slot after it produced the feed update.
 func (b *Broker) markDoubtful(p *proxy) {
 	for s := range p.slots {
 		s.retired, s.doubtful = true, true

@@ -26,8 +26,8 @@ type fleet struct {
 	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
 	sorted []*proxy
 	rings  recent.Map[string, []*proxy]
-	// turns holds the proxy that each selector and host used last, for round-robin rotation. Hosts without an
-	// entry share the entry with an empty host.
+	// turns holds the proxy that was used last for each selector and host, for round-robin rotation. A host that
+	// has no entry yet uses the selector's shared entry, whose host is "".
 	turns recent.Map[turnKey, *proxy]
 	// avoided holds, for a proxy and a host, the time until which the proxy is used only as a last resort.
 	avoided recent.Map[avoidKey, time.Time]
@@ -46,15 +46,15 @@ type proxy struct {
 	slots map[*Slot]struct{}
 	// idle lists the slots that carry nothing, the most recently used one last.
 	idle []*Slot
-	// ordering counts the orders in flight that prefer this proxy.
+	// ordering counts the orders (API calls that acquire a slot) in flight that prefer this proxy.
 	ordering int
 	// wanted is true while requests wait for this proxy at the API.
 	wanted bool
 	// fullUntil is the time until which the proxy is assumed to be full, because other clients hold its
 	// remaining capacity.
 	fullUntil time.Time
-	// avoidUntil is the time until which the proxy is a last resort for all hosts. avoidHostsUntil is the
-	// latest time in this proxy's entries in fleet.avoided; after it, that map need not be consulted.
+	// Until avoidUntil, the proxy is a last resort for all hosts. avoidHostsUntil is when the last of this proxy's
+	// per-host entries in fleet.avoided expires. After that time, the map lookup can be skipped.
 	avoidUntil, avoidHostsUntil time.Time
 	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
 	strikes int
@@ -67,7 +67,7 @@ func newFleet() fleet {
 	}
 }
 
-// find returns the proxy with the UID of state, and creates it from state if it is new.
+// find returns the proxy whose UID is state.UID. If the proxy is unknown, find adds it.
 func (f *fleet) find(state reservation.Proxy) *proxy {
 	p := f.proxies[state.UID]
 	if p == nil {
@@ -109,8 +109,9 @@ func (f *fleet) setTargets(u reservation.Update) (missing []string) {
 	return slices.Collect(maps.Keys(absent))
 }
 
-// setWanted marks the proxies that requests are waiting for at the API. It returns a lower bound on the number
-// of those requests.
+// setWanted marks the proxies that requests are waiting for at the API. The parameter waiting counts those
+// requests by proxy UID. One request may be counted for several proxies, so setWanted returns the largest count,
+// which is a lower bound on the number of requests.
 func (f *fleet) setWanted(waiting map[string]int) (requests int) {
 	for _, p := range f.wanted {
 		p.wanted = false

@@ -11,10 +11,11 @@ import (
 )
 
 const (
-	// firstPoll is how long a request waits for one of the gateway's own slots before it queues
-	// at the API. Later polls come every retryPause.
+	// firstPoll is how long a request waits for one of the gateway's own slots to become free before it queues at
+	// the API. After that, the request checks again every retryPause.
 	firstPoll = 50 * time.Millisecond
-	// slowOrder is how long a request waits for the next proxy in its rotation before it accepts any slot.
+	// slowOrder is how long a request waits for the API to grant a slot on the next proxy in round-robin order.
+	// After that, the request accepts a slot on any suitable proxy.
 	slowOrder = 500 * time.Millisecond
 )
 
@@ -44,8 +45,8 @@ type Request struct {
 	Host string
 	// Exclude lists the UIDs of proxies that were tried. It cannot be combined with Session.
 	Exclude []string
-	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if an
-	// order was sent.
+	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if the
+	// broker requested a new slot from the API.
 	Hurry bool
 	// Client, if set, is polled for a disconnect while the request waits.
 	Client interface{ Gone() bool }
@@ -71,12 +72,12 @@ type waiter struct {
 	orderedAt time.Time
 	// polled is true once the request has waited for firstPoll.
 	polled bool
-	// refused is why the last order failed, and pausedUntil when the next one may start.
+	// refused is the error of the last order. pausedUntil is the earliest time for the next order.
 	refused     *Refusal
 	pausedUntil time.Time
 	evictAfter  time.Time
 
-	// done is closed once use or err is set. It is nil until the request has to wait.
+	// done is closed once the result (w.use or w.err) is set. It is nil until the request has to wait.
 	done     chan struct{}
 	finished bool
 	use      Use
@@ -202,8 +203,9 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	}
 }
 
-// acceptsAnySlot reports whether w accepts any suitable slot. It is false while w expects a prompt grant on the next
-// proxy in its rotation.
+// acceptsAnySlot reports whether w accepts any suitable slot. It is false for up to slowOrder while w has an order
+// in flight that the API should answer promptly. Taking another slot then would skip a proxy in the round-robin
+// rotation.
 func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }

@@ -15,7 +15,7 @@ type Tunnel interface {
 	// evicted, for example while it waits for a response. sure is true if its last request has evidently been
 	// answered.
 	Quiet(now time.Time) (quiet time.Duration, sure bool)
-	// Close ends an idle tunnel, and Abort one that may be in use.
+	// Close closes an idle tunnel normally. Abort resets a tunnel that may be in use.
 	Close()
 	Abort()
 }
@@ -59,7 +59,7 @@ func (h *Hold) Resume(ctx context.Context) error {
 	return err
 }
 
-// Release ends the claim, after the last Resume has returned.
+// Release ends the claim and frees the tunnel's slot, if any. Call it only after the last Resume has returned.
 func (h *Hold) Release() {
 	b := h.broker
 	b.mu.Lock()
@@ -119,8 +119,8 @@ func (h *Hold) close(abort bool) {
 	}
 }
 
-// closeTunnels closes the tunnels through p whose target has banned p, and the parked tunnels that could not
-// resume because p is unavailable or cooling down.
+// closeTunnels aborts the tunnels through p whose target has banned p. It also closes each parked tunnel that
+// would be unable to resume, because p is unavailable or is cooling down for the tunnel's target.
 func (b *Broker) closeTunnels(p *proxy) {
 	for s := range p.slots {
 		if s.hold != nil && p.Cooldowns[s.hold.request.Host] == reservation.Banned {

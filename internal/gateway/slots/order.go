@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// maxQueued bounds the orders of one token and host that wait at the API.
+// maxQueued limits how many orders (API calls that acquire a slot) may wait at the API for one token and host.
 const maxQueued = 32
 
 type orderState int
@@ -22,8 +22,8 @@ const (
 // order requests a slot for w in the background, preferably on p, which may be nil. If wait is true, the order
 // queues at the API for capacity; it is not sent if maxQueued such orders are already queued.
 //
-// The order is not canceled when w finishes, since its grant could be lost. The slot is then offered to other
-// requests.
+// The order continues even if w finishes first. Canceling it could leave a lease that the API has granted and the
+// broker does not know about. If w no longer needs the slot, it is offered to other requests.
 func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 	a := w.account
 	if b.stopping || wait && a.queued[w.Host] >= maxQueued {
@@ -88,7 +88,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	now := time.Now()
 	switch w.refused = r; {
 	case r.Code == codeBudget:
-		w.pausedUntil = now.Add(r.RetryAfter / 2) // the API rounds up to seconds
+		w.pausedUntil = now.Add(r.RetryAfter / 2) // retry early: the API rounds RetryAfter up to seconds
 	case r.Code != codeNoMatch || len(w.Exclude) > 0:
 		w.pausedUntil = now.Add(retryPause / 2)
 	case !waited:

@@ -8,9 +8,9 @@ import (
 	"example.com/fairlead/internal/pkg/selector"
 )
 
-// pick finds the next proxy in w's rotation that has an idle slot for w, and returns both. If mayOrder is true,
-// it also stops at a proxy on which a new slot can be ordered; s is then nil. usable reports whether any proxy
-// suits w, apart from its capacity.
+// pick goes through w's proxies in round-robin order, and returns the first one that has an idle slot for w, with
+// that slot. If mayOrder is true, it also stops at a proxy on which the API is likely to grant a new slot, and
+// returns that proxy with a nil slot. The result usable is true if any proxy suits w, apart from its capacity.
 func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *proxy, usable bool) {
 	if w.Session != "" || w.only != "" {
 		if p = b.boundProxy(w); p == nil {
@@ -31,7 +31,8 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 	return nil, nil, usable
 }
 
-// boundProxy returns the proxy of a session or a parked tunnel, or nil if it is unknown.
+// boundProxy returns the proxy that w is tied to, or nil if that proxy is unknown. A request is tied to a proxy if
+// it belongs to a session, or if it resumes a parked tunnel (see Hold).
 func (b *Broker) boundProxy(w *waiter) *proxy {
 	if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
 		return bound.proxy
@@ -39,8 +40,8 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 	return b.fleet.proxies[w.only]
 }
 
-// consider is like pick for the single proxy p. A full proxy that has an idle slot can still take an order,
-// because freeCapacity releases that slot first.
+// consider is like pick for the single proxy p. A new slot can be requested even on a full proxy if one of its
+// slots is idle, because freeCapacity releases the idle slot first.
 func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*Slot, *proxy, bool) {
 	if !b.suits(w, p, now) {
 		return nil, nil, false
@@ -77,7 +78,7 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.acceptsAnySlot(now)
 }
 
-// isOutOfProxies reports whether w's exclusions, or its restriction to one proxy, leave no proxy that could
+// isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could
 // serve it, even as a last resort.
 func (b *Broker) isOutOfProxies(w *waiter) bool {
 	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
@@ -87,8 +88,9 @@ func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
 	return w.allows(p) && !b.fleet.avoids(p, w.Host, now)
 }
 
-// mayReuse reports whether w may reuse a slot on p. It is false if the API must grant each request, because the
-// target has a budget or the proxy has a cooldown or a trial due.
+// mayReuse reports whether w may reuse a slot on p. It is false in the cases where the API must grant each
+// request: the target has a request budget, p is cooling down for the target, or p is due for a trial request
+// after a ban.
 func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
 	return !b.fleet.budgeted[w.Host] && p.Cooldowns[w.Host] == ""
 }

@@ -64,8 +64,9 @@ func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 	return true
 }
 
-// Served records that s served host after the suspects had failed to do so. The suspects' proxies then become a
-// last resort for that host. They are not reported to the API: withdrawing a proxy is left to the prober.
+// Served records that a request to host succeeded on slot s. The parameter suspects lists the slots on which the
+// same request failed earlier. Their proxies become a last resort for that host. They are not reported to the API:
+// withdrawing a proxy is left to the prober.
 func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -100,7 +101,8 @@ func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 	b.unbind(&binding{key: bindingKey{s.account, r.Selection.key, r.Session, r.Host}})
 }
 
-// unbind makes the next request of a session consult the API. bound may be nil.
+// unbind forgets which proxy a session is bound to, so that its next request consults the API. It does nothing if
+// the argument is nil.
 func (b *Broker) unbind(bound *binding) {
 	if bound != nil {
 		b.mu.Lock()

@@ -18,10 +18,11 @@ const (
 	briefAge = time.Second
 	// contendedAge replaces maxAge while requests wait for the proxy at the API.
 	contendedAge = 250 * time.Millisecond
-	// quotaUses is how many times a token at its quota may use one slot. Such a token can rotate to another
-	// proxy only by releasing a slot.
+	// quotaUses is how many times a token at its quota may use one slot. Such a token cannot get another slot
+	// until it releases one, so the limit makes it rotate between proxies.
 	quotaUses = 4
-	// maxOffers bounds the waiters that are considered for a free slot. The others poll.
+	// maxOffers limits how many waiting requests are checked when a slot becomes free. Requests further back in
+	// the queue find free slots by polling.
 	maxOffers = 128
 )
 
@@ -53,7 +54,8 @@ type bindingKey struct {
 	selector, session, host string
 }
 
-// binding caches the proxy and exit that the API chose for a bindingKey.
+// binding caches the API's choice of proxy for a bindingKey. For a rotating proxy, it also caches the sequence
+// number of the exit address.
 type binding struct {
 	key   bindingKey
 	proxy *proxy
@@ -69,7 +71,8 @@ func (b *Broker) Put(s *Slot) {
 
 // The methods below require b.mu.
 
-// adopt turns a grant for w into a busy slot. ordered is when the order was sent; the TTL is counted from then.
+// adopt turns a lease that the API granted for w into a busy slot. The parameter ordered is when the lease was
+// requested; the TTL is counted from then.
 func (b *Broker) adopt(w *waiter, g reservation.Grant, ordered time.Time) *Slot {
 	a, p := w.account, b.fleet.find(g.Proxy)
 	s := &Slot{

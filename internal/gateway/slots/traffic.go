@@ -15,7 +15,7 @@ const (
 	trafficEvery = 2 * time.Second
 	// batchSamples keeps a batch below the API's limit of 2 MiB.
 	batchSamples = 1500
-	// lastBatchTimeout bounds the delay of a shutdown.
+	// lastBatchTimeout limits how long a shutdown waits for the remaining statistics to be sent.
 	lastBatchTimeout = 2 * time.Second
 )
 
@@ -24,8 +24,8 @@ type batch struct {
 	samples []traffic.Sample
 }
 
-// sendTraffic sends the meter's sums until the broker stops. During an outage it retries the same
-// batches, while further traffic accumulates in the meter.
+// sendTraffic periodically sends the statistics from Options.Traffic to the API, until the broker stops. During an
+// API outage it retries the same batches, while further traffic accumulates in Options.Traffic.
 func (b *Broker) sendTraffic() {
 	var unsent []batch
 	for sleep(b.ctx, trafficEvery) {
