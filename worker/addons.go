@@ -53,9 +53,10 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	return map[string]sdkworker.Worker{wire.QueueAddons: w, waiting: waits}
 }
 
-// addonWorkerOptions returns worker options under which every heartbeat is sent. By default the SDK throttles
-// heartbeats to 80% of the heartbeat timeout, which delays cancellation. The cost is low: an idle add-on sends
-// no heartbeats, and a busy one runs one such activity, or two if it heals during a preview.
+// addonWorkerOptions returns worker options under which every heartbeat is sent. An activity learns of its
+// cancellation only from a heartbeat response, and by default the SDK holds heartbeats back for 80% of the
+// heartbeat timeout. Sending all of them costs little. An idle add-on sends none, and a busy one runs one
+// heartbeating activity at a time, or two if it heals during a preview.
 func addonWorkerOptions(o Options, name string) sdkworker.Options {
 	options := workerOptions(o, name)
 	options.MaxHeartbeatThrottleInterval = addon.PulseEvery

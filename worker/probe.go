@@ -226,9 +226,10 @@ func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 	}
 }
 
-// syncOverrides passes probe results to the API without Temporal. It writes the result to an annotation on each
-// Proxy whose status contradicts it, and removes the annotation once the status agrees. It also stores the
-// results of bulk members (see writeVerdicts). A failed write is retried with the next list of Proxies.
+// syncOverrides passes probe results to Fairlead's HTTP API without going through Temporal. If a Proxy's status
+// contradicts its latest result, syncOverrides writes the result to an annotation, which overrides the status. It
+// removes the annotation once the status agrees. It also stores the results of Proxies from long proxy lists (see
+// writeVerdicts). A failed write is retried with the next list of Proxies.
 func (p *prober) syncOverrides(ctx context.Context) {
 	for {
 		select {
@@ -261,7 +262,7 @@ func (p *prober) override(item probedProxy) (want *probestate.Result, changed bo
 	_, annotated := item.proxy.Annotations[probestate.AnnotationResult]
 	inEffect := item.target.Published.Overridden
 	t, ok := p.engine.Latest(*item.target)
-	if !ok { // not probed yet, so keep a result that the previous leader wrote
+	if !ok { // not probed by this replica yet, so keep a result that the previously elected replica wrote
 		return nil, annotated && !inEffect
 	}
 	r := probestate.Result{

@@ -43,7 +43,8 @@ type WakeOptions struct {
 }
 
 // WakeMoved signals the Proxies that are affected by changes to the providers file, until ctx is canceled. It
-// runs in the worker, so that it sees the same file as the claim activity.
+// runs in the worker, so that it sees the same file as the activity with which a signalled workflow reads its
+// Proxy (wire.ActivityClaim).
 func WakeMoved(ctx context.Context, o WakeOptions) {
 	if o.After == nil {
 		o.After = time.After
@@ -134,9 +135,10 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bo
 	case missing:
 		return false
 	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota:
-		// Retry a rejected Proxy if its provider's settings have changed. A change made before this worker
-		// started shows only as a withdrawn place. Check for that only in the first scan, because a place may
-		// also be missing temporarily.
+		// Retry a rejected Proxy if its provider's settings have changed. The hashes do not reveal a change made
+		// before this worker started. The only sign of such a change is that the provider no longer offers the
+		// instance's place. Check for that only in the first scan, because a place may also be missing
+		// temporarily.
 		edited := pass.configs[p.Spec.Provider] != pass.previous[p.Spec.Provider]
 		return edited || pass.first && placeWithdrawn(ctx, prov, p)
 	}

@@ -47,12 +47,12 @@ func (p *prober) writeVerdicts(ctx context.Context, listed []probedProxy) error 
 	return errors.Join(errs...)
 }
 
-// verdicts returns the latest results of members, and whether any of them differs from the stored result. A
-// stored result that is no longer needed does not count as a change, so it does not cause a write.
+// verdicts returns the latest probe results of the given members, and whether any of them differs from its stored
+// result. Stored results of other Proxies are ignored, so a leftover entry does not cause a write.
 func (p *prober) verdicts(members []probedProxy, stored probestate.Verdicts) (latest probestate.Verdicts, changed bool) {
 	latest = probestate.Verdicts{}
 	for _, m := range members {
-		verdict := stored.Of(m.proxy) // until the first probe, keep the previous leader's result
+		verdict := stored.Of(m.proxy) // keep the previously elected replica's result until this replica has probed
 		switch t, ok := p.engine.Latest(*m.target); {
 		case ok && t.Healthy:
 			verdict = probestate.Passed

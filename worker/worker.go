@@ -146,8 +146,9 @@ func workerOptions(o Options, name string) sdkworker.Options {
 		Interceptors:      []interceptor.WorkerInterceptor{conn.Failures(classify)},
 		// The default of 1 s fails workflow tasks when the process is short of CPU.
 		DeadlockDetectionTimeout: 5 * time.Second,
-		// During and after a burst, the default pollers can all move to the sticky queue, and new workflows
-		// then wait for up to a minute. Autoscaling pollers always cover the normal queue.
+		// During and after a burst, the SDK's default pollers can all move to the sticky queue, which only has
+		// tasks of workflows that this worker has cached. New workflows then wait on the normal queue for up to a
+		// minute. Autoscaling pollers always poll the normal queue too.
 		WorkflowTaskPollerBehavior: sdkworker.NewPollerBehaviorAutoscaling(sdkworker.PollerBehaviorAutoscalingOptions{
 			InitialNumberOfPollers: 2, MaximumNumberOfPollers: 4,
 		}),

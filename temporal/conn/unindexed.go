@@ -48,7 +48,8 @@ func (a *attributes) intercept(ctx context.Context, method string, request, repl
 	if _, err := a.ensure(nested, time.Second); err != nil {
 		return err
 	}
-	// The SDK retries Unavailable errors, which gives the server time to refresh its namespace cache.
+	// The server rejected a search attribute, possibly because its namespace cache is stale. Return Unavailable,
+	// which the SDK retries, to give the server time to refresh that cache.
 	return status.Error(codes.Unavailable, failure.Message())
 }
 
@@ -83,8 +84,8 @@ func markUnindexed(memo *commonpb.Memo) *commonpb.Memo {
 	return &commonpb.Memo{Fields: fields}
 }
 
-// skipUpserts drops the search attribute updates of workflows marked with memoUnindexed.
-// The server would fail their workflow tasks indefinitely.
+// skipUpserts drops the search attribute updates of workflows marked with memoUnindexed. Such an update would name
+// an unregistered attribute, so the server would fail the workflow task on every retry.
 type skipUpserts struct{ interceptor.InterceptorBase }
 
 func (*skipUpserts) InterceptWorkflow(ctx workflow.Context, next interceptor.WorkflowInboundInterceptor) interceptor.WorkflowInboundInterceptor {

@@ -23,7 +23,8 @@ func prepareNamespace(ctx context.Context, db sqlplugin.DB, name string, o optio
 	if err == nil && len(rows) == 1 {
 		return updateNamespace(ctx, db, rows[0], o.SearchAttributes)
 	}
-	// The plugin returns an untyped error for a missing row, so rely on the insert to report a broken database.
+	// The SQLite plugin's error for a missing row is untyped, so it looks like any other error. Assume that the
+	// namespace is missing. If the database is broken instead, the insert reports that.
 	return createNamespace(ctx, db, name, o)
 }
 
@@ -71,9 +72,9 @@ func updateNamespace(ctx context.Context, db sqlplugin.DB, row sqlplugin.Namespa
 	return err
 }
 
-// addAliases assigns an unused column of the right type to each attribute in want that has none. It returns a
-// copy of have with these additions, and whether there were any. Both have and the copy map a column to an
-// attribute name.
+// addAliases assigns a database column to each search attribute in want that has none. Temporal stores custom
+// search attributes in a fixed set of typed columns, and an alias maps a column to an attribute name. addAliases
+// returns a copy of the existing aliases (the parameter have) with the new ones added, and whether it added any.
 func addAliases(have map[string]string, want map[string]enumspb.IndexedValueType) (map[string]string, bool, error) {
 	columns := sadefs.GetDBIndexSearchAttributes(nil).CustomSearchAttributes
 	aliases := maps.Clone(have)

@@ -56,7 +56,8 @@ func tuned() map[string]any {
 		// The default of 10 list requests per second is meant for a shared cluster.
 		"frontend.namespaceRPS.visibility": 1000,
 	}
-	// The default is 20 polls per second and shard. With one shard, that delays every task by up to 50 ms.
+	// By default, each shard polls each of these internal queues at most 20 times a second. This server has only
+	// one shard, so that limit would delay every task by up to 50 ms.
 	for _, queue := range []string{"transfer", "timer", "visibility", "outbound"} {
 		values["history."+queue+"ProcessorMaxPollRPS"] = 2000
 	}

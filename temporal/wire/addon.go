@@ -6,8 +6,9 @@ import "time"
 // the others, and can run separately.
 const QueueAddons = "fairlead-addons"
 
-// WaitsOf returns the name of the task queue that accompanies queue. Activities that mostly wait run there, so
-// that they do not occupy the worker slots of the other activities. ActivityAddonHeal also runs there.
+// WaitsOf returns the name of a second task queue that is paired with the given one. Activities that mostly wait
+// run on the second queue, so that they do not occupy the worker slots of the other activities. ActivityAddonHeal
+// also runs there.
 func WaitsOf(queue string) string { return queue + "-waits" }
 
 // Workflow types of add-ons.
@@ -18,7 +19,8 @@ const (
 	WorkflowAddonSweep = "AddonSweep"
 )
 
-// SweepAddonsID is the Schedule ID of WorkflowAddonSweep. No provider may use this name.
+// SweepAddonsID is the Schedule ID of WorkflowAddonSweep. No provider may be named "addons", because its sweep
+// would get the same ID.
 const SweepAddonsID = SweepPrefix + "addons"
 
 // AddonID returns the workflow ID of an Addon.
@@ -220,8 +222,8 @@ const (
 	LifecycleUpgrade  = "upgrade"
 	LifecycleDelete   = "delete"
 	LifecycleRollback = "rollback"
-	// LifecyclePrune only deletes objects that an earlier sync retained until its rollout had finished. The
-	// approval of that sync covers the deletion.
+	// LifecyclePrune is a sync that only deletes objects. An earlier sync postponed their deletion until its
+	// rollout had finished. The approval of that earlier sync covers the deletion.
 	LifecyclePrune = "prune"
 )
 

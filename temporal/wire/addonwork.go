@@ -5,8 +5,8 @@ import "time"
 // AddonPreviewInput is the input of ActivityAddonPreview.
 type AddonPreviewInput struct {
 	Addon AddonRef `json:"addon"`
-	// Generation is the Addon's generation in the claim. If the Addon has changed since, the preview fails with
-	// FailureSuperseded.
+	// Generation is the Addon's generation when the workflow read it (see AddonClaim). If the Addon has changed
+	// since, the preview fails with FailureSuperseded.
 	Generation int64 `json:"generation"`
 }
 
@@ -19,11 +19,12 @@ type AddonPreview struct {
 	Hash string `json:"hash"`
 	// ReleaseRevision is the Helm revision of the render; zero for a folder of manifests.
 	ReleaseRevision int32 `json:"releaseRevision,omitempty"`
-	// Render and Plan are digests in the set store. Plan is empty if there is nothing to do.
+	// Render and Plan are the digests under which the rendered objects and the plan are stored (see AddonSets).
+	// Plan is empty if there is nothing to do.
 	Render string `json:"render"`
 	Plan   string `json:"plan,omitempty"`
-	// Inventory is the digest of the objects that may exist once the sync starts. It is set if there is
-	// something to do, or if the inventory in the status is not exact.
+	// Inventory is the digest of the list of objects that may exist once the sync starts. It is set if there is
+	// something to do, or if that list differs from the add-on's previous inventory.
 	Inventory string      `json:"inventory,omitempty"`
 	PlanHash  string      `json:"planHash,omitempty"`
 	Counts    AddonCounts `json:"counts"`
@@ -40,7 +41,7 @@ type AddonPreview struct {
 	Mass string `json:"mass,omitempty"`
 	// Risk is any other reason why the plan needs approval.
 	Risk string `json:"risk,omitempty"`
-	// Waits names a dependency that has not applied the same commit yet.
+	// Waits names a dependency that must apply the latest commit before this add-on does, and has not yet.
 	Waits string `json:"waits,omitempty"`
 	// Rollback is set if the plan restores a stored release instead of the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
@@ -67,8 +68,8 @@ type AddonHook struct {
 	Kind  string `json:"kind"`
 	// Name is the object's name, truncated to 63 bytes.
 	Name string `json:"name"`
-	// Works is true if the hook runs to completion, which means that it is a Job or a Pod. Such a hook is not
-	// repeated once it has succeeded.
+	// Works is true if the hook is a Job or a Pod, the kinds that run to completion. Such a hook is not repeated
+	// once it has succeeded.
 	Works bool `json:"works,omitempty"`
 }
 
@@ -119,7 +120,8 @@ const (
 // AddonApplyInput is the input of ActivityAddonApply.
 type AddonApplyInput struct {
 	Addon AddonRef `json:"addon"`
-	// Plan is a digest in the set store, and Part selects the part to apply.
+	// Plan is the digest of the stored plan (see AddonSets). Part is one of the Part constants, and selects the
+	// objects to apply.
 	Plan string `json:"plan"`
 	Part string `json:"part"`
 	// Approved allows the plan to replace objects.
@@ -132,12 +134,13 @@ type AddonApplied struct {
 	Moved string `json:"moved,omitempty"`
 	// Failed describes the changes that failed, if any.
 	Failed string `json:"failed,omitempty"`
-	// Inventory is the digest of the exact inventory. It is empty unless the whole plan was applied.
+	// Inventory is the digest of the list of objects that the add-on has after the apply. It is empty unless the
+	// whole plan was applied.
 	Inventory string `json:"inventory,omitempty"`
 	Written   int    `json:"written,omitempty"`
 	Deleted   int    `json:"deleted,omitempty"`
-	// Replan is set if the apply found a warning that the plan lacks, or skipped a failed object. A new preview
-	// then reports it.
+	// Replan requests a new preview, so that the status reports a problem. It is set if the apply found a warning
+	// that the plan lacks, or skipped an object because of an error.
 	Replan bool `json:"replan,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
 	// may still use them.
@@ -247,7 +250,7 @@ const MaxDrifted = 50
 const AllObjects = "*"
 
 // AddonDrift is the input of ActivityAddonHeal. It is also an optional payload of SignalChanged, where Addon is
-// left empty. A run of plan version 2 ignores the payload and reconciles in full.
+// left empty. A run that follows version 2 of the workflow logic ignores the payload and reconciles in full.
 type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".

@@ -2,8 +2,8 @@ package wire
 
 import "time"
 
-// BansPrefix is the prefix of a replace annotation value that requests a new instance because the address was
-// banned.
+// BansPrefix marks a replacement that was requested because the proxy's address was banned. The value of the
+// Proxy's replace annotation then starts with this prefix.
 const BansPrefix = "bans/"
 
 // BanLimit triggers an address change after Count ban reports within Window.

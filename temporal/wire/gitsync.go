@@ -37,7 +37,7 @@ type GitSyncResult struct {
 	PollAfter time.Duration `json:"pollAfter,omitempty"`
 }
 
-// Activities of a GitSync from plan version 1 on. Both return a GitSyncReport.
+// Activities of a GitSync since version 1 of its workflow logic. Both return a GitSyncReport.
 const (
 	ActivityGitFetch = "FetchDefinitions"
 	ActivityGitApply = "ApplyDefinitions"

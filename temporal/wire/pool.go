@@ -33,7 +33,7 @@ type PoolResult struct {
 	Gone bool `json:"gone,omitempty"`
 }
 
-// Activities of a pool from plan version 1 on.
+// Activities of a pool since version 1 of its workflow logic.
 const (
 	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan.
 	ActivityPlanPool = "PlanPool"
@@ -75,8 +75,8 @@ type PoolPlan struct {
 	Poll bool `json:"poll,omitempty"`
 }
 
-// State summarizes the pool's condition. A poll for a plan ends when State changes, even if there are no steps,
-// so that the history records the change.
+// State summarizes the pool's condition. ActivityPlanPool stops polling when this summary changes, even if there
+// are no steps, so that the workflow history records the change.
 func (p PoolPlan) State() string {
 	state := p.Reason
 	if p.InProgress {

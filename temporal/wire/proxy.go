@@ -16,8 +16,8 @@ type ProxyRef struct {
 
 func (r ProxyRef) String() string { return r.Namespace + "/" + r.Name }
 
-// Claim is a snapshot of a Proxy's desired state and status, and of the ID of the cluster that holds it, as
-// read by ActivityClaim.
+// Claim is the snapshot that ActivityClaim reads: a Proxy's desired state, its status, and the ID of the cluster
+// that holds the Proxy.
 type Claim struct {
 	// Gone means that no object with this UID exists.
 	Gone      bool   `json:"gone,omitempty"`
@@ -27,7 +27,8 @@ type Claim struct {
 	// Unserved lists the providers that are in the ledger (status.instances) but not in the providers file. It
 	// is set only during a deletion.
 	Unserved []string `json:"unserved,omitempty"`
-	// Run is the ID of the workflow run that read the claim. It changes after a reset.
+	// Run is the ID of the workflow run that read the claim. The workflow detects a Temporal workflow reset by a
+	// change of this ID.
 	Run string `json:"run,omitempty"`
 
 	Generation  int64  `json:"generation,omitempty"`
@@ -62,7 +63,7 @@ type Claim struct {
 	// PoolUnproven means that the Proxy is a pool member that has not passed a probe, and that no member with
 	// the same pool revision is healthy either.
 	PoolUnproven bool `json:"poolUnproven,omitempty"`
-	// Prepare and Rolling are true if the worker serves ActivityPrepare and ActivityTurn respectively. Workers
+	// Prepare is true if the worker serves ActivityPrepare, and Rolling is true if it serves ActivityTurn. Workers
 	// of release 0.1.0, which may still run during an upgrade, serve neither.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
@@ -128,9 +129,10 @@ type ProxyStatus struct {
 	InstanceUID string `json:"instanceUID,omitempty"`
 	// Unproven counts the consecutive instances that have not passed a probe.
 	Unproven int32 `json:"unproven,omitempty"`
-	// MessageHash is a HashMessage digest of the Provisioned condition's message. It is empty if there is no
-	// message, or if the message is passed on verbatim. If it is set, the workflow compares it instead of the
-	// message text, so that rewording a message does not break replay.
+	// MessageHash identifies the Provisioned condition's message independently of its wording (see HashMessage).
+	// If it is set, the workflow compares hashes instead of message texts, so that rewording a message does not
+	// break replay. It is empty if there is no message, or if the workflow did not compose the message but passed
+	// it on verbatim.
 	MessageHash string `json:"messageHash,omitempty"`
 }
 
@@ -218,13 +220,14 @@ type InstanceInput struct {
 	Proxy     ProxyRef `json:"proxy"`
 	ClusterID string   `json:"clusterID"`
 	Entry     Entry    `json:"entry"`
-	// Quiet means that the status already reports a failure of this call. The activity is then retried for up
-	// to a day. A waiting activity returns at its first attempt that does not fail, so that the workflow can
-	// clear the failure.
+	// Quiet means that this call repeats one that failed, and that the status already reports the failure. The
+	// activity is then retried for up to a day. A polling activity (ActivitySettle or ActivityVanished) returns at
+	// its first attempt that does not fail, so that the workflow can clear the failure from the status.
 	Quiet bool `json:"quiet,omitempty"`
-	// Patience is how long a waiting activity runs before it may return early. ActivityVanished then returns
-	// even if the instance still exists. ActivitySettle then returns if the instance's message differs from
-	// Told, the last message that the workflow saw. Zero disables the early return of ActivitySettle.
+	// Patience is how long a polling activity runs before it may return early. After that long, ActivityVanished
+	// returns even if the instance still exists, and ActivitySettle returns if the instance's message has changed.
+	// The field Told holds the last message that the workflow saw. A Patience of zero disables the early return of
+	// ActivitySettle.
 	Patience time.Duration `json:"patience,omitempty"`
 	Told     string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.

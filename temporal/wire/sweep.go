@@ -4,7 +4,8 @@ package wire
 const (
 	// SweepPrefix begins the ID of every Schedule that the starter manages.
 	SweepPrefix = "sweep/"
-	// SweepObjectsID is the Schedule ID of WorkflowObjectSweep. No provider may use this name.
+	// SweepObjectsID is the Schedule ID of WorkflowObjectSweep. No provider may be named "objects", because its
+	// sweep would get the same ID.
 	SweepObjectsID = SweepPrefix + "objects"
 )
 
@@ -16,8 +17,8 @@ type SweepInput struct {
 	Provider string `json:"provider"`
 }
 
-// Suspect is a possible orphan: an instance for which no Proxy was found. UID is the Proxy UID recorded on the
-// instance.
+// Suspect is a possible orphan: an instance for which no Proxy was found. It is confirmed as an orphan if the next
+// complete sweep suspects it too. UID is the Proxy UID recorded on the instance.
 type Suspect struct {
 	Place       string `json:"place,omitempty"`
 	Name        string `json:"name"`

@@ -40,7 +40,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if err != nil {
 		return r.publishFailed(ctx, err)
 	}
-	r.inbox.drainSyncs(r) // A pending request without a plan hash refers to the previous status, so queue it before Stored changes.
+	// A sync request without a plan hash approves the plan in r.state.Stored. Queue the pending requests before
+	// Stored changes, so that they do not approve a plan that the requester has not seen.
+	r.inbox.drainSyncs(r)
 	r.state.Stored, r.state.Sync, r.superseded = s.Status, cloneSync(s.Status.Sync), false
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil
 	if s.Done {
@@ -78,8 +80,9 @@ func (r *run) complete(ctx workflow.Context) {
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
-	// Preview again if the sync changed CRDs or found new warnings (see Work.Defined). Do so only once per run,
-	// to avoid a loop with another writer that keeps reverting a CRD. The sweep detects that case.
+	// Preview again if the sync changed CRDs or found new warnings (see Work.Defined). Do so only once per run, to
+	// avoid a loop with another writer that keeps reverting a CRD. The periodic add-on sweep detects any
+	// difference that remains.
 	if defined && !r.replanned {
 		r.replanned, r.reclaimLater = true, true
 	}

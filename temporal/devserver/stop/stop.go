@@ -14,9 +14,9 @@ var signals = make(chan os.Signal, 1)
 
 func init() { signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM) }
 
-// Context returns a context that is canceled by the first signal, even one that has already arrived. Later
-// signals are ignored, because a terminal sends Ctrl-C to both parent and child, and the parent then sends its
-// own.
+// Context returns a context that is canceled by the first signal, even one that has already arrived. Later signals
+// are ignored, because one Ctrl-C can produce two: the terminal signals this process and its parent, and the
+// parent then signals this process too.
 func Context() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
