@@ -60,6 +60,6 @@ func covers(sets wire.AddonSets, p *wire.AddonPreview) bool {
 	return p.Writes == 0 && p.Rollback.Revision == 0 || sets.Plan == p.Plan && (p.Inventory == "" || sets.Inventory == p.Inventory)
 }
 
-// planHash returns the hash of the previewed plan. A plan with nothing to write has no hash, so the hash of the
+// planHash returns the hash of the previewed plan. A plan with nothing to do has no hash, so the hash of the
 // rendered content is returned instead.
 func (s *State) planHash() string { return cmp.Or(s.Work.Preview.PlanHash, s.Work.Preview.Hash) }
