@@ -9,7 +9,6 @@ import (
 	"go.temporal.io/sdk/temporal"
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
@@ -37,7 +36,7 @@ const (
 // must be installed.
 func AddPools(mgr manager.Manager, s *Signaller) error {
 	w := &poolWatch{signaller: s, watch: &watch[*crawl.ProxyPool]{kind: poolKind(s), reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}}
-	c, err := controller.NewTyped("proxypool", mgr, controller.TypedOptions[key]{Reconciler: w, MaxConcurrentReconciles: workers})
+	c, err := newController(mgr, w.kind, w)
 	if err != nil {
 		return fmt.Errorf("watch ProxyPools: %w", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 )
 
@@ -27,12 +28,7 @@ const workers = 16
 // and by any additional sources that the caller passes.
 func addWatch[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[key]) error {
 	w := &watch[O]{kind: k, reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}
-	c, err := controller.NewTyped(strings.ToLower(k.name), mgr, controller.TypedOptions[key]{
-		Reconciler:              w,
-		MaxConcurrentReconciles: cmp.Or(k.workers, workers),
-		// The default backoff grows to 16 minutes, which would prolong a Temporal outage.
-		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[key](50*time.Millisecond, 15*time.Second),
-	})
+	c, err := newController(mgr, k, w)
 	if err != nil {
 		return fmt.Errorf("set up the watch on objects of kind %s: %w", k.name, err)
 	}
@@ -44,6 +40,16 @@ func addWatch[O object](mgr manager.Manager, k kind[O], others ...source.TypedSo
 		}
 	}
 	return nil
+}
+
+// newController registers a controller that runs r for objects of kind k.
+func newController[O object](mgr manager.Manager, k kind[O], r reconcile.TypedReconciler[key]) (controller.TypedController[key], error) {
+	return controller.NewTyped(strings.ToLower(k.name), mgr, controller.TypedOptions[key]{
+		Reconciler:              r,
+		MaxConcurrentReconciles: cmp.Or(k.workers, workers),
+		// The default backoff grows to 16 minutes, which would prolong a Temporal outage.
+		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[key](50*time.Millisecond, 15*time.Second),
+	})
 }
 
 // events enqueues objects by name and UID, so that a deleted object and a new object with the same name are
