@@ -149,7 +149,11 @@ func decidePaused(s State, want wire.Claim) decision {
 
 func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	if r := s.otherRecord(nil); r != nil {
-		return retire(s, want, r, now, cause{msg: s.message(msgExternal, r.Name)})
+		v := retire(s, want, r, now, cause{msg: s.message(msgExternal, r.Name)})
+		if s.planAtLeast6() {
+			return withProviderError(s, v)
+		}
+		return v
 	}
 	return decideEndpoint(s, want, now)
 }

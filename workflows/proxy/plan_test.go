@@ -80,6 +80,7 @@ func TestNext(t *testing.T) {
 		{name: "another cluster with the same object is reported", in: newProxyWorld().withInstance(wire.StateRunning).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" }), want: Publish, phase: wire.PhaseWaiting, reason: wire.ReasonWrongCluster},
 		{name: "an External proxy is published with its endpoint", in: external(), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonExternal},
 		{name: "an External proxy is parked", in: external().published(), want: Park},
+		{name: "a proxy that became External reports a failing Delete", in: external().withInstance(wire.StateRunning).published().with(trouble(wire.FailureTransient)), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonTransient},
 		{name: "a proxy that became External loses its instance", in: external().withInstance(wire.StateRunning).published(), want: Delete},
 	}
 	for _, tt := range tests {
