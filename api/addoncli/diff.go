@@ -40,7 +40,8 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		}
 		refreshErr := refresh(ctx, api, before)
 		err = c.printPlan(ctx, api, cmd, args[0], o == cli.JSON)
-		// A token without the operator scope cannot refresh, but may read the last result.
+		// Warn if the refresh failed and a plan was printed anyway. Also warn, with or without a plan, if the token
+		// lacks the operator scope: such a token cannot refresh, so the command shows the last reconcile's result.
 		if err == nil && refreshErr != nil || errors.Is(refreshErr, client.ErrForbidden) {
 			cmd.PrintErrln("warning: this comparison may be out of date: " + sanitize(refreshErr.Error()))
 		}

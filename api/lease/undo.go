@@ -14,8 +14,8 @@ func (e *Engine) Undo(_ context.Context, req Request, g Grant) error {
 	return e.finish()
 }
 
-// undoCanceled reverts the grant of a canceled request. It returns cause, or the error of the commit if that
-// fails.
+// undoCanceled reverts the grant of a canceled request, and returns the cancellation error passed as `cause`. If
+// writing the reversal to the journal fails, it returns the journal's error instead.
 func (e *Engine) undoCanceled(w *waiter, cause error) error {
 	now, err := e.begin()
 	if err != nil {

@@ -107,7 +107,8 @@ func (r *run) checkEnd(ctx context.Context, ref wire.ProxyRef) error {
 	return err
 }
 
-// endedByItself returns the run ID and status of a workflow that has ended, unless the script ended it.
+// endedByItself returns the run ID and status of a workflow that has ended. It returns empty strings if the
+// workflow has not ended, or if the chaos test's own script terminated or canceled it (see actor.disturb).
 func (r *run) endedByItself(ctx context.Context, ref wire.ProxyRef) (runID, how string, err error) {
 	desc, err := r.temporal.DescribeWorkflow(ctx, wire.ProxyID(ref), "")
 	var notFound *serviceerror.NotFound

@@ -33,7 +33,7 @@ type PoolResult struct {
 	Gone bool `json:"gone,omitempty"`
 }
 
-// Activities of a pool since version 1 of its workflow logic.
+// Activities of the pool workflow. Runs that predate version 1 of its logic call ActivityReconcilePool instead.
 const (
 	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan.
 	ActivityPlanPool = "PlanPool"

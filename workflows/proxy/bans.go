@@ -74,9 +74,10 @@ func (s *State) recordBans(bans int) {
 	}
 }
 
-// ban is a banned address, as encoded in the replace annotation. The value is stored on the Proxy, in the
-// annotation and in status.observedReplace. So even after the workflow was terminated, the next workflow notices
-// if the new instance got the banned address again.
+// ban describes a banned address. To replace a banned instance, the workflow encodes a ban as the value of the
+// Proxy's replace annotation, which requests a new instance. That value is also copied to status.observedReplace.
+// It therefore outlives a terminated workflow, and the next workflow still notices if the new instance got the
+// banned address again.
 type ban struct {
 	// tries counts the replacements for this address, including the one that the annotation requests.
 	tries   int
@@ -160,8 +161,9 @@ func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned
 		v.msg = s.message(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
-		// Later reconciles reuse the published text (see the first case) and no longer have its arguments. Leave
-		// the arguments out of the key, or the message would seem to have changed and be published again.
+		// A message's key decides whether the message has changed, and is normally a hash of its ID and arguments.
+		// Use the ID alone here, to match the first case, where later reconciles have only the published text and
+		// not the arguments. With different keys, the same message would be published again.
 		v.msg.key = string(msgExternalBanned)
 	default:
 		v.step = Step{Kind: Count}

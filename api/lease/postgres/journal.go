@@ -98,7 +98,8 @@ func (j *Journal) releaseRow() error {
 	return err
 }
 
-// keepRenewing renews the leader lease while there are no commits.
+// keepRenewing renews the leader lease periodically. Every commit also renews the lease, so keepRenewing sends a
+// renewal only after a whole interval without a commit.
 func (j *Journal) keepRenewing(ctx context.Context) {
 	for {
 		j.mu.Lock()
