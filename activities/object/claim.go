@@ -44,8 +44,9 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	storedUID := p.Status.InstanceUID
 	restored := a.restore(ctx, p, id)
 	if spared, err := a.spareInstance(ctx, p, restored); spared || err != nil {
-		// Gone ends the workflow, but only if the Proxy belongs to this cluster. Report this cluster as the
-		// Origin, or the workflow of another cluster's Proxy would keep waiting with the reason WrongCluster.
+		// The workflow must end now. It ignores claim.Gone if it believes that the Proxy belongs to another cluster,
+		// as it does for a restored copy, and would keep waiting with the reason WrongCluster. Setting claim.Origin
+		// makes it treat the Proxy as this cluster's.
 		claim.Gone, claim.Origin = true, id
 		return claim, err
 	}
@@ -82,7 +83,8 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	return claim, err
 }
 
-// unknownProviders returns the providers in ledger that are not configured.
+// unknownProviders returns the providers that the Proxy's recorded instances use but that are not configured.
+// `ledger` holds those instances, from status.instances.
 func (a *Activities) unknownProviders(ledger []wire.Entry) []string {
 	var names []string
 	for _, e := range ledger {

@@ -138,7 +138,9 @@ func (l *loader) linkKeys() {
 			if loaded := e.leases[r.id]; loaded != nil {
 				k.records[i] = loaded
 			} else if r.ended == nil {
-				r.ended = ErrUnknown // the lease was released
+				// r is the idempotency key's copy of the lease, and still shows it as active. The lease's own record
+				// is missing from the journal, which means that the lease was released.
+				r.ended = ErrUnknown
 			}
 		}
 		e.client(k.client).addKey(k)

@@ -23,7 +23,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 	if err := r.handleReplace(ctx); err != nil {
 		return err
 	}
-	if in.State != nil { // show the details while the run is idle
+	if in.State != nil { // show the Proxy's status in the Temporal UI while the run is idle
 		r.setDetails(ctx, Step{Kind: Park})
 	}
 	for {
@@ -67,8 +67,9 @@ type run struct {
 	claimedBy string
 	// superseded is true if an activity has failed with wire.FailureSuperseded since the last published status.
 	superseded bool
-	// upgradable is true if the run started idle, with an input version of at least oldestVersion, and has not
-	// reconciled yet.
+	// upgradable is true if the run may still switch to the newest version of the workflow logic (see run.upgrade).
+	// That is allowed only before the run's first reconcile, and only if the run started idle with an input version
+	// of at least oldestVersion.
 	upgradable bool
 }
 
@@ -228,8 +229,9 @@ func (r *run) release(ctx workflow.Context) error {
 	return r.reclaim(ctx, err)
 }
 
-// reclaim schedules a new claim if err is not nil. It handles any failed activity on the Proxy object, and a
-// superseded provider call. It returns an error only if the workflow is cancelled.
+// reclaim makes the run read the Proxy again (a new claim) if err is not nil. err is the result of an activity that
+// reads or writes the Proxy object, or of a provider call that failed because it was based on outdated state
+// (wire.FailureSuperseded). reclaim returns an error only if the workflow is cancelled.
 func (r *run) reclaim(ctx workflow.Context, err error) error {
 	if err == nil {
 		return nil

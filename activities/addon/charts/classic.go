@@ -65,7 +65,9 @@ func (f *Fetcher) indexedReleases(ctx context.Context, s *session, index *url.UR
 		}
 		file, err := f.files.open(digest)
 		if errors.Is(err, errNotStored) {
-			f.responses.Remove(s.key(index)) // evicted or damaged meanwhile
+			// The cached index file has been evicted or is corrupt. Drop the cached response too, so that the next
+			// attempt downloads the index again.
+			f.responses.Remove(s.key(index))
 			continue
 		}
 		if err != nil {

@@ -84,8 +84,8 @@ type Plan struct {
 	Made time.Time `json:"made,omitzero"`
 }
 
-// Inventory lists the add-on's objects in the cluster. An object is listed before it is first written, without a
-// UID. Such an object may or may not exist.
+// Inventory lists the add-on's objects in the cluster. An object is added to the list before it is first applied,
+// and has no UID at that point. So an entry without a UID may or may not exist in the cluster.
 type Inventory []plan.Owned
 
 // Store reads and writes the renders, plans and inventories of add-ons.

@@ -48,7 +48,9 @@ func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) err
 			return err
 		}
 		item.Owner = OwnerOf(label)
-		item.Adopts = item.Adopts && hold == Left // a handover between add-ons is not an adoption
+		// Taking the object counts as an adoption only if the other add-on has abandoned it and just its label
+		// remains (Left). A handover between add-ons is not an adoption.
+		item.Adopts = item.Adopts && hold == Left
 		if hold == Held {
 			item.Blocked = fmt.Sprintf("it belongs to the add-on %s: remove it from one of the two", label)
 		}

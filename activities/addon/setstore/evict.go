@@ -25,8 +25,9 @@ const (
 	gracePeriod = 10 * time.Minute
 )
 
-// Evict deletes an add-on's oldest sets beyond 10 sets or 4 MiB, and the chunks of interrupted Puts. It retains
-// the sets in keep and those stored in the last 10 minutes.
+// Evict deletes an add-on's oldest sets until at most 10 sets and 4 MiB remain. A set is a stored render, plan or
+// inventory, split into chunks of one Secret each. Evict also deletes the chunks that an interrupted Put left
+// behind. It never deletes the sets listed in `keep`, or those stored in the last 10 minutes.
 func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 	sets, err := s.list(ctx, addon)
 	if err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// applicationPrefix, followed by Place.holder, is a session's application_name.
+// applicationPrefix starts the application_name of each database session. The rest of the name is the random ID of
+// this process (the `holder` field of Place).
 const applicationPrefix = "fairlead-lease/"
 
 // databaseLabel names the database and its flag in error messages.

@@ -19,8 +19,9 @@ const (
 	queued
 )
 
-// order requests a slot for w in the background, preferably on p, which may be nil. If wait is true, the order
-// queues at the API for capacity; it is not sent if maxQueued such orders are already queued.
+// order requests a slot for w from the API, in the background. A slot is a lease that carries one request or tunnel
+// at a time. If p is not nil, it is the preferred proxy. If `wait` is true, the order queues at the API until there
+// is capacity. Such an order is not sent if maxQueued of them are already queued.
 //
 // The order continues even if w finishes first. Canceling it could leave a lease that the API has granted and the
 // broker does not know about. If w no longer needs the slot, it is offered to other requests.
