@@ -35,7 +35,9 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, classify(err)
 	}
 	secrets, err := a.secretsOf(ctx, o)
-	if err != nil && !errors.Is(err, outcome.ErrLost) { // a lost render must not block the uninstall
+	// ErrLost means that the stored render is missing or damaged, which must not block the uninstall. The mask then
+	// covers only the secrets in the add-on's values.
+	if err != nil && !errors.Is(err, outcome.ErrLost) {
 		return wire.AddonRemoved{}, err
 	}
 	r := plan.Request{Addon: o.Name, Previous: inventory, Prune: true, Others: a.Look.Neighbours.Of(o)}

@@ -114,8 +114,8 @@ func (a *arbiter) site(c Check, u string) *site {
 func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, start time.Time) Result {
 	u, since := at.response.url, a.failingSince(t)
 	direct := a.checkDirectly(ctx, s, t, u, start)
-	// The direct check may fail only because the worker has no route to the URL, so a success through another
-	// proxy also proves that the URL is up.
+	// The direct check can fail while the URL is up, if the worker has no route to it. So the URL also counts as
+	// up if another proxy has reached it since this proxy began to fail.
 	up := direct.Verdict.OK() || s.reachedAfter(since)
 	if up && !s.recoveredAfter(start) {
 		return failed(Dead, "%s; the probe URL is up, so check the proxy", at.Message)

@@ -60,9 +60,11 @@ type Step struct {
 	// replace objects.
 	Plan, Part string
 	Approved   bool
-	// Hook is the hook to run, Number is its index among the hooks of its event, and Run is the ID of the run,
-	// or empty to skip a hook that has already succeeded. Tidy uses only the event of Hook, and Number as the
-	// count of hooks.
+	// Hook is the hook to run. Number is its index among the hooks of the same event, such as pre-install. Run
+	// identifies this attempt of the hook. An empty Run skips a hook that has already succeeded.
+	//
+	// A Tidy step uses these fields differently: Hook.Event is the event to clean up after, and Number is how many
+	// hooks that event has. Number is not set for the cleanup after a failed hook.
 	Hook   wire.AddonHook
 	Number int
 	Run    string

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// ErrEmpty is returned for an empty set while there are objects to prune, which more likely means a broken
-// source than an intended removal.
+// ErrEmpty is returned if the source renders no objects and the add-on's existing objects would be pruned. An
+// empty render more likely means a broken source than an intended removal.
 var ErrEmpty = errors.New("the source renders no object: nothing is pruned; delete the add-on to remove its objects")
 
 // ErrStale is returned for an object whose CRD exists but is not in API discovery yet. It is transient.

@@ -23,9 +23,11 @@ import (
 //   - It removes t.drops, the fields that are no longer rendered but that another manager also owns.
 //   - It removes list entries whose key another manager edited (see stray). An apply would leave them next to the
 //     rendered entries.
-//   - It restores the manifest's duplicate list entries, which the apply had to omit.
+//   - It restores the manifest's list entries that repeat a key, such as two env variables with the same name.
+//     Server-side apply rejects such duplicates, so they were left out of the apply.
 //
-// If any of this is needed, amend sets t.rewrite and returns the result of a dry run of that object.
+// If any correction is needed, amend stores the corrected object in t.rewrite. It returns the result of a dry-run
+// create or update of that object.
 func (s *session) amend(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	strays, duplicates := s.strays(t, true), t.duplicates()
 	if dropped := t.drop(result); !dropped && len(strays)+len(duplicates) == 0 {
@@ -144,7 +146,7 @@ func (t *target) dryUpdate(ctx context.Context, next *unstructured.Unstructured)
 }
 
 // stray is a live list entry whose key another manager edited, for example by changing a port number. With its new
-// key, it no longer matches the rendered entry, which the field original holds.
+// key, it no longer matches the rendered entry. The field `original` holds that rendered entry.
 type stray struct {
 	path     fieldpath.Path
 	keys     listKeys
@@ -164,10 +166,13 @@ func (s stray) remove(object map[string]any) {
 	removeAt(object, s.path)
 }
 
-// strays finds the stray entries of t: live entries that another manager owns and that are not rendered, in a list
-// that lacks a rendered entry. It finds none unless Request.Applied is set. If the parameter similar is true, a
-// stray must also resemble the missing rendered entry. That protects unrelated entries, such as injected sidecars,
-// from removal.
+// strays finds the stray list entries of t. A live entry counts as a stray if another manager owns it, it is not
+// in the manifest, and one of the manifest's entries is missing from the same live list. If `similar` is true, the
+// stray must also resemble the missing entry. That protects unrelated entries, such as injected sidecars, from
+// removal.
+//
+// It looks for strays only if the last completed sync applied this same content (Request.Applied). Otherwise an
+// entry may be missing simply because it has not been applied yet.
 func (s *session) strays(t *target, similar bool) []stray {
 	if !s.Applied || t.live == nil {
 		return nil

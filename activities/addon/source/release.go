@@ -35,10 +35,12 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 	return kept.Release{Name: r.req.Release, Namespace: r.req.Namespace, Revision: revision, Upgrade: upgrade}
 }
 
-// firstRender renders a release that has no stored render yet, using nextRelease. If the release defines APIs,
-// such as CRDs, this render records which of them the cluster serves, and all later renders reuse that record. The
-// record must not come from a stale discovery cache, so firstRender then refreshes the cache, and renders again if
-// the cache was wrong about those APIs.
+// firstRender renders a release that has no stored render yet, using nextRelease.
+//
+// A release may define APIs of its own, for example with CRDs. Its first render stores in Own.APIs which of them
+// the cluster serves. All later renders reuse that answer, so it must not come from a stale discovery cache. For
+// such a release, firstRender therefore refreshes the cache after rendering. If the cache was wrong about those
+// APIs, it renders again.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
 	cache, cached := r.Cluster.(interface{ Refresh() })

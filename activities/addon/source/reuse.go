@@ -22,9 +22,9 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 		return Rendered{Render: known[i], Known: i}, nil
 	}
 	out, err := r.choose(ctx, known, record)
-	// Report regenerated values only if the result would replace an applied render of the same release. Otherwise
-	// the cluster holds none of this release's random values, so none can be lost. The applied render is the last
-	// element of known.
+	// out.Uncertain names the random values, such as passwords, that could not be copied from the previous render.
+	// Report them only if out would replace an applied render of the same release. In any other case, applying out
+	// overwrites none of this release's random values. The applied render is the last element of `known`.
 	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
 		out.Regenerates = out.Uncertain
 	}

@@ -59,9 +59,10 @@ func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 	return &answer{Object: object}
 }
 
-// result decodes the child's reply into the rendered objects and the lookup results that they depend on. The child
-// may have made other lookups, which are omitted: it renders a chart with large integers in its values several
-// times, and returns only one of those renders.
+// result decodes the child's reply into the rendered objects and the lookup results that they depend on.
+//
+// e.answers may hold more lookups than that. If the chart's values contain large integers, the child renders the
+// chart several times and returns only one of the renders. Lookups that only the discarded renders made are omitted.
 func (e *exchange) result() (manifest.Set, []render.Answer, error) {
 	if e.reply.Error != "" {
 		return manifest.Set{}, nil, errorOf(e.reply)
