@@ -97,7 +97,8 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	}
 	before, err := r.review(ctx, api, cmd, name, current)
 	if err != nil || r.dryRun {
-		// Cancel the rollback request, because it would keep the add-on from syncing its source.
+		// PlanRollback left a rollback request on the add-on. Cancel that request, because it would keep the
+		// add-on from syncing its source.
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
 	approved, err := api.Sync(ctx, name, before.Plan.Hash)

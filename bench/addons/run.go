@@ -22,7 +22,9 @@ import (
 )
 
 type options struct {
-	// lifecycles is the number of lifecycles with a kill; 0 means one for every kill point.
+	// lifecycles is the number of add-on lifecycles, from install to uninstall, in which the worker is killed.
+	// Each has one kill point: just before or just after one of the worker's Kubernetes API writes. 0 means one
+	// lifecycle for every kill point.
 	lifecycles int
 	// slots is the number of concurrent lifecycles.
 	slots int

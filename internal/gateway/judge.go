@@ -15,8 +15,8 @@ import (
 
 const (
 	// While a request is retried, its error response is set aside in case no retry succeeds. The response is
-	// buffered if it fits in maxSetAside bytes and arrives within setAsideWait. Buffering frees its slot for other
-	// requests.
+	// buffered if it fits in maxSetAside bytes and arrives within setAsideWait. Buffering frees the response's slot
+	// (the right to send one request at a time through a proxy) for other requests.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
 	// lastProxyCooldown replaces the default cooldown when the last available proxy gets a 429 without
@@ -95,8 +95,9 @@ func (x *exchange) handleForbidden(r *response) {
 	x.sameProxy = r.Proxy.Rotating
 	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)
-	// Do not retry if this attempt already used the session's next exit address on a rotating proxy. A ban report
-	// advances the session by only one address, so the session could not move to a later one.
+	// On a rotating proxy, a session has a sequence of exit addresses, and the retry uses the next one. If that
+	// retry also gets a 403 (r.nextExit), stop retrying. A ban report advances the session by only one address, so
+	// the session could not move to a later address even if that address worked.
 	x.setAside(r, !r.nextExit)
 }
 

@@ -37,7 +37,8 @@ type GitSyncResult struct {
 	PollAfter time.Duration `json:"pollAfter,omitempty"`
 }
 
-// Activities of a GitSync since version 1 of its workflow logic. Both return a GitSyncReport.
+// Activities that sync a GitSync in two steps. Both return a GitSyncReport. A workflow run whose logic is older than
+// version 1 (see workflow.GetVersion) calls ActivityGitSync instead, which does both steps.
 const (
 	ActivityGitFetch = "FetchDefinitions"
 	ActivityGitApply = "ApplyDefinitions"

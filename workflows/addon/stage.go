@@ -19,8 +19,9 @@ const (
 	// stageOutdated: a sync of this content began, but the plan has changed since. The new plan
 	// must pass the gates. Hooks that succeeded are not repeated.
 	stageOutdated
-	// stageUnpublished: the plan passed the gates, but the status does not record the plan and its inventory (the
-	// objects that may exist once it is applied) yet. Until then, no object may be written.
+	// stageUnpublished: the plan passed the gates, but the status does not yet record the plan and its inventory.
+	// The inventory lists the objects that may exist once the plan is applied. No object may be written until the
+	// status records both.
 	stageUnpublished
 	// stageRunning: an automatic sync is executing the previewed plan.
 	stageRunning

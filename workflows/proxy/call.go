@@ -28,8 +28,9 @@ const (
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
 	// firstAttempts limits the attempts of a provider call before its failure is reported in the status. The
-	// default backoff between them adds up to 31 seconds. The limit does not apply once the failure is reported
-	// (see Step.Quiet), nor to Settle and Vanish, which poll by retrying.
+	// default backoff between them adds up to 31 seconds. Once the failure is reported, the call is repeated as a
+	// Quiet retry (Step.Quiet), which keeps retrying for up to a day. The limit does not apply to a Quiet retry, nor
+	// to Settle and Vanish, which poll by retrying.
 	firstAttempts = 6
 )
 
@@ -87,7 +88,8 @@ func waitInterval(k StepKind, waits int) time.Duration {
 	return 0
 }
 
-// awaitOrCancel waits for future, or cancels it if a signal requires a new claim first.
+// awaitOrCancel waits for future. It cancels future if a signal arrives that requires the workflow to read the
+// Proxy again (r.dirty).
 func (r *run) awaitOrCancel(ctx workflow.Context, future workflow.Future, cancel workflow.CancelFunc) {
 	selector := workflow.NewSelector(ctx).AddFuture(future, func(workflow.Future) {})
 	r.inbox.add(selector, r)
@@ -165,9 +167,9 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.providerConfig
 	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
-		// After a failed Prepare, Next may drop the entry without calling the provider, because no Create was sent
-		// for it. But if the workflow was reset in Temporal, the original run may have sent one. Read the Proxy
-		// again first, which detects a reset.
+		// After a failed Prepare, read the Proxy again, which detects whether the workflow was reset in Temporal.
+		// This run sent no Create, so the planner (Next) may drop the instance's record without calling the
+		// provider. After a reset that could leak an instance, because the original run may have sent a Create.
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}

@@ -64,8 +64,10 @@ func (f *Fetcher) record(r Resolved) {
 }
 
 // recall resolves an exact version offline, from the file that the method record wrote. It succeeds only if the
-// archive is still cached. If src pins a digest, a file that was written without a pin is accepted too, provided
-// that it names the pinned digest.
+// archive is still cached.
+//
+// The file's name depends on src.Pin, the digest that the chart is required to have. If there is a pin, recall
+// also tries the file for the same source without a pin, and accepts it if the recorded digest equals the pin.
 func (f *Fetcher) recall(src Source) (Resolved, bool) {
 	if _, err := semver.StrictNewVersion(strings.TrimPrefix(src.Version, "v")); err != nil {
 		return Resolved{}, false

@@ -62,8 +62,9 @@ func injected(annotations map[string]string) bool {
 	return false
 }
 
-// autoscaled returns the objects whose replicas are controlled by an autoscaler in the set or in the cluster.
-// It lists live autoscalers only in the namespaces where the apply may change an object's replicas.
+// autoscaled returns the objects whose replicas are controlled by an autoscaler. The autoscaler may be among the
+// add-on's rendered objects, or already in the cluster. Live autoscalers are listed only in the namespaces where
+// the apply may change an object's replicas.
 func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) {
 	out := maps.Clone(s.index.scaled)
 	namespaces := map[string]bool{}

@@ -68,10 +68,10 @@ type GitSyncSpec struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="interval must be a duration of at least 1s, such as 3m"
 	// +optional
 	Interval *metav1.Duration `json:"interval,omitempty"`
-	// credentialsSecretRef names a Secret in Fairlead's namespace with one of: token; username
-	// and password; identity and known_hosts; githubAppID, githubAppPrivateKey and
-	// githubAppInstallationID or githubAppInstallationOwner. It may also hold ca.crt (or caFile),
-	// and tls.crt with tls.key.
+	// credentialsSecretRef names a Secret in Fairlead's namespace with the repository's credentials. For HTTPS, set
+	// the key token, or the keys username and password. For SSH, set identity and known_hosts. For a GitHub App,
+	// set githubAppID, githubAppPrivateKey, and either githubAppInstallationID or githubAppInstallationOwner. The
+	// Secret may also hold a CA certificate in ca.crt (or caFile), and a client certificate in tls.crt and tls.key.
 	// +optional
 	CredentialsSecretRef *SecretRef `json:"credentialsSecretRef,omitempty"`
 	// webhookSecretRef names a Secret in Fairlead's namespace whose key "token" authenticates
@@ -117,8 +117,8 @@ type GitSyncStatus struct {
 	// +optional
 	Invalid []InvalidFile `json:"invalid,omitempty"`
 	// unread lists the first 100 definition files under spec.path that the sync does not read, for example because
-	// they are in a subfolder and spec.recursive is not set. If such a file prevents the removal of an existing
-	// Addon, the file is listed in status.invalid instead.
+	// they are in a subfolder and spec.recursive is not set. If an existing Addon would be deleted because its file
+	// is not read, the Addon is retained, and the file is listed in status.invalid instead.
 	// +listType=atomic
 	// +optional
 	Unread []InvalidFile `json:"unread,omitempty"`

@@ -49,9 +49,8 @@ func (r ref) String() string { return r.kind + " " + strings.TrimPrefix(r.namesp
 // object is a Kubernetes object from a file, a render or the cluster.
 type object struct {
 	*unstructured.Unstructured
-	// file is the file that the object was read from. It is zero for a rendered object, unless the object is a
-	// root app (one that no other app deploys). A root app has the kustomization file or Chart.yaml that rendered
-	// it.
+	// file is the file that the object was read from. For a rendered root app (one that no other app deploys),
+	// it is the kustomization file or Chart.yaml that was rendered. For any other rendered object, it is zero.
 	file location
 	// owner is the app that deploys the object, if that is known.
 	owner *app
