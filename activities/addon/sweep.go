@@ -49,8 +49,8 @@ type Sweep struct {
 	Client    client.Reader
 	Look      Looker
 	Workflows Workflows
-	// KeepKey recreates the key Secret of package setstore if it was deleted. Without that key, the stored
-	// renders, plans and inventories of all add-ons become invalid.
+	// KeepKey recreates the Secret named setstore.KeySecret if it was deleted. That Secret holds the key that
+	// verifies the stored renders, plans and inventories of all add-ons. Without the key, they become invalid.
 	KeepKey func(context.Context) error
 	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, so that its objects are
 	// still compared with its stored render.

@@ -26,7 +26,7 @@ const startEvery = 500 * time.Microsecond
 
 // refreshPerTarget limits the CPU time that is spent on reloading the list of targets. If Options.Refresh is set,
 // the time between reloads is at least refreshPerTarget times the number of targets. With a Refresh of one
-// second, this lengthens the interval above 10,000 targets.
+// second, this minimum matters only when there are more than 10,000 targets.
 const refreshPerTarget = 100 * time.Microsecond
 
 // Options configure an Engine.

@@ -51,9 +51,9 @@ const (
 // fault. Later calls have none, so that the object can converge.
 var faultyCalls = map[method]int{methodCreate: 6, methodGet: 40, methodDelete: 10, methodDisown: 3, methodList: 1 << 30}
 
-// lostAttempts are the faults that leave the outcome of a Create unknown. The instance's entry then stays in
-// status.instances for 90 seconds. At most one Create per lifecycle gets such a fault; otherwise the lifecycle
-// would spend most of its time waiting.
+// lostAttempts are the faults that leave the outcome of a Create unknown. Fairlead then keeps the instance in
+// status.instances for 90 seconds, in case the call still succeeds. At most one Create per lifecycle (one test
+// scenario) gets such a fault; otherwise the lifecycle would spend most of its time waiting.
 var lostAttempts = []weighted[fault]{{20, faultReplyLost}, {24, faultLandsLate}, {12, faultBusy}, {12, faultRefused}, {3, faultCrash}}
 
 // forcedFaults make rare faults fire even in a short run. Each lifecycle numbered up to forcedLifecycles gets one
@@ -107,7 +107,7 @@ func drawFault(seed uint64, scriptID string, m method, n int) fault {
 	return draw(dice.New(seed, "fault", scriptID, m, n), otherFaults[m])
 }
 
-// delayOf draws call.Delay for a slow or late call.
+// delayOf picks the random delay for a provider call that has faultSlow or faultLandsLate.
 func delayOf(seed uint64, scriptID string, m method, n int) time.Duration {
 	d := dice.New(seed, "delay", scriptID, m, n)
 	if m == methodCreate && d.Chance(40) {

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// drain waits for the last lease of an instance. If the leases cannot be queried, it waits for the drain
+// drain waits until an instance has no more leases. If the leases cannot be queried, it waits for the drain
 // timeout.
 func (r *run) drain(ctx workflow.Context, s Step) error {
 	since := workflow.Now(ctx)
@@ -36,8 +36,8 @@ func (r *run) drain(ctx workflow.Context, s Step) error {
 // still has the proxy's previous address.
 const bansWindow = 5 * time.Minute
 
-// countBans queries the API for the address's ban reports. A signal interrupts the query, which resumes after
-// the next claim. It gives up after bansWindow.
+// countBans queries the API for the number of ban reports about the proxy's address, and gives up after
+// bansWindow. A signal can interrupt the query. The workflow then reads the Proxy again and repeats the query.
 func (r *run) countBans(ctx workflow.Context) error {
 	sus, now := r.state.Suspicion, workflow.Now(ctx)
 	if sus.Until.IsZero() {
@@ -62,8 +62,9 @@ func (r *run) countBans(ctx workflow.Context) error {
 	return nil
 }
 
-// requestNewAddress records the ban in the replace annotation, where it survives this workflow. The next reconcile
-// reads the annotation and treats it like any other replacement request.
+// requestNewAddress requests a new instance for a proxy whose address is banned. It writes the ban to the Proxy's
+// replace annotation, so that the request is not lost if this workflow ends. The next reconcile reads the
+// annotation and treats it like any other replacement request.
 func (r *run) requestNewAddress(ctx workflow.Context, s Step) error {
 	in := wire.ReplaceInput{Proxy: r.proxy, Value: s.Value}
 	wait, cancel := workflow.WithCancel(ctx)

@@ -30,8 +30,11 @@ const (
 	maxOutcome = 200
 )
 
-// Provider sweeps one provider and deletes confirmed orphans. It does not retry, because the next run does.
-// After a failed run, the next one uses the suspects of the last successful run.
+// Provider sweeps one provider and deletes confirmed orphans. An instance without a Proxy is first only a suspect.
+// It is confirmed as an orphan if the next complete sweep suspects it too.
+//
+// A failed run is not retried, because the next scheduled run does the same work. That run uses the suspects of
+// the last successful run.
 func Provider(ctx workflow.Context, in wire.SweepInput) (wire.SweepResult, error) {
 	previous := previousSuspects(ctx)
 	var current wire.Sweep

@@ -39,7 +39,8 @@ type Looker struct {
 // secrets.
 type Look struct {
 	Render kept.Render
-	// RenderDigest identifies Render in the set store. It is empty if Render is not stored yet.
+	// RenderDigest identifies Render in the set store, which holds renders, plans and inventories in Secrets. It is
+	// empty if Render is not stored yet.
 	RenderDigest setstore.Digest
 
 	Plan *plan.Plan
@@ -51,8 +52,8 @@ type Look struct {
 	// Previous is the digest of the inventory that the plan is based on.
 	Previous setstore.Digest
 	// Inherited is set only while adopting a Helm release. It lists the release's live objects that the add-on
-	// does not render, and serves as the previous inventory. Previous is then its digest, although it is not
-	// stored yet.
+	// does not render. The plan treats this list as the previous inventory, so the Previous field holds the list's
+	// digest, even though the list is not stored yet.
 	Inherited kept.Inventory
 	// Inventory is the inventory to store. While the sync has objects to apply, it lists both the previous
 	// objects and the planned ones. Otherwise it lists exactly the objects that the add-on owns.

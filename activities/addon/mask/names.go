@@ -9,9 +9,10 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ForSet returns a Mask for the given secrets, set.Sensitive and the values of the Secret objects in set. A Secret
-// may hold a value, such as a user name, that equals the release name and so occurs in object names. The Mask
-// still leaves references to the set's objects, such as "Deployment shop/web", readable.
+// ForSet returns a Mask that hides the given secrets, set.Sensitive and the values of the Secret objects in set.
+//
+// The Mask does not hide references to the set's objects, such as "Deployment shop/web". Without this exception, a
+// Secret value that equals the release name, as a user name may, would make the object names unreadable.
 func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {

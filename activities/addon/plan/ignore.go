@@ -67,9 +67,12 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 // alone.
 //
 // The boolean result reports whether the field at p should be preserved. It is false in two cases:
-//   - The entry is missing from the live list. As an exception, the result is true if s.Applied is set and p
-//     points at the entry itself: someone deleted the entry after it was applied, and it must stay deleted.
-//   - The index is beyond the rendered list, and selects a live entry that the render has at another index.
+//   - The entry is missing from the live list, so there is no live value to preserve.
+//   - The index is past the end of the rendered list, and the live entry at that index is one that the render
+//     has at another index.
+//
+// The first case has an exception. If this render was already applied (s.Applied), someone has deleted the entry
+// since. If p also points at the whole entry, not at a field in it, the result is true so that it stays deleted.
 func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) (pointer, bool) {
 	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
 		return p, true

@@ -48,8 +48,10 @@ func Random(a, b manifest.Set) ([]Path, error) {
 }
 
 // Keep preserves random values, such as generated passwords, across renders. It returns a copy of the fresh render
-// in which the value at each path comes from the stored render. A path that either render lacks is skipped. If the
-// two renders had different inputs, check the paths with Uncertain first.
+// in which the value at each path comes from the stored render. A path that either render lacks is skipped.
+//
+// If the two renders had different inputs, a stored value may be out of date. Call Uncertain first to find the
+// paths where that may be so.
 func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 	before := objectsByKey(stored)
 	out := fresh

@@ -55,8 +55,8 @@ func (p *Provider) checkRequest(req provider.Request) error {
 	return nil
 }
 
-// existing returns the pod that already has the name, adopting a legacy pod. It fails if the pod belongs to
-// another owner.
+// existing returns the pod that already has the requested name. If the legacy operator created that pod for the
+// same Proxy, the pod is adopted. It is an error if the pod belongs to another owner.
 func (p *Provider) existing(ctx context.Context, req provider.Request) (*corev1.Pod, error) {
 	var pod corev1.Pod
 	if err := p.client.Get(ctx, key(req.ID), &pod); err != nil {
@@ -108,7 +108,7 @@ func (p *Provider) deleteStaleUsers(ctx context.Context, req provider.Request, p
 	case len(stored.OwnerReferences) == 1 && stored.OwnerReferences[0].UID == pod.UID:
 		return true, nil
 	}
-	// The Secret may hold outdated credentials.
+	// Delete the previous pod's Secret instead of reusing it, because its credentials may be outdated.
 	return false, client.IgnoreNotFound(p.client.Delete(ctx, &stored, withUID(stored.UID)))
 }
 

@@ -51,9 +51,11 @@ func parseFormat(text, defaultScheme string) (*format, error) {
 	return f, nil
 }
 
-// classify marks the fields named "-" as ignored, and unrecognized fields as attributes. If the format has a
-// user but no password, an unrecognized or confidential field is an error, because it may be a misspelled
-// password field.
+// classify marks the fields named "-" as ignored, and unrecognized fields as descriptive, which makes them
+// attributes of the proxy.
+//
+// If the format has a user but no password, classify rejects any field whose name is unrecognized or suggests a
+// credential (the kind confidential). Such a field may be the password under a misspelled name.
 func (f *format) classify() error {
 	for i, name := range f.names {
 		switch k := f.kinds[i]; {

@@ -101,7 +101,7 @@ func normalize(name string) string {
 	return strings.Trim(name[:min(len(name), 253)], "-.")
 }
 
-// convert decodes the JSON form of from into to. Integers stay exact.
+// convert encodes `from` as JSON and decodes the result into `to`. Integers stay exact.
 func convert(from, to any) error {
 	text, err := json.Marshal(from)
 	if err != nil {
