@@ -51,7 +51,9 @@ func (p *Provider) retentionReason(ctx context.Context) (string, error) {
 	if takeover.HoldsOrphans(p.now()) {
 		return "a restore is unfinished, or finished less than 24 hours ago", nil
 	}
-	if p.Cluster != "" && apierrors.IsForbidden(err) { // With --cluster-id, access to kube-system is optional.
+	// kube.ClusterID reads the kube-system Namespace. A worker that runs with --cluster-id does not need
+	// permission to read it, so a denial does not block the deletion of orphans.
+	if p.Cluster != "" && apierrors.IsForbidden(err) {
 		return "", nil
 	}
 	return "", client.IgnoreNotFound(err)

@@ -76,8 +76,9 @@ func eventLine(e *historypb.HistoryEvent) string {
 	return line[:min(len(line), most)]
 }
 
-// killProxies kills the remaining proxy processes. After a successful run, only those that skip-cleanup left
-// behind remain. After a violation, any of them may still be running.
+// killProxies kills the remaining proxy processes. After a successful run, these belong only to Proxies that were
+// deleted with the skip-cleanup annotation, which leaves their instances running. After a violation, any proxy
+// process may still be running.
 func (r *run) killProxies() {
 	all, err := readProcesses(r.role.Owner)
 	if err != nil {

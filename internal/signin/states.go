@@ -51,7 +51,8 @@ func (s *States) use(ctx context.Context, state string, now time.Time) error {
 			expiry, _ := time.Parse(time.RFC3339, value)
 			return strings.HasPrefix(key, statePrefix) && expiry.Before(now)
 		})
-		// Twice the lifetime of an attempt allows for replicas whose clocks differ.
+		// A sign-in attempt expires after AttemptTTL. Keep the record twice as long, in case the replicas' clocks
+		// differ.
 		metav1.SetMetaDataAnnotation(&lease.ObjectMeta, key, now.Add(2*AttemptTTL).UTC().Format(time.RFC3339))
 		if lease.ResourceVersion == "" {
 			return s.Client.Create(ctx, lease)

@@ -65,7 +65,8 @@ type Item struct {
 	Undecided bool `json:"undecided,omitempty"`
 	// Foreign is set if the object is retained because the add-on no longer owns it.
 	Foreign bool `json:"foreign,omitempty"`
-	// Shared is set if the object only has to exist, regardless of its owner.
+	// Shared is set if the add-on only needs the object to exist, as with a chart's CRD that another add-on owns.
+	// A sync creates the object if it is missing, and otherwise leaves it unchanged, whoever owns it.
 	Shared bool `json:"shared,omitempty"`
 	// Adopts is set if the object exists and this plan makes the add-on its owner. It is not set for a handover
 	// from another add-on.
@@ -171,8 +172,9 @@ type Request struct {
 	ReplaceAllowed bool
 	// Ignore names fields whose live values are preserved. Their rendered values apply only to new objects.
 	Ignore []addons.IgnoredDifference
-	// Others is consulted for objects with another add-on's label, and before a prune. If it is nil, the label
-	// decides ownership and no object is taken over.
+	// Others answers two questions about other add-ons: whether an add-on still owns an object that has its label,
+	// and whether an add-on takes over an object that this plan would prune. If Others is nil, the label alone
+	// decides ownership, and no object moves between add-ons.
 	Others Others
 	// After identifies the last sync. It is part of the plan hash, so every sync invalidates earlier approvals.
 	// Otherwise an old approval would match again if the same changes were planned a second time.

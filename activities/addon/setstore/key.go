@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// KeySecret is the name of the Secret that holds the store's key. Losing the key invalidates all sets and
-	// pending approvals, so a running worker restores it; see KeepKey.
+	// KeySecret is the name of the Secret that holds the store's key. Losing the key invalidates all pending
+	// approvals and all sets (the add-ons' stored renders, plans and inventories). A running worker therefore
+	// recreates the Secret if it is deleted; see KeepKey.
 	KeySecret = "addon-sets-key" // #nosec G101 -- the name of a Secret
 
 	keyField = "key"

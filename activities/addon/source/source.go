@@ -80,9 +80,9 @@ type Rendered struct {
 	// Regenerates names the random values of the running release that applying this render would regenerate. It
 	// is a copy of Render.Uncertain, and is empty once the render has been applied.
 	Regenerates string
-	// Known is the index of the reused render among the stored renders passed to Sources.Render, or -1 if none was
-	// reused. A reused render of a folder still reports its original commit, because later commits changed only
-	// other files.
+	// Known is an index into the stored renders that were passed to Sources.Render. It identifies the one that was
+	// reused, and is -1 if none was. A folder's stored render is reused if newer commits do not affect it.
+	// Revision then remains the commit that was originally rendered.
 	Known int
 }
 
@@ -145,8 +145,9 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	return r, nil
 }
 
-// runPipeline checks out the git source, if any, and runs the pipeline. If chart is set, it is used instead of
-// fetching source.helm.
+// runPipeline checks out the git source, if any, and runs the stages that precede the rendering of a chart: fetch,
+// decrypt, build the folder, substitute variables and merge values. If the parameter `chart` is not nil, that
+// chart is used and source.helm is not fetched.
 func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []kept.Render) (_ *pipelineOutput, c checkout, err error) {
 	if from := a.Spec.Source.Git; from != nil {
 		if c, err = s.checkout(ctx, from, in.access); err != nil {

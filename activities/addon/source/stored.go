@@ -11,8 +11,9 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// upgradeStored is like upgrade, but lookups fall back to the release's stored Secrets and ConfigMaps.
-// Otherwise a chart would generate a new password for a Secret that was deleted and has not been restored yet.
+// upgradeStored renders an upgrade of a running release. If the chart looks up one of the release's Secrets or
+// ConfigMaps and the cluster lacks it, the lookup returns the copy from the stored renders. Without this fallback,
+// the chart would generate a new password for a Secret that was deleted and has not been restored yet.
 func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known []kept.Render) (kept.Render, error) {
 	r.stored = r.lastKnown(known)
 	out, err := r.upgrade(ctx, next)
@@ -31,9 +32,12 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	return r.upgrade(ctx, next)
 }
 
-// lastKnown returns the latest stored state of the release's Secrets and ConfigMaps. The first render that has an
-// object wins, and the parameter known lists a pending render before the applied one. A pending render contributes
-// only the objects that it looked up in the cluster, because its own objects were never applied.
+// lastKnown returns the latest state of the release's Secrets and ConfigMaps that the given stored renders record.
+// The renders are ordered newest first: a pending render precedes the applied one. Each object is taken from the
+// first render that has it.
+//
+// The output of a pending render never reached the cluster, so it is ignored. Such a render contributes only the
+// live objects that its lookups returned.
 func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
 	var out []manifest.Object
 	found := map[manifest.ID]bool{}

@@ -98,7 +98,7 @@ func (b *backend) releaseAddress(ctx context.Context, ref instanceRef) error {
 	}))
 }
 
-// Leftovers lists this cluster's static addresses that no instance uses. Their place is
+// Leftovers lists this cluster's static addresses that no instance uses. The ID.Place of each one has the form
 // "project/region".
 func (b *backend) Leftovers(ctx context.Context) ([]provider.Leftover, error) {
 	if time.Since(time.Unix(b.addressesDenied.Load(), 0)) < deniedRetry {
@@ -116,7 +116,9 @@ func (b *backend) Leftovers(ctx context.Context) ([]provider.Leftover, error) {
 		}
 		for _, a := range region.Value.GetAddresses() {
 			if a.GetDescription() == b.addressDescription() && a.GetStatus() == "RESERVED" && strings.HasPrefix(a.GetName(), provider.NamePrefix) {
-				created, _ := time.Parse(time.RFC3339, a.GetCreationTimestamp()) // A leftover with a zero time is never reclaimed.
+				// A parse error is safe to ignore: it yields the zero time, and the sweep never releases an
+				// address whose creation time is zero.
+				created, _ := time.Parse(time.RFC3339, a.GetCreationTimestamp())
 				unused = append(unused, provider.Leftover{ID: provider.ID{Place: project + "/" + path.Base(a.GetRegion()), Name: a.GetName()}, CreatedAt: created})
 			}
 		}

@@ -30,8 +30,8 @@ const (
 	removedPrefix = ".gone-"
 )
 
-// record is the stored state of an instance. It has no PID, which could be reused; package life gets the PID
-// from the kernel.
+// record is the stored state of an instance. It has no PID, because the kernel may reuse a PID for another
+// process. Instead, the process locks LifeFile, and the `life` package asks the kernel which PID holds the lock.
 type record struct {
 	Owner       provider.Owner `json:"owner"`
 	Incarnation int64          `json:"incarnation"`
@@ -176,7 +176,7 @@ func (p *Provider) instanceNames() ([]string, error) {
 }
 
 // addressOwners maps each assigned address to the name of its instance. It includes the instances of other
-// clusters, but not disowned ones.
+// clusters. It omits instances that Fairlead has stopped managing and left running; see Disown.
 func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	names, err := p.instanceNames()
 	if err != nil {

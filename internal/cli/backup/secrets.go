@@ -54,8 +54,8 @@ func (p *plan) checkSecretsOf(ctx context.Context, c client.Reader, addon *objec
 	return nil
 }
 
-// changedKeys returns the keys of a rendered Secret that have another value in live. It ignores
-// empty values, which a controller fills in.
+// changedKeys returns the keys whose values differ between a Secret in a stored render and the live Secret's data.
+// It ignores keys that are empty in the render, because a controller is expected to fill them in.
 func changedKeys(saved *object, live map[string][]byte) (keys []string) {
 	for key, value := range live {
 		plain := stringAt(saved, "stringData", key)

@@ -151,8 +151,8 @@ func (c *counts) add(o *counts) {
 	c.Received += o.Received
 }
 
-// weight is the importance of c when a table decides which keys to retain. Bans and rate limits weigh most,
-// because operators search for them.
+// weight scores the traffic in c. The Store tracks a limited number of keys, such as sites, and prefers to retain
+// those with a high total weight. Bans and rate limits weigh most, because operators search for them.
 func (c *counts) weight() int64 {
 	const rejection = 10
 	return int64(c.OK) + int64(c.HTTPErrors) + int64(c.Failed) + int64(c.Tunnels) + int64(c.TunnelsFailed) + rejection*(int64(c.Banned)+int64(c.RateLimited))
