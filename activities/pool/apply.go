@@ -111,8 +111,8 @@ func (a *Activities) write(ctx context.Context, m member) error {
 	return nil
 }
 
-// upsert creates the object in the parameter want. If the object already exists, upsert reads it into the
-// parameter stored, calls edit to modify that copy, and patches the difference.
+// upsert creates the object `want`. If the object already exists, upsert reads it into `stored`, calls edit to
+// modify that copy, and patches the difference.
 func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edit func()) error {
 	if want.GetUID() == "" {
 		if err := a.Client.Create(ctx, want); !apierrors.IsAlreadyExists(err) {

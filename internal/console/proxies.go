@@ -45,8 +45,8 @@ type cooldown struct {
 // Site reports whether the cooldown is for a single host.
 func (c cooldown) Site() bool { return c.Target != "" && c.Target != "*" }
 
-// Label returns the kind of cooldown and its target. The result rate_limited is shown as "Cooling down",
-// because a cooldown that an operator started also has that result.
+// Label returns the kind of cooldown and its target. The result rate_limited is shown as "Cooling down". "Rate
+// limited" could be wrong, because the API also reports that result for a cooldown that an operator started.
 func (c cooldown) Label() string {
 	target := cmp.Or(c.Target, "no target")
 	if target == "*" {

@@ -53,7 +53,10 @@ func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Dura
 
 // withCallOptions configures a provider call. A first call gives up after a few failed attempts, so that the
 // status can report the error. The call is then repeated with Step.Quiet set, and retries for up to a day.
-// Prepare, Settle and Vanish may take up to a day even on the first call. Disown is not repeated.
+//
+// The slow steps may take up to a day even on the first call. They are Prepare, which may upload an image, and
+// Settle and Vanish, which wait for an instance to start or to disappear. A Disown step, which abandons an
+// instance, is not repeated.
 func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 	o := workflow.ActivityOptions{
 		TaskQueue:              wire.ProviderQueue(s.Entry.Provider),

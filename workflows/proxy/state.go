@@ -7,9 +7,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the plan version of new runs: the version of the workflow logic that they follow. A run replays
-// with the version that it started with, so a change to the steps, or to when a status is published, must check
-// State.Version. Message wording is exempt; see the type message.
+// Version is the plan version of new runs: the version of the workflow logic that they follow. A run replays with
+// the version that it started with, so a change to the steps, or to when a status is published, must check
+// State.Version. Rewording a status message needs no such check, because the workflow compares messages by key
+// instead of by text (see the type `message`).
 const Version = 6
 
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
@@ -41,19 +42,19 @@ type State struct {
 	Drain *DrainWait `json:"drain,omitempty"`
 	// Recreations holds the most recent times at which an instance was lost unexpectedly.
 	Recreations []time.Time `json:"recreations,omitempty"`
-	// Sent is the last status whose write is unconfirmed. It lets the workflow recognize that status as its own
-	// if a later claim returns it.
+	// Sent is the last status whose write is unconfirmed. If the workflow later reads that status from the Proxy,
+	// it recognizes the status as its own.
 	Sent *wire.ProxyStatus `json:"sent,omitempty"`
 	// Refused is the last status that the API server permanently rejected.
 	Refused *wire.ProxyStatus `json:"refused,omitempty"`
-	// Bans is the limit on ban reports from the last claim, or nil.
+	// Bans is the Proxy's limit on ban reports, as last read from the object, or nil.
 	Bans *wire.BanLimit `json:"bans,omitempty"`
 	// Suspicion is a possible ban of the address, or nil.
 	Suspicion *Suspicion `json:"suspicion,omitempty"`
 	// Look means that the instance's state must be read from the provider with a Get, because a signal
 	// suggested that it has changed.
 	Look bool `json:"look,omitempty"`
-	// Rejections are the places that failed to create the instance, oldest first.
+	// Rejections are the places, such as zones or hosts, in which creating the instance failed, oldest first.
 	Rejections []rejection `json:"rejections,omitempty"`
 	// DeadSince is when the instance stopped responding to probes, or zero.
 	DeadSince time.Time `json:"deadSince,omitzero"`
@@ -79,7 +80,8 @@ type Trouble struct {
 	Message string `json:"message,omitempty"`
 	// Config is the hash of the provider's settings at the time of the failure.
 	Config string `json:"config,omitempty"`
-	// Key is the message's key if the workflow wrote Message, and empty otherwise.
+	// Key identifies Message regardless of its wording: it is a hash of the message's ID and arguments. It is
+	// empty if the workflow did not write Message itself.
 	Key string `json:"key,omitempty"`
 }
 
@@ -144,8 +146,8 @@ func (s *State) confirmSent(stored wire.ProxyStatus) {
 	}
 }
 
-// noteEndpoint discards the probe result if an External proxy's endpoint has changed. It retains a result that
-// arrives before the first status.
+// noteEndpoint discards the probe result if an External proxy's endpoint differs from the one in the status. If
+// the status has no endpoint yet, there is nothing to compare with, so the result is retained.
 func (s *State) noteEndpoint(e wire.Endpoint) {
 	if s.Stored.Host != "" && (e.Host != s.Stored.Host || e.Port != s.Stored.Port) {
 		s.Health = nil
@@ -156,8 +158,8 @@ func (s *State) noteEndpoint(e wire.Endpoint) {
 func (s *State) noteEdits(c wire.Claim) {
 	edited := c.Inputs != s.Stored.ObservedInputs
 	if edited {
-		// The edit may have removed the cause of these failures. Unproven stays at 1 if the current instance
-		// has not passed a probe.
+		// The edit may have removed the cause of these failures, so forget them. Unproven is capped at 1 instead
+		// of cleared, because the current instance still counts if it has not passed a probe.
 		s.Recreations, s.Unproven = nil, min(s.Unproven, 1)
 	}
 	if edited || s.Trouble != nil && s.Trouble.Config != c.ProviderConfig {
@@ -176,8 +178,9 @@ func (s *State) takeOver(c wire.Claim, now time.Time) {
 		s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: p.Message, Config: c.ProviderConfig}
 	}
 	for _, e := range stored.Ledger {
-		// The status was written by a terminated workflow, or by this run before a reset, so any Create
-		// attempts of that writer began before now.
+		// Shorten the time for which a Create attempt is assumed to be running. The status was written by a
+		// terminated workflow, or by this run before a reset. That writer starts no more attempts, so the last one
+		// ends no later than an attempt that starts now.
 		e.AttemptUntil = earlier(e.AttemptUntil, lostAttemptEnds(now))
 		s.mergeEntry(e)
 	}

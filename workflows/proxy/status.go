@@ -120,13 +120,13 @@ func healthy(h *wire.Health) wire.Condition {
 	return c
 }
 
-// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. Ready is true
-// if both are true, unless the proxy is draining and so accepts no new leases.
+// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. Ready is true if
+// both are true, unless the proxy is draining and so accepts no new leases.
 //
 // Ready takes its reason and message from Provisioned if the proxy is not provisioned, is draining, or has
 // something to report (a reason other than Created or ExternalEndpoint). Otherwise it takes them from Healthy if
-// Healthy is not true. A ban is the exception: while the banned proxy is in service, a Healthy condition that is
-// not true takes precedence over the ban.
+// Healthy is not true. The exception is a banned proxy that is still in service: if Healthy is not true, Ready
+// reports the reason from Healthy instead of the ban.
 func (s *State) ready(phase string, prov, health wire.Condition) wire.Condition {
 	notable := prov.Reason != wire.ReasonCreated && prov.Reason != wire.ReasonExternal
 	bans := prov.Reason == wire.ReasonBanned || prov.Reason == wire.ReasonSameAddress

@@ -20,9 +20,9 @@ import (
 // maxTries bounds the attempts to write one chunk when other writers interfere.
 const maxTries = 8
 
-// Put stores a set and returns its digest. Equal sets of the same add-on and kind have equal digests and are
-// stored once. If Put fails or is interrupted, a partly written set is not readable, and Evict removes its
-// chunks.
+// Put stores a set (an add-on's render, plan or inventory) and returns its digest. The set is split into chunks,
+// one per Secret. Equal sets of the same add-on and kind have equal digests and are stored once. If Put fails or
+// is interrupted, a partly written set is not readable, and Evict removes its chunks.
 func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (Digest, error) {
 	packed, err := s.compress(data)
 	if err == nil {

@@ -106,8 +106,9 @@ func (c *carrier) sample(ctx context.Context) error {
 func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]render.Path, error) {
 	sameLookups := slices.Equal(c.base.Answers, c.out.Answers)
 	uncertain := func() []render.Path {
-		// If the lookups are unchanged, only the cluster's version or API list changed. That happens often, and
-		// a plain random token such as a password does not depend on it.
+		// If the chart's lookup calls returned the same results, the changed input must be the cluster's version
+		// or API list. Those change often, and a plain random token such as a password does not depend on them, so
+		// such a token is not uncertain.
 		return slices.DeleteFunc(render.Uncertain(c.stored, c.samples, random), func(p render.Path) bool {
 			return sameLookups && render.IsToken(c.stored, c.samples[0], p)
 		})
@@ -129,10 +130,10 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
 
-// withChecksums updates the checksum annotations in the parameter carried, which is the new output with the stored
-// random values copied in. A checksum of random data counts as random, so it was copied too. If any Secret or
-// ConfigMap differs from the stored output, the checksums are taken from the new render instead, so that pods
-// restart as they would after `helm upgrade`.
+// withChecksums updates the checksum annotations in `carried`, which is the new output with the stored random
+// values copied in. A checksum of random data counts as random, so `carried` has the stored checksums too. If any
+// Secret or ConfigMap differs from the stored output, withChecksums replaces them with the checksums of the new
+// render, so that pods restart as they would after `helm upgrade`.
 func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) manifest.Set {
 	if reflect.DeepEqual(configData(c.stored), configData(carried)) {
 		return carried

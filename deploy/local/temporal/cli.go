@@ -13,11 +13,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// CLI is the file name of the official Temporal CLI. Start runs its development server if
-// BinDir does not contain Program.
+// CLI is the file name of the official Temporal CLI. Start falls back to the CLI's development server if
+// Options.BinDir does not contain Fairlead's own server, temporal-devserver.
 const CLI = "temporal"
 
-// cliCommand runs the CLI's server with the settings that Program has by default.
+// cliCommand returns the command line that runs the CLI's development server. Its flags reproduce the defaults of
+// Fairlead's own server, temporal-devserver.
 func (o Options) cliCommand() []string {
 	line := []string{
 		filepath.Join(o.BinDir, CLI), "server", "start-dev",

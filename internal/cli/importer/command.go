@@ -19,7 +19,8 @@ type options struct {
 	// chartRepos maps a release or chart name to its repository. The key "" is the default.
 	chartRepos   map[string]string
 	printSecrets bool
-	// arguments are the command-line arguments that repeat this import against the cluster.
+	// arguments are used in the follow-up `fairlead addon import` commands that the import prints. They omit -f,
+	// so those commands read the apps from the cluster.
 	arguments []string
 }
 

@@ -112,9 +112,9 @@ func (s *Slot) exit(session string) string {
 	return reservation.SessionID(s.ID, s.Client, session, s.Exit)
 }
 
-// markDoubtful stops the reuse of the slots on p. Those in use are renewed at the next Broker.sweep, to find out
-// whether they are still valid. The feed alone cannot show that a slot is lost, because the API may have granted
-// the slot after it produced the feed update.
+// markDoubtful stops the reuse of the slots on p, after a feed update suggests that the API may have revoked them.
+// The update is not proof, because the API may have granted a slot after it produced the update. So the next
+// Broker.sweep renews the slots that are in use, to find out whether they are still valid.
 func (b *Broker) markDoubtful(p *proxy) {
 	for s := range p.slots {
 		s.retired, s.doubtful = true, true

@@ -129,7 +129,7 @@ func decode(data []byte) (string, error) {
 type parser struct {
 	list   List
 	scheme string
-	// format is nil if the layout is detected.
+	// format is the layout that the caller specified. If it is nil, the parser detects the layout.
 	format *format
 	// unit and position locate the current line or JSON entry.
 	unit     string

@@ -52,7 +52,8 @@ func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		// Redact has no key, so it skips an object whose kind is encrypted: a placeholder is not a valid kind.
+		// When redacting, encrypted values are replaced with placeholders instead of being decrypted. A
+		// placeholder is not a valid kind, so omit an object whose kind is encrypted.
 		_, kind := find(document.Content[0], "kind")
 		if d.redact && kind != nil && valueForm.MatchString(kind.Value) {
 			continue
@@ -118,7 +119,8 @@ func (m metadata) add(name string, node *yaml.Node) {
 	}
 }
 
-// walk decrypts node in place. List indexes are not part of a path.
+// walk decrypts node in place. The parameter `at` is the path of node: the mapping keys that lead to it from the
+// root. As in sops, a path does not include list indexes.
 func (d *decoder) walk(node *yaml.Node, at []string) error {
 	d.comments(node, at)
 	switch node.Kind {
