@@ -72,7 +72,7 @@ func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 	status.ReadyReplicas, status.DrainingReplicas = s.count(ready), s.count(leaving)
 	status.Replicas = int32(len(s.members)) - status.DrainingReplicas
 	for _, m := range p.retire {
-		if ready(m) { // the next step retires it
+		if ready(m) { // m is about to be drained, so do not count it as Ready
 			status.ReadyReplicas--
 		}
 	}

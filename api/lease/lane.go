@@ -15,7 +15,7 @@ type laneKey struct {
 	client    string
 	priority  int
 	exclusive bool
-	// minCount is 0 unless the waiters are batches.
+	// minCount is the fewest leases that a request for several leases accepts. It is 0 for a request for one.
 	minCount int
 }
 

@@ -52,7 +52,8 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 		return fields
 	}
 	for _, f := range reflect.VisibleFields(t) {
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" { // an embedded struct has no name, and its fields follow
+		// An embedded struct has no JSON name and is skipped. VisibleFields lists its fields separately.
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
 			fields[name] = f.Type
 		}
 	}

@@ -21,7 +21,8 @@ type crawler struct {
 	dice *dice.Dice
 
 	held map[string]*grant
-	// sessions maps a session's name to its proxy. A session is removed when its proxy becomes uncertain.
+	// sessions maps a session's name to its proxy. The entry is deleted if a lease request for the session gets
+	// no definite response, because the API may have moved the session to another proxy.
 	sessions map[string]string
 	// moved holds the proxy that a cooldown moved a session to. Such a move applies to one target only. For that
 	// target, it takes precedence over the sessions map.
@@ -29,8 +30,8 @@ type crawler struct {
 	keys  []usedKey
 	// inDoubt holds the unanswered requests that may have been granted.
 	inDoubt []inDoubtRequest
-	// released maps each lease that is no longer held to the time at which its release was acknowledged. The
-	// value is the constant never if there was no acknowledgment.
+	// released maps each lease that is no longer held to the time at which its release was acknowledged. If
+	// there was no acknowledgment, the value is `never`.
 	released map[string]time.Duration
 	// audits receives audit requests. The crawler calls Done after a successful audit.
 	audits chan *sync.WaitGroup
@@ -122,8 +123,8 @@ func (c *crawler) dropExpired() {
 	c.inDoubt = slices.DeleteFunc(c.inDoubt, func(l inDoubtRequest) bool { return l.until <= now })
 }
 
-// drop stops tracking a lease as held. acknowledged is when its release was acknowledged, or the constant
-// never.
+// drop stops tracking a lease as held. Pass the time at which the API acknowledged the lease's release, or `never`
+// if it has not.
 func (c *crawler) drop(id string, acknowledged time.Duration) {
 	delete(c.held, id)
 	c.released[id] = acknowledged

@@ -40,9 +40,9 @@ func (s *session) adopts(t *target) bool {
 // again. If the API server rejects the removal as invalid, as for an immutable field, the former managers retain
 // all their fields and t.migrates is false.
 //
-// If any field is removed, migrate sets t.rewrite, so that the object is written with an update instead of
-// server-side apply. If the manifest has an empty map, an apply would delete that map along with the defaults
-// inside it.
+// If any field is removed, the call to dryUpdate sets t.rewrite, so that the object is later written with an
+// update. Server-side apply is unsuitable here: if the manifest has an empty map, an apply would delete that map
+// along with the defaults inside it.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)

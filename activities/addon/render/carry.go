@@ -9,10 +9,12 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Uncertain finds the random values, such as generated passwords, that Keep cannot safely copy from the stored
-// render into a render with changed inputs. The parameter paths locates all random values, and the result is a
-// subset of it. The samples are at least two renders of the new inputs; the first is the one that Keep would
-// modify. More samples can only shorten the result.
+// Uncertain returns the paths that are unsafe to pass to the function Keep after a chart's inputs have changed.
+// Keep preserves random values, such as generated passwords, by copying them from the stored render into a new
+// one.
+//
+// `paths` must locate all the random values. `samples` must hold at least two renders of the new inputs, starting
+// with the render that Keep would copy into. Passing more samples can only make fewer paths uncertain.
 //
 // A path is uncertain in these cases:
 //   - The non-random part of its value changed.

@@ -232,10 +232,12 @@ func builtInScope(k schema.GroupVersionKind) (namespaced, known bool) {
 	return openapi.IsNamespaceScoped(kyaml.TypeMeta{APIVersion: k.GroupVersion().String(), Kind: k.Kind})
 }
 
-// unkeyedHash is plain SHA-256. It needs no key, because an offline render is not stored.
+// unkeyedHash is plain SHA-256. The worker uses a keyed hash instead, so that a stored hash cannot reveal secret
+// values. An offline render is not stored, so it needs no key.
 func unkeyedHash(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
-// inProcess is a Renderer that returns only the set.
+// inProcess is a Renderer that runs a chart's templates in this process. It returns the rendered objects, but no
+// lookup answers and no digest.
 type inProcess struct{}
 
 func (inProcess) Chart(ctx context.Context, archive []byte, req render.Request) (set manifest.Set, _ []render.Answer, _ render.Digest, err error) {

@@ -22,8 +22,8 @@ func adoptable(o client.Object) bool {
 	return l[labelLegacyUID] != "" && l[labelUID] == "" && o.GetName() == provider.InstanceName(l[labelLegacyUID])
 }
 
-// adopt labels a legacy pod as the instance of req. The spec that the pod was created from is unknown, so the pod
-// is assumed to match req and gets its hash.
+// adopt labels a legacy pod as the instance of req. The spec that the pod was created from is unknown, so adopt
+// assumes that the pod is up to date, and writes req.Hash to the pod's spec-hash annotation.
 func (p *Provider) adopt(ctx context.Context, req provider.Request, pod *corev1.Pod) error {
 	before := pod.DeepCopy()
 	meta := p.objectMeta(req)

@@ -24,7 +24,8 @@ const (
 
 // metadata records a domain's owner. libvirt has no labels.
 type metadata struct {
-	// Declaration binds the prefix that libvirt requires on a metadata element.
+	// Declaration declares the XML namespace prefix "fairlead". libvirt requires a metadata element to have a
+	// namespace prefix.
 	Declaration string `xml:"xmlns:fairlead,attr"`
 
 	XMLName     xml.Name

@@ -26,8 +26,10 @@ type noticeKey struct {
 	banned bool
 }
 
-// deliverNotices delivers the notices of e until ctx is done or e stops. Failed deliveries are retried, because
-// only the engine knows that a proxy has reached its ban limit. Lease requests never wait for a delivery.
+// deliverNotices passes the engine's notices to d.Notify until ctx is done or the engine stops. A notice tells a
+// proxy's workflow that the proxy has reached its ban limit, or is draining and has no leases left. Failed
+// deliveries are retried, because only the engine knows that a proxy has reached its ban limit. Lease
+// requests never wait for a delivery.
 func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
 	if d.Notify == nil {
 		return

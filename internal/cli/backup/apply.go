@@ -178,9 +178,9 @@ func lacksStatus(live, o *object) bool {
 		return true
 	}
 	// A worker may have written a Proxy's status first, without the saved instances. The saved status is then
-	// still needed, unless the worker has already looked up the instance at its provider. The lookup leaves one of
-	// two traces: status.instanceUID is set if the instance was found, and origin.IsCopy is false if it no longer
-	// exists.
+	// still needed, unless the worker has already looked up the instance at its provider. If the worker found the
+	// instance, it has set status.instanceUID. If the instance no longer exists, the worker has written the Proxy's
+	// own UID to the origin annotation, so origin.IsCopy is false.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 

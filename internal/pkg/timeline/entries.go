@@ -134,8 +134,9 @@ func lastSync(a *addons.Addon) api.Activity {
 	return api.Activity{}
 }
 
-// planApproval returns the entry for a newly approved plan. It reads the approval from the status, where it
-// appears once the workflow has accepted it, because only the status says whether the approver's name is verified.
+// planApproval returns the entry for a newly approved plan. It reads the approval from the status instead of the
+// spec, because only the status says whether the approver's name is verified. An approval appears in the status
+// once the workflow has accepted it.
 func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := lastApproval(old, now), lastApproval(a, now)
 	resumed := is.Time.Before(a.CreationTimestamp.Time) && a.Status.Sync == nil // the approval is from the history of an earlier Addon with this name
