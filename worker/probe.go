@@ -262,7 +262,9 @@ func (p *prober) override(item probedProxy) (want *probestate.Result, changed bo
 	_, annotated := item.proxy.Annotations[probestate.AnnotationResult]
 	inEffect := item.target.Published.Overridden
 	t, ok := p.engine.Latest(*item.target)
-	if !ok { // not probed by this replica yet, so keep a result that the previously elected replica wrote
+	if !ok {
+		// This replica has not probed the Proxy yet. Keep an annotation that the previously elected replica wrote
+		// while it still overrides the status, and remove it otherwise.
 		return nil, annotated && !inEffect
 	}
 	r := probestate.Result{

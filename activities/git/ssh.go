@@ -145,7 +145,7 @@ func (s stream) upload(_ context.Context, req *packp.UploadPackRequest) (*packp.
 	if err := errors.Join(req.UploadRequest.Encode(s.in), req.UploadHaves.Encode(s.in, false), pktline.NewEncoder(s.in).EncodeString("done\n")); err != nil {
 		return nil, err
 	}
-	_ = s.in.Close() // the server may have replied and closed first
+	_ = s.in.Close() // ignore the error: the server may already have replied and closed the channel
 	reply := packp.NewUploadPackResponse(req)
 	return reply, reply.Decode(io.NopCloser(s.out))
 }
@@ -154,7 +154,7 @@ func (s stream) receive(_ context.Context, req *packp.ReferenceUpdateRequest) (*
 	if err := req.Encode(s.in); err != nil {
 		return nil, err
 	}
-	_ = s.in.Close() // the server may have replied and closed first
+	_ = s.in.Close() // ignore the error: the server may already have replied and closed the channel
 	report := packp.NewReportStatus()
 	if err := report.Decode(demux(s.out, req.Capabilities, req.Progress)); err != nil {
 		return nil, err

@@ -92,8 +92,9 @@ func sameCause(old, now *crawl.ProxyStatus) bool {
 	return !moved && provisioned(old).Reason == provisioned(now).Reason && old.ObservedInputs == now.ObservedInputs
 }
 
-// specEvents returns an Event if the Proxy has just been recognized as restored, and, once per generation, an
-// Event for the spec fields that are ignored.
+// specEvents returns up to two Events. The first reports that the Proxy was restored from a backup and has just
+// adopted the original Proxy's instance. The second, sent once per generation, lists the spec fields that the
+// Proxy's mode or provider ignores.
 func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events.Event {
 	var out []events.Event
 	if p.Status.InstanceUID != "" && old.InstanceUID == "" {

@@ -55,8 +55,10 @@ func fetch(ctx context.Context, t Target, u string) response {
 	resp := getThrough(ctx, t, u)
 	parsed, err := url.Parse(u)
 	if err != nil || parsed.Scheme != "http" || t.Proxy.Scheme == "socks5" {
+		// This request uses a tunnel, so the sender is already known. A refused CONNECT comes from the proxy, and
+		// getThrough has set fromProxy for it. Any response inside the tunnel comes from the target.
 		resp.throttled = resp.fromProxy && resp.status == http.StatusTooManyRequests
-		return resp // The request was tunneled, and a proxy cannot answer inside a tunnel.
+		return resp
 	}
 	if cached(resp.header) {
 		parsed.RawQuery = strings.TrimPrefix(parsed.RawQuery+"&fairlead-probe="+rand.Text(), "&")
@@ -76,7 +78,7 @@ func cached(h http.Header) bool {
 }
 
 func getThrough(ctx context.Context, t Target, u string) response {
-	var local atomic.Pointer[net.TCPAddr] // the dial may outlive a request that timed out
+	var local atomic.Pointer[net.TCPAddr] // atomic, because the dial may outlive a request that timed out
 	var tunneled atomic.Bool
 	tr := newTransport(t.Check)
 	tr.Proxy = http.ProxyURL(t.Proxy.url(t.Credentials))

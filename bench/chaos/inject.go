@@ -71,7 +71,7 @@ func (p *injector) after(c call, err error) error {
 	switch c.Fault {
 	case faultCrash:
 		c.Note = fmt.Sprintf(" (result: %v)", err)
-		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
+		_ = p.calls.followUp(c) // if this log write fails, at worst the fault is reported as never fired
 		os.Exit(exitCrashed)
 	case faultReplyLost:
 		return fmt.Errorf("injected: connection reset: %w", provider.ErrTransient)
@@ -96,7 +96,7 @@ func (p *injector) runDelayed(ctx context.Context, c call, do func(context.Conte
 		}
 		err := do(ctx)
 		c.Note = fmt.Sprintf(" (landed %s late: %v)", wait, err)
-		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
+		_ = p.calls.followUp(c) // if this log write fails, at worst the fault is reported as never fired
 	}()
 }
 
@@ -144,7 +144,7 @@ func (p *injector) checkLedger(ctx context.Context, req provider.Request, entry 
 		return "", err
 	case problem != "":
 		return fmt.Sprintf("incarnation %d is created, but %s", entry.Incarnation, problem), nil
-	case e == nil: // skip-cleanup is set
+	case e == nil: // the Proxy has the skip-cleanup annotation, so inLedger did not look for the entry
 		return "", nil
 	}
 	if deadline, _ := ctx.Deadline(); e.AttemptUntil == nil || e.AttemptUntil.Time.Before(deadline) {
@@ -165,7 +165,7 @@ func (p *injector) Get(ctx context.Context, id provider.ID) (provider.Instance, 
 	i, err := p.Provider.Get(ctx, id)
 	if err == nil && i.State == provider.Halted {
 		c.Fault, c.Note = faultHalted, " (Create starts it again)"
-		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
+		_ = p.calls.followUp(c) // if this log write fails, at worst the fault is reported as never fired
 	}
 	return i, err
 }

@@ -27,7 +27,8 @@ type proxyError struct {
 func (e *proxyError) Error() string { return "proxy " + e.proxy + ": " + e.err.Error() }
 func (e *proxyError) Unwrap() error { return e.err }
 
-// attempt is one use of a proxy for a request.
+// attempt is one use of a proxy for a request. It holds a slot, which is the right to send one request or tunnel
+// at a time through that proxy.
 type attempt struct {
 	slots.Use
 	// detour is true if a session's request uses a proxy that the session is not bound to.

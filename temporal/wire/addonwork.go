@@ -53,8 +53,8 @@ type AddonPreview struct {
 	Retired bool `json:"retired,omitempty"`
 	// Warning describes problems that do not prevent the sync.
 	Warning string `json:"warning,omitempty"`
-	// Lifecycle is the lifecycle that a sync would have if it started now. Hooks lists that sync's pre hooks,
-	// then its post hooks.
+	// Lifecycle is the kind of sync that would run if one started now, such as LifecycleInstall or
+	// LifecycleUpgrade. Hooks lists that sync's pre hooks, then its post hooks.
 	Lifecycle string      `json:"lifecycle,omitempty"`
 	Hooks     []AddonHook `json:"hooks,omitempty"`
 	// Health is the health of the objects that are already applied.

@@ -79,9 +79,10 @@ func (s *State) movable(want wire.Claim, cur *Record) bool {
 	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }
 
-// decideRejected handles an instance whose creation failed in its current place. It waits for the next retry, or
-// removes the entry so that another place is tried if this one is full or unreachable. It returns false if a
-// Create may go ahead now.
+// decideRejected handles an instance whose creation failed in its current place. If that place is full or
+// unreachable and another place may be tried now, it removes the instance's entry from status.instances, so that
+// decideNew chooses a place again. Otherwise it waits for the next retry. It returns false if a Create may go ahead
+// now.
 func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decision, bool) {
 	last := s.rejectionAt(cur.Place)
 	if last.RetryAt.IsZero() || !cur.Fresh {

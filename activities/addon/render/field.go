@@ -86,6 +86,6 @@ func encode(value any) json.RawMessage {
 	if value == nil {
 		return nil
 	}
-	data, _ := json.Marshal(value) // objects came from JSON
+	data, _ := json.Marshal(value) // cannot fail: the value was decoded from JSON
 	return data
 }

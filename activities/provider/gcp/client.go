@@ -145,8 +145,9 @@ func (t *transport) token(ctx context.Context) (*oauth2.Token, error) {
 	if token := t.cached.Load(); token.Valid() {
 		return token, nil
 	}
+	// A token source cannot be canceled, so fetch the token in the background and stop waiting when ctx is done.
 	select {
-	case <-ctx.Done(): // Token sources ignore cancellation.
+	case <-ctx.Done():
 		return nil, ctx.Err()
 	case result := <-t.refresh.DoChan("", func() (any, error) { return t.fetchToken() }):
 		if result.Err != nil {

@@ -146,14 +146,15 @@ func (s *session) address(d domain) (string, error) {
 	for _, source := range []uint32{
 		uint32(libvirt.DomainInterfaceAddressesSrcLease), uint32(libvirt.DomainInterfaceAddressesSrcArp), uint32(libvirt.DomainInterfaceAddressesSrcAgent),
 	} {
-		// A libvirt error means that this source is unavailable, for example without a guest agent. Try the
-		// next one.
+		// An error from libvirt itself means that this source is unavailable, for example without a guest agent, so
+		// try the next source. Return any other error, such as a lost connection. Those have no libvirt error code,
+		// so code(err) is the zero value, ErrOk.
 		interfaces, err := s.DomainInterfaceAddresses(d.Domain, source, 0)
 		if err != nil && code(err) == libvirt.ErrOk {
 			return "", err
 		}
 		for _, nic := range interfaces {
-			for _, a := range slices.Backward(nic.Addrs) { // The newest lease is last.
+			for _, a := range slices.Backward(nic.Addrs) { // The newest DHCP lease is last.
 				if ip, _ := netip.ParseAddr(a.Addr); ip.Is4() && ip.IsGlobalUnicast() && slices.Contains(nic.Hwaddr, d.mac()) {
 					return a.Addr, nil
 				}

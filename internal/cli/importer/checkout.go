@@ -166,8 +166,8 @@ func (im *importer) holdsOutput(c *checkout) bool {
 	return im.outputCopy == c.dir || im.outputCopy == "" && len(im.checkouts) == 1
 }
 
-// copyCredentials records that the hand-over script must copy secret into Fairlead's namespace, and returns a
-// reference to the copy.
+// copyCredentials records that the Secret must be copied into Fairlead's namespace, and returns a reference to the
+// copy. The copying is done by the hand-over script, which the import prints for the user to run.
 func (a *app) copyCredentials(secret ref) *addons.SecretRef {
 	if secret.name == "" {
 		return nil

@@ -156,7 +156,8 @@ func Start(t testing.TB, d *desk.Desk) (stop func()) {
 	return stop
 }
 
-// Run is like Start, but waits for the first engine unless another process is the leader.
+// Run is like Start, but also waits until d has become the leader and opened its lease engine. It does not wait
+// if another process is the leader.
 func Run(t testing.TB, d *desk.Desk) (stop func()) {
 	t.Helper()
 	stop = Start(t, d)
