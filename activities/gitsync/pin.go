@@ -69,8 +69,9 @@ func (p *plan) onBranch(ctx context.Context, commit string) (bool, error) {
 	return p.tip.Repo.IsAncestor(ctx, commit, p.tip.Commit)
 }
 
-// digest returns a hash of the repository content that an add-on renders. If that cannot be computed, it
-// returns the tip's commit ID, so that the pin moves with every commit and the Addon reports any error.
+// digest returns a hash of the repository content that an add-on renders. If the hash cannot be computed, it
+// returns the tip's commit ID instead, so the source is pinned to every new commit. The error is not reported
+// here: if the files are broken, the Addon reports that when it renders them.
 func (p *plan) digest(ctx context.Context, spec *addons.AddonSpec) string {
 	from := spec.Source.Git
 	// Marshalling strings and booleans cannot fail.

@@ -31,7 +31,8 @@ func (e *Engine) Release(_ context.Context, id string, mayAccess Holder) error {
 	return e.finish()
 }
 
-// release deletes r at once, since a released lease accepts no reports.
+// release deletes r at once. The record of an expired lease is retained for a while so that its client can still
+// report results, but a released lease accepts no reports.
 func (e *Engine) release(r *record, now instant) {
 	if r.ended != nil {
 		e.deleteRecord(r)

@@ -23,7 +23,8 @@ var assets embed.FS
 const (
 	contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
-	// maxForm fits a definition of 1 MiB after URL encoding.
+	// maxForm limits the size of a form in bytes. It is large enough for an add-on definition of 1 MiB after URL
+	// encoding.
 	maxForm     = 4 << 20
 	cachedPlans = 8
 )

@@ -225,9 +225,9 @@ type InstanceInput struct {
 	// its first attempt that does not fail, so that the workflow can clear the failure from the status.
 	Quiet bool `json:"quiet,omitempty"`
 	// Patience is how long a polling activity runs before it may return early. After that long, ActivityVanished
-	// returns even if the instance still exists, and ActivitySettle returns if the instance's message has changed.
-	// The field Told holds the last message that the workflow saw. A Patience of zero disables the early return of
-	// ActivitySettle.
+	// returns even if the instance still exists. ActivitySettle returns if the instance's message differs from
+	// `Told`, the last message that the workflow saw. If Patience is zero, ActivitySettle ignores changes of the
+	// message.
 	Patience time.Duration `json:"patience,omitempty"`
 	Told     string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.

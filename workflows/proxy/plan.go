@@ -7,8 +7,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// How long a provider call may take, including its retries. createWindow applies to a first Create, Get or
-// Delete. quietWindow applies to a call with Step.Quiet set, and to every Prepare, Settle and Vanish.
+// How long a provider call may take, including its retries. createWindow applies to a first Create, Get or Delete.
+// quietWindow applies when a call is repeated after the status has reported its failure (Step.Quiet). It also
+// applies to every Prepare, Settle and Vanish.
 const (
 	createWindow = 3 * time.Minute
 	quietWindow  = 24 * time.Hour
@@ -87,7 +88,9 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	}
 	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
 	shown := s
-	if want.Origin != "" { // A restored status must not send clients to another cluster's instance.
+	if want.Origin != "" {
+		// The Proxy records that another cluster owns its instances, for example after a restore from a backup.
+		// Clear the address, so that the status does not send clients to that cluster's instance.
 		shown.Stored.Host = ""
 	}
 	if status := buildStatus(shown, want, v, now); !equal(status, s.Stored) {
@@ -110,8 +113,8 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	case s.Trouble != nil:
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
 	case v.step.Kind == Delete && s.providerMissing(r, want):
-		// Report a missing provider only while the Delete is still due. If a Delete was accepted, some worker does
-		// serve the provider.
+		// The instance's provider is not in the providers file. Report that only while the next step is Delete.
+		// Once a Delete has been accepted, some worker evidently does serve the provider.
 		v.reason = wire.ReasonUnavailable
 		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true
@@ -120,7 +123,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 }
 
 // decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
-// metadata, or a sweep would delete them as orphans.
+// metadata, so that a sweep does not delete them as orphans.
 func decideAbandon(s State, want wire.Claim) decision {
 	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
 	for i := range s.Ledger {

@@ -22,9 +22,9 @@ type session struct {
 }
 
 // redirect is the client's CheckRedirect function. After the first redirect to another origin, it drops the
-// credentials for the rest of the chain, even if the chain returns to the first origin. The other origin could
-// otherwise direct an authenticated request to any path there. By default, net/http would also forward the
-// credentials to subdomains and other ports.
+// credentials for the rest of the chain, even if the chain returns to the first origin. Otherwise the other origin
+// could redirect back to any path on the first origin, and that request would be authenticated. By default,
+// net/http would also forward the credentials to subdomains and other ports.
 func (s *session) redirect(req *http.Request, via []*http.Request) error {
 	if len(via) >= maxRedirects {
 		return fetch.Permanent("the server redirects more than %d times", maxRedirects)

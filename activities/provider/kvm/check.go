@@ -53,8 +53,8 @@ func (h *host) awaitCheck(ctx context.Context) (map[string]string, error) {
 	return nil, &hostError{"Timeout", errors.New("the host did not respond in time")}
 }
 
-// startCheck starts a check or joins the one in flight. The check ignores the
-// caller's deadline, so a timeout never closes the shared connection.
+// startCheck starts a check or joins the one in flight. The check ignores the caller's deadline. Otherwise a slow
+// check could be treated as a hung call, which closes the connection that other calls to the host share.
 func (h *host) startCheck(ctx context.Context) *pendingCheck {
 	h.checkMu.Lock()
 	defer h.checkMu.Unlock()

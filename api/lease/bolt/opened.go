@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// checkInterval limits how often Held checks the file.
+// checkInterval is how long checkThrottled reuses the result of the last file check.
 const checkInterval = time.Second
 
 // openedFile detects that the open file was moved, replaced or truncated. Truncation matters because reading

@@ -36,7 +36,7 @@ type file struct {
 	header
 	Created   time.Time `json:"created"`
 	ClusterID string    `json:"clusterID"`
-	// SystemNamespace holds the release histories.
+	// SystemNamespace is the namespace in which Fairlead stores the add-ons' release histories.
 	SystemNamespace string    `json:"systemNamespace"`
 	Objects         []*object `json:"objects"`
 	// Cooldowns is nil if they could not be read from the API, and empty if there were none.

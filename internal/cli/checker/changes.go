@@ -53,8 +53,8 @@ func printChanges(ctx context.Context, b *strings.Builder, previous, current *tr
 	_, _ = fmt.Fprintf(b, "\nadd-ons that differ from %s: %d\n", current.Against, changed)
 }
 
-// change describes how an add-on changed, or returns "" if it did not. old is nil for an added add-on, and a is
-// nil for a removed one.
+// change describes how an add-on changed, or returns "" if it did not. `old` and `a` are the add-on's previous and
+// current versions. `old` is nil if the add-on was added, and `a` is nil if it was removed.
 func (t *tree) change(ctx context.Context, old, a *addon) string {
 	switch {
 	case a == nil:
@@ -103,10 +103,10 @@ func textOf(object map[string]any) string {
 	return string(text)
 }
 
-// hideRandom masks randomly generated values in the old render (before) and the new one (after). The parameter
-// again is a repeat of the new render, from the same input, so any value that differs between the two is random. A
-// scalar cannot be masked in place: if the parameter after is a random scalar, hideRandom returns true and the
-// caller must replace it.
+// hideRandom masks randomly generated values in `before` (the old render) and `after` (the new render). `again` is
+// a second render of the same input as `after`, so any value that differs between those two is random. A scalar
+// cannot be masked in place. If `after` is itself a random scalar, hideRandom returns true and the caller must
+// replace it.
 func hideRandom(before, after, again any) bool {
 	switch now := after.(type) {
 	case map[string]any:
