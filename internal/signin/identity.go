@@ -16,7 +16,8 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxName keeps a name well within the 253 characters allowed for an approver.
+// maxName limits the length of a signed-in person's name. When the person approves an add-on's plan, the name is
+// recorded in a field that holds at most 253 bytes.
 const maxName = 200
 
 // person is the content of a session.

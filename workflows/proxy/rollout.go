@@ -30,7 +30,9 @@ func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	return why.unresponsive || h != nil && h.Healthy
 }
 
-// decideTurn requests a turn, and after a denial leaves r in service and waits.
+// decideTurn returns the decision to request a turn to replace the instance r, which stays in service meanwhile.
+// The first request does not wait for a turn. After a denial the step is Quiet, which makes the activity retry
+// until the turn is granted.
 func decideTurn(s State, r *Record, why cause) decision {
 	c := condition(s.Stored.Conditions, wire.ConditionProvisioned)
 	denied := s.Turn == turn{s.Stored.Sequence, false} || c != nil && c.Reason == wire.ReasonReplacementPending

@@ -73,7 +73,9 @@ func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render
 		return nil, err
 	}
 	d.Secrets = Mask(applied.Set, secrets)
-	for _, o := range applied.Set.Objects { // the request covers only some objects, so collect the secrets of all
+	// Collect the secret values of the whole render, so that the planner masks them all. The request contains only
+	// the selected objects, so the planner would not find the secrets of the others by itself.
+	for _, o := range applied.Set.Objects {
 		secrets = append(secrets, mask.SecretsOf(o.Unstructured)...)
 	}
 	for _, h := range applied.Set.Hooks {

@@ -9,8 +9,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// planning holds the state of one call of Looker.Look. Its methods from inherit to summarize are the steps of
-// that call, in order.
+// planning holds the state of one call of Looker.Look. That call runs these methods in order: `inherit`, `plan`,
+// `reconsider`, `awaitRollout` and `summarize`.
 type planning struct {
 	*Looker
 	addon    *addons.Addon
@@ -31,7 +31,8 @@ func (p *planning) inherit(ctx context.Context) (err error) {
 	return err
 }
 
-// plan plans the sync with the lifecycle that the status implies.
+// plan plans the sync with the lifecycle that the Addon's status implies. A lifecycle is the kind of sync, such as
+// Install, Upgrade or Rollback, and determines which Helm hooks run.
 func (p *planning) plan(ctx context.Context) error {
 	lifecycle := p.before.lifecycleFor(p.addon, p.rendered.Render)
 	switch {

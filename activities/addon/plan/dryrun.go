@@ -24,7 +24,7 @@ type forecast struct {
 	planned    map[string]any
 	unverified string
 	immutable  []string
-	// after lists the objects to delete first.
+	// after lists the conflicting objects that must be pruned before this object can be applied.
 	after []manifest.ID
 }
 
@@ -40,7 +40,9 @@ func (s *session) simulate(ctx context.Context, t *target, caveat string) (forec
 	if t.live == nil && s.index.absent[namespace] {
 		return forecast{planned: desired, unverified: namespace.String() + " is created by the same plan"}, nil
 	}
-	t.strict = caveat != "" // the new CRD may declare the fields that are unknown now
+	// The planner normally drops the fields of a chart's object that the API server rejects as unknown. Strict mode
+	// prevents that when the CRD is about to change, because the new CRD may declare those fields.
+	t.strict = caveat != ""
 	result, err := s.dryRun(ctx, t)
 	if ctx.Err() != nil {
 		return forecast{}, ctx.Err()
@@ -89,7 +91,9 @@ func isAboutResource(err error, resource string) bool {
 // that version is outdated.
 func (s *session) dryRun(ctx context.Context, t *target) (*unstructured.Unstructured, error) {
 	for range maxAttempts {
-		if t.Shared && t.live != nil { // an apply would remove the fields that another add-on set
+		// A shared object is only created if it is missing. An existing one is left unchanged, because applying it
+		// would remove the fields that another add-on set.
+		if t.Shared && t.live != nil {
 			return t.live, nil
 		}
 		result, err := s.dryWrite(ctx, t)

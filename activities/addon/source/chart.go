@@ -81,7 +81,9 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, files folder.ChartFiles)
 	}
 	for _, d := range missing {
 		if !strings.Contains(d.Repository, "://") {
-			continue // not a URL, such as a `helm repo add` alias; the render reports it if it is missing
+			// Skip a dependency that has no repository URL to download from, for example one that uses an alias
+			// from `helm repo add`. Rendering the chart then reports the missing dependency.
+			continue
 		}
 		sub, err := FetchChart(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version}, nil)
 		if err != nil {
