@@ -76,7 +76,8 @@ func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
 	if p.DeletionTimestamp.IsZero() {
 		return fmt.Errorf("%w: Proxy %s is not being deleted", outcome.ErrSuperseded, ref)
 	}
-	// Best effort: the garbage collector also deletes the Secret that saveLogin wrote.
+	// Delete the copy of the instance's credentials that saveLogin wrote. An error is harmless: the Proxy owns that
+	// Secret, so Kubernetes garbage-collects it too.
 	_ = a.Client.Delete(ctx, secrets.LoginCopy(p))
 	before := p.DeepCopy()
 	p.Finalizers = rest

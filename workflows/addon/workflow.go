@@ -64,8 +64,9 @@ type run struct {
 	// dirty means that the Addon must be claimed (read) again before the next step. reclaimLater means the
 	// same, but only after the current steps have finished.
 	dirty, reclaimLater bool
-	// replanned is true once this run has scheduled an extra reconcile because a sync may have changed the result
-	// of the preview, for example by changing CRDs (see Work.Defined). A run does that only once, to avoid a loop.
+	// replanned is true once this run has scheduled an extra reconcile after a sync. That reconcile is needed when
+	// the sync may have made the preview outdated, for example by changing CRDs (see Work.Defined). A run schedules
+	// at most one, to avoid a loop.
 	replanned bool
 	// superseded is true if an activity has failed with wire.FailureSuperseded or wire.FailureLost since the
 	// last published status.

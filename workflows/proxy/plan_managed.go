@@ -49,7 +49,7 @@ func decideProblem(s State, cur *Record, p *wire.Problem) decision {
 	return v
 }
 
-// decideCurrent manages the instance that is in the desired place.
+// decideCurrent manages the instance that is in the desired place (zone or host).
 func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	why, due := s.replacementCause(want, cur, now)
 	switch {
@@ -59,7 +59,8 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decisio
 		return retire(s, want, cur, now, why)
 	case hashVersion(cur.Hash) != hashVersion(want.Hash):
 		// Spec hashes of different versions cannot be compared, so a mismatch does not mean that the spec changed.
-		// Give the entry the new hash and repeat the Create, which finds the existing instance and adopts it.
+		// The Enter step records the new hash for the instance and makes another Create due. That Create finds the
+		// existing instance and adopts it.
 		adopted := withAttemptDeadline(cur.Entry, s.Trouble != nil, now)
 		adopted.Hash = want.Hash
 		return decision{step: Step{Kind: Enter, Entry: adopted}}
@@ -145,8 +146,9 @@ func removalStep(s State, r *Record) Step {
 		return step(s, Forget, r)
 	}
 	if r.Fresh {
-		// A Create is due but not running, so the removal need not wait for its deadline. Wait only for earlier
-		// attempts whose result never arrived (LostUntil).
+		// A deletion is not confirmed before AttemptUntil, because a Create may be running until then. Here the next
+		// Create is due but has not been sent. So wait only until LostUntil, the deadline of earlier attempts whose
+		// result never arrived.
 		unsent := *r
 		unsent.AttemptUntil = r.LostUntil
 		r = &unsent

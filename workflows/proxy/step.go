@@ -24,7 +24,7 @@ const (
 	Prepare StepKind = "Prepare"
 	// AwaitTurn requests permission to start a voluntary replacement.
 	AwaitTurn StepKind = "AwaitTurn"
-	// Create creates the instance of an entry that is already published.
+	// Create creates the instance of a ledger entry. The entry must already have been written to the status.
 	Create StepKind = "Create"
 	// Get reads the instance's state once.
 	Get StepKind = "Get"

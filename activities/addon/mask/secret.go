@@ -22,8 +22,8 @@ func SecretsOf(object *unstructured.Unstructured) [][]byte {
 			if field == "data" && err == nil {
 				out = append(out, decoded)
 			}
-			// Add the text as written, unless it is the standard base64 encoding of the value added above. New
-			// computes that encoding itself.
+			// Add the text as written, unless it is the standard base64 encoding of the value added above. A Mask
+			// already redacts that encoding of each value that it is given.
 			if field != "data" || base64.StdEncoding.EncodeToString(decoded) != text {
 				out = append(out, []byte(text))
 			}

@@ -14,9 +14,11 @@ import (
 // digestLen is the length of a SHA-256 hash in base32.
 const digestLen = 52
 
-// Get returns a stored set, or ErrNotFound or ErrDamaged. It also returns ErrNotFound if the set belongs to
-// another add-on or is of another kind. Digests come from an Addon's status, which users can edit, so a digest
-// alone must not give access to a set.
+// Get returns the set (a stored render, plan or inventory) with digest d. It fails with ErrNotFound if the set is
+// missing, and with ErrDamaged if the set is incomplete or fails verification.
+//
+// It also returns ErrNotFound if the set belongs to another add-on or is of another kind. Digests come from an
+// Addon's status, which users can edit, so a digest alone must not give access to a set.
 func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
 	if !d.valid() {
 		return nil, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)

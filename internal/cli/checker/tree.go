@@ -95,8 +95,8 @@ func (t *tree) renderOne(ctx context.Context, a *addon) (source.Output, error) {
 	if err != nil {
 		return output, err
 	}
-	// Hooks may be duplicated or unnamed, so exclude them from the check. An offline render leaves a folder's
-	// hooks in Set.Objects.
+	// Check for duplicate and unnamed objects. Hooks are allowed to be both, so filter them out first: for a folder
+	// of manifests, this renderer puts them in Set.Objects rather than Set.Hooks.
 	return output, manifest.Check(manifest.Set{Objects: slices.DeleteFunc(slices.Clone(output.Set.Objects), func(o manifest.Object) bool {
 		return o.GetAnnotations()["argocd.argoproj.io/hook"]+o.GetAnnotations()["helm.sh/hook"] != ""
 	})})

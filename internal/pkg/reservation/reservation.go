@@ -46,7 +46,7 @@ type Order struct {
 type Grant struct {
 	ID    string `json:"id"`
 	Proxy Proxy  `json:"proxy"`
-	// Endpoint holds the login with its placeholders unfilled.
+	// Endpoint holds the proxy's address and login. Placeholders in the login, such as {session}, are not filled in.
 	Endpoint Endpoint `json:"endpoint"`
 	// ExitIP is the address that the latest probe saw. A rotating proxy has none.
 	ExitIP string `json:"exitIP,omitempty"`
@@ -107,8 +107,8 @@ type Synced struct {
 type Cursor struct {
 	Epoch    string `json:"epoch,omitempty"`
 	Position int    `json:"position,omitempty"`
-	// Pulse is a counter that increases with every change in the feed. Unlike Position, it also increases when
-	// only the requests that wait for a proxy have changed (see Update.Wanted).
+	// Pulse counts every change in the feed. Position counts only changes to proxies, whereas Pulse also counts
+	// changes to the queue of waiting requests (see Update.Wanted).
 	Pulse int `json:"pulse,omitempty"`
 }
 
