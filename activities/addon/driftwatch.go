@@ -91,8 +91,8 @@ type cachedInventory struct {
 
 // updateWatches starts and stops watches, so that exactly the kinds in the add-ons' inventories are watched. When
 // a watch becomes ready, updateWatches schedules a check of all objects of that kind, because they may have
-// changed before the watch started. It returns the current inventories, which the caller passes to the next call
-// as the parameter before.
+// changed before the watch started. It returns the current inventories. The caller passes them to the next call
+// as `before`, so that an unchanged inventory is not read again.
 func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {

@@ -48,8 +48,9 @@ var (
 	}
 )
 
-// fetchResource fetches a remote resource and replaces *entry with its path in the buildFS. It returns the
-// location of a remote base, or the zero location for a file.
+// fetchResource fetches the URL in *entry, and replaces the URL with the resource's path in the buildFS (the file
+// system that kustomize builds from). If the resource is a folder in a git repository, fetchResource returns that
+// folder's location. For a single file, it returns the zero location.
 //
 // Like kustomize, it tries an HTTP URL first as a file and then as a repository. A URL with a manifest's
 // extension, such as .yaml, is tried only as a file. Any other URL that matches gitOnlyURL is tried only as a
@@ -112,8 +113,8 @@ func parseRemoteBase(entry string) (base remoteBase, dir string, ok bool) {
 	return base, "", false
 }
 
-// clone mounts a remote repository. Its files are not decrypted, because the keys are meant for the add-on's
-// own repository.
+// clone fetches a remote repository and mounts it in the buildFS. SOPS-encrypted files in it stay encrypted,
+// because the add-on's decryption keys are meant only for the add-on's own repository.
 func (e *expander) clone(at location, base remoteBase) (*tree, error) {
 	if t, ok := e.repositories[base]; ok {
 		return t, nil

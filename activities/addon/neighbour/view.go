@@ -102,9 +102,9 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 	return plan.Left, nil
 }
 
-// releasesObjects reports whether the pending plan of a will be applied without approval. If so, the objects
-// that the plan no longer has count as handed over already: waiting until the plan is applied would deadlock
-// two add-ons that swap objects.
+// releasesObjects reports whether the add-on's pending plan will be applied without approval. If so, another
+// add-on may take over any object that this plan drops, even before the plan is applied. Otherwise two add-ons
+// that swap objects would deadlock, each waiting for the other to apply its plan first.
 func releasesObjects(a *addons.Addon) bool {
 	if a.Spec.ManualSync || a.Suspended() || !a.DeletionTimestamp.IsZero() || a.Status.ObservedGeneration != a.Generation {
 		return false

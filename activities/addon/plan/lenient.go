@@ -136,8 +136,8 @@ func (f flaw) keys() listKeys {
 	return names
 }
 
-// visit calls the function found for each field below node that path selects. Field names may contain dots, so the
-// path is matched against the tree instead of being split.
+// visit walks the tree below node, and calls `found` for each field that matches the path. Field names may contain
+// dots, so the path is matched against the tree instead of being split.
 func visit(node any, path string, found func(parent map[string]any, field string)) {
 	switch n := node.(type) {
 	case map[string]any:

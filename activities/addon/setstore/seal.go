@@ -25,8 +25,11 @@ const (
 // manifest.Set.Sensitive.
 var sensitiveField = []byte(`"sensitive":[`)
 
-// seal encrypts packed, the compressed form of data, if data is sensitive. The nonce is derived
-// from the content, because concurrent writers of one set must produce the same chunks.
+// seal encrypts a set (an add-on's render, plan or inventory) if it contains sensitiveField. `data` is the set's
+// JSON, and `packed` is the same JSON compressed. The result is `packed`, either encrypted or unchanged.
+//
+// The nonce is derived from the content instead of being random. A set is stored in chunks, one per Secret, and
+// concurrent writers of the same set must produce identical chunks.
 func (s *Store) seal(data, packed []byte) ([]byte, error) {
 	if !bytes.Contains(data, sensitiveField) {
 		return packed, nil
@@ -41,7 +44,8 @@ func (s *Store) seal(data, packed []byte) ([]byte, error) {
 	return aead.Seal(append([]byte(sealedPrefix), nonce...), nonce, packed, nil), nil
 }
 
-// unseal reverses seal. Like verify, it also tries a key that was restored from a backup.
+// unseal reverses seal. If the key in memory cannot decrypt the set, unseal tries the key in the Secret, which may
+// have been restored from a backup since the store loaded its key.
 func (s *Store) unseal(ctx context.Context, d Digest, stored []byte) ([]byte, error) {
 	sealed, ok := bytes.CutPrefix(stored, []byte(sealedPrefix))
 	if !ok || len(sealed) < nonceBytes {

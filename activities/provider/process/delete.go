@@ -19,8 +19,9 @@ func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
 	return p.remove(ctx, id, func(o provider.Owner) bool { return o.ClusterID == p.clusterID })
 }
 
-// DeleteAll deletes every instance in the state directory, including those of other clusters, and stops the
-// processes of disowned instances. Call it before removing the directory.
+// DeleteAll deletes every instance in the state directory, including those of other clusters. It also stops the
+// processes of disowned instances, which Fairlead no longer manages but has left running (see Disown). Call it
+// before removing the directory.
 func (p *Provider) DeleteAll(ctx context.Context) error {
 	if _, err := os.Stat(p.stateDir); errors.Is(err, os.ErrNotExist) {
 		return nil

@@ -92,7 +92,9 @@ func (a *app) combineSources() {
 		return
 	}
 	if chart.Spec.Source.Helm != nil {
-		chart.Spec.Source.Git = nil // it only supplied values files
+		// The chart comes from a Helm repository, so its git source, if any, only supplies values files. Clear it,
+		// so that chart.include replaces it with the folder's git source, which has the same repository and revision.
+		chart.Spec.Source.Git = nil
 	}
 	chart.include(folder)
 	chart.Spec.Directory, chart.Spec.Omit = folder.Spec.Directory, folder.Spec.Omit

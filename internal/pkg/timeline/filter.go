@@ -53,7 +53,9 @@ func (f Filter) Page(all []*api.Activity) api.ActivityPage {
 	slices.SortStableFunc(all, func(a, b *api.Activity) int { return b.Time.Compare(a.Time) })
 	page, seen := api.ActivityPage{Entries: []api.Activity{}}, map[api.Activity]bool{}
 	for _, e := range all {
-		if seen[*e] { // a recreated Addon inherits its predecessor's history, which is also in the Store
+		// A sync can appear twice. Deleting an Addon copies its syncs to the timeline's Store, and a recreated Addon
+		// inherits the same syncs in its status.
+		if seen[*e] {
 			continue
 		}
 		if page.More = len(page.Entries) == f.limit; page.More {
