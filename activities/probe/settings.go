@@ -58,7 +58,8 @@ type Target struct {
 	// Bulk marks a proxy that was imported from a long proxy list. Its probes and reports must not delay those of
 	// ordinary proxies.
 	Bulk bool
-	// Deferred marks a proxy whose workflow has not started. It is probed, but not reported.
+	// Deferred marks a Bulk proxy whose workflow may still be waiting to start. The proxy is probed, but changes
+	// in its health are not reported yet, because a report would start the workflow.
 	Deferred bool
 }
 
@@ -124,8 +125,9 @@ type Published struct {
 	ExitIP  string
 	// Verdict corresponds to the reason of the condition, if the caller knows it.
 	Verdict Verdict
-	// Overridden means that the status is out of date: an earlier Engine reached a verdict that is the opposite
-	// of the Healthy field, and that verdict has not been published yet.
+	// Overridden means that the status is out of date, and the proxy's health is the opposite of the Healthy field.
+	// The prober has recorded the newer verdict in an annotation of the Proxy (see package probestate), but the
+	// workflow has not written it to the status yet.
 	Overridden bool
 }
 

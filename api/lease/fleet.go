@@ -18,7 +18,9 @@ type fleet struct {
 	byAttribute map[attribute]map[*proxy]struct{}
 	// placeholders counts, for each attribute name, the proxies that accept any value of it.
 	placeholders map[string]int
-	classes      map[string]*class
+	// classes holds the selector indexes. A class lists the proxies that match one selector, in order of
+	// preference.
+	classes map[string]*class
 	// classesWithWaiters counts the classes that have waiters.
 	classesWithWaiters int
 	// uses is a logical clock for evicting the least recently used class.
@@ -80,7 +82,8 @@ func (p *proxy) available() bool {
 	return p.Healthy && !p.Draining && p.setAside.index == 0 && !p.coolingDown(AllTargets)
 }
 
-// coolingDown reports whether a cooldown or trial prevents leasing p for target.
+// coolingDown reports whether a cooldown or trial prevents leasing p for target. A trial is the single lease that
+// tests whether a ban is over.
 func (p *proxy) coolingDown(target string) bool {
 	c, ok := p.cooldowns[target]
 	return ok && c.blocking

@@ -171,7 +171,8 @@ type Lease struct {
 // Renewal is a renewed lease and the current state of its proxy.
 type Renewal struct {
 	Lease Lease
-	// Healthy is the proxy's current Candidate.Healthy. It is true until the first Sync.
+	// Healthy is the proxy's current Candidate.Healthy. Before the first call of Engine.Sync, the proxy's health
+	// is unknown and is reported as true.
 	Healthy bool
 	// Draining means that the proxy is about to be replaced or removed, so the client should release the lease
 	// soon.

@@ -51,7 +51,8 @@ type subject struct {
 	// latest is the last observed version of the object.
 	latest  *crawl.Proxy
 	deleted bool
-	// abandoned is set once skip-cleanup allows the object to leave instances behind.
+	// abandoned is set when the test gives the Proxy the skip-cleanup annotation. Deleting the Proxy may then
+	// leave its instances behind.
 	abandoned bool
 	// disturbed holds the actions performed on the object's workflow.
 	disturbed map[action]bool

@@ -67,7 +67,8 @@ type member struct {
 type release struct {
 	addon   *addons.Addon
 	members []member
-	// rendered holds the recent renders, as returned by Inspector.outline.
+	// rendered holds the add-on's recent renders. Hooks and Secrets are complete, and all other objects are
+	// reduced to their metadata.
 	rendered []manifest.Set
 }
 

@@ -70,9 +70,9 @@ func (e *expander) visit(at location, namespace string) error {
 	return e.expand(at, file, k, namespace, original)
 }
 
-// expand resolves the resources, remote files and charts of k, and queues the rewritten text in buildFS.versions,
-// from which kustomize later reads it instead of the file. If the text equals the parameter original, expand
-// queues nil, and kustomize reads the file itself.
+// expand rewrites k so that its resources, remote files and charts refer to files in the buildFS. It queues the
+// rewritten YAML in buildFS.versions. When kustomize later opens the kustomization file, it gets that YAML instead.
+// If the YAML equals `original`, nothing has changed, so expand queues nil and kustomize gets the real file.
 func (e *expander) expand(at location, file string, k *types.Kustomization, namespace string, original []byte) error {
 	name := at.absolute(file)
 	e.parents = append(e.parents, name)

@@ -9,8 +9,9 @@ type Set struct {
 	Objects []Object
 	// Hooks are in execution order. For a chart, that is by weight, name and kind.
 	Hooks []Hook
-	// Skipped are the objects in a folder that an annotation excludes from Objects, including the folder's
-	// hooks. They are still in the source, so a live object with the same ID is not pruned.
+	// Skipped lists the objects that are in the source but left out of Objects. A live object with one of these
+	// IDs is not pruned. The list includes a manifest folder's hooks, the folder's objects that an annotation
+	// excludes, and CRDs if the CRD policy is Skip.
 	Skipped []ID
 	// Sensitive are the secret values in the set that came from decryption, substitution or valuesFrom. They
 	// are stored with the set, so that they can still be masked after their source has changed or become

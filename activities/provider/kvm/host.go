@@ -45,7 +45,7 @@ type host struct {
 	check   *pendingCheck
 
 	// down is true if the last dial or health check failed. domains is the last known number of proxy domains.
-	// Both are used only to order the hosts in Places.
+	// Both are used only to rank the hosts when choosing one for a new proxy (see backend.Places).
 	down    atomic.Bool
 	domains atomic.Int64
 }
@@ -174,8 +174,9 @@ func (s *session) steps(steps ...func() error) error {
 	return nil
 }
 
-// retry repeats f for about three seconds while it fails with a transient libvirt error. A conflict with
-// another client on the same domain or pool has only a generic error code, so every transient error is retried.
+// retry repeats f for about three seconds while it fails with a transient libvirt error. The aim is to outlast a
+// conflict with another client that uses the same domain or storage pool. libvirt has no specific error code for
+// such a conflict, so every transient error is retried.
 func (s *session) retry(f func() error) error {
 	for pause := 100 * time.Millisecond; ; pause *= 2 {
 		err := f()

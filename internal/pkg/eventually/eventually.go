@@ -14,7 +14,7 @@ const (
 	maxBackoff = time.Second
 )
 
-// Until waits up to a minute for ok to return true. what describes the condition.
+// Until waits up to a minute for `ok` to return true. `what` describes the condition in the failure message.
 func Until(tb testing.TB, what string, ok func() bool) {
 	tb.Helper()
 	Within(tb, what, defaultTimeout, ok)

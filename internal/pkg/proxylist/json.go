@@ -16,7 +16,8 @@ import (
 // "{session}:password@host:80".
 var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
 
-// plainKey matches the keys that messages may quote. Others may be data, such as an entry with its login.
+// plainKey matches the JSON keys that are safe to quote in errors and warnings. Any other key may contain a
+// secret, as in a list that uses "user:password@host:80" as a key.
 var plainKey = regexp.MustCompile(`^[\pL\d_ .-]{1,64}$`)
 
 // parseJSON reads one document, or one per line.
