@@ -18,7 +18,7 @@ const historyDepth = 200
 
 // History is the recent ancestry of a commit. It is not safe for concurrent use.
 type History struct {
-	files   *tree // keeps the pack in the cache
+	files   *tree // while this is reachable, the cache does not delete the fetched objects
 	tip     *object.Commit
 	commits map[plumbing.Hash]*object.Commit
 }
@@ -30,7 +30,8 @@ type Revision struct {
 	// Deleted is true if the commit removed the file. Otherwise Content is the new content.
 	Deleted bool
 	Content []byte
-	// Truncated is true if the history ends at this commit. The content may then come from an earlier commit.
+	// Truncated is true if this commit's parents were not fetched. The file may then have been changed by an
+	// earlier commit, and not by this one.
 	Truncated bool
 }
 
@@ -46,7 +47,7 @@ type Removal struct {
 	// newest first. Each of them lacks the file and has a parent that contains it.
 	Commits []Revision
 
-	files  *tree // keeps the pack in the cache
+	files  *tree // while this is reachable, the cache does not delete the fetched objects
 	before []*object.Commit
 }
 

@@ -36,8 +36,9 @@ func generatedByProxy(ctx context.Context, t Target, u *url.URL, resp response) 
 	})
 }
 
-// sameSender reports whether two responses appear to come from the same server. This distinguishes a target's
-// 403 from the 403 of a proxy that allows CONNECT to port 443 only.
+// sameSender reports whether two responses appear to come from the same server. Equal status codes do not show
+// that: the target may answer the probe with 403, while a proxy that allows CONNECT only to port 443 answers the
+// CONNECT request with a 403 of its own.
 func sameSender(a, b http.Header) bool {
 	for _, name := range []string{"Server", "Via", "Content-Type", squidError} {
 		if a.Get(name) != b.Get(name) {

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// These limit concurrent calls of Options.Report, for ordinary and for bulk targets.
+// These limit concurrent calls of Options.Report. Bulk targets (proxies imported from a long list) have a separate
+// limit, so that their reports do not delay those of other proxies.
 const maxReporting, maxBulkReporting = 8, 2
 
 // Transition is a change worth publishing: a first result, a flip between healthy and unhealthy,

@@ -34,8 +34,8 @@ type feed struct {
 	// log holds the UID of the proxy for each change. start is the feed position of log[0].
 	start int
 	log   []string
-	// pulse counts every event that wakes the readers: the changes in log, and also changes in the waiting
-	// requests.
+	// pulse counts the events that wake the readers. Every proxy change in the log is such an event. So is a change
+	// to the queue of waiting lease requests, although it is not logged.
 	pulse int
 	// changed is closed when pulse is next incremented. It is nil while no reader waits.
 	changed chan struct{}

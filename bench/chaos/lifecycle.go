@@ -178,7 +178,8 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 }
 
 // converge waits until the proxy is Ready and up to date. Meanwhile, it requests a replacement whenever
-// needsOperator is true. If untilIdle is set, it then waits until the run's idle check has passed.
+// needsOperator is true. If untilIdle is set, it then waits until run.checkIdle has passed. That check runs once,
+// when every script has either finished or is waiting here.
 func (a *actor) converge(ctx context.Context, untilIdle bool) error {
 	nudging, stop := context.WithCancel(ctx)
 	var nudges sync.WaitGroup

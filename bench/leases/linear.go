@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// eraFaults is the number of faults in an era. An era is a stretch of the run in which the recorders, the
-	// clients whose operations are checked for linearizability, use one set of proxies.
+	// eraFaults is the number of faults in an era. An era is a stretch of the run in which the recorders use one
+	// set of proxies. Recorders are the clients whose operations are checked for linearizability.
 	//
 	// Each era has fresh proxies to keep the check fast. Every fault leaves operations with unknown outcomes, and
 	// the cost of the check grows exponentially with the number of such operations on one proxy.

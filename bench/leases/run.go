@@ -14,8 +14,9 @@ import (
 )
 
 type options struct {
-	// kills is how many times the file phase kills its only API process. rounds is how many times the PostgreSQL
-	// phase injects each of leaderFaults into the leading replica.
+	// A run has two phases, named after the lease store that each one tests: a file, then PostgreSQL. kills is how
+	// many times the file phase kills its only API process. rounds is how many times the PostgreSQL phase injects
+	// each fault in leaderFaults into the leading replica.
 	kills, rounds int
 	seed          uint64
 	// serving and failover are limits on the recovery time. serving applies after a kill in the file phase, and

@@ -43,7 +43,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			if level == "" && cmd.Name() == "dev" {
-				level = "warn" // keep the banner visible
+				level = "warn" // info logs would scroll the startup banner off the screen
 			}
 			var l slog.Level
 			if err := l.UnmarshalText([]byte(cmp.Or(level, "info"))); err != nil {

@@ -20,7 +20,8 @@ type fingerprint struct {
 }
 
 // itemHash hashes the item's ID, action and UID, the desired object, and the live values of the fields that
-// change. The action and changes of an unverified item are estimates, and are left out.
+// change. If no dry run confirmed the item (Item.Unverified), its action and changes are only estimates, and are
+// left out.
 func (p Planner) itemHash(i Item, desired map[string]any, changes []change) string {
 	f := fingerprint{Object: i.ID.String(), Action: i.Action, UID: i.UID, Desired: desired, Changes: changes, Approval: i.Approval}
 	if i.Unverified != "" {
@@ -39,7 +40,8 @@ func (p Planner) hookHash(h manifest.Hook) string {
 	}{h.ID().String(), h.Events, h.Weight, h.DeletePolicies, h.Object.Object})
 }
 
-// planHash hashes Request.After and the hashes of all items and hooks, in order.
+// planHash hashes the identifier of the last sync (Request.After), followed by the hashes of all items and hooks
+// in order.
 func (s *session) planHash(all *Plan) string {
 	hashes := make([]string, 0, len(all.Items)+len(all.Hooks)+1)
 	hashes = append(hashes, s.After)

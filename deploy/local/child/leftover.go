@@ -53,8 +53,9 @@ func (g *Group) EndLeftovers(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// terminateAll sends SIGTERM to the processes and kills those that do not exit. The grace period is short
-// because the servers that they depend on may already have exited.
+// terminateAll sends SIGTERM to the processes and kills those that do not exit. The grace period is short because
+// a process may hang if a server that it depends on has already exited. For example, kube-apiserver does not exit
+// while etcd is down.
 func terminateAll(ctx context.Context, alive []record) error {
 	for _, rec := range alive {
 		if err := signalGroup(rec.PID, syscall.SIGTERM); err != nil {

@@ -25,7 +25,8 @@ func readMounts(file string) ([]mount, error) {
 	var mounts []mount
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
-		// The optional fields before the dash vary in number.
+		// The mount point is the fifth field. The file system type has no fixed position: it comes after a
+		// variable number of optional fields, which end with a dash.
 		before, after, _ := strings.Cut(lines.Text(), " - ")
 		fields, kind := strings.Fields(before), strings.Fields(after)
 		if len(fields) > 4 && len(kind) > 0 {

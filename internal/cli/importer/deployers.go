@@ -2,9 +2,9 @@ package importer
 
 import "slices"
 
-// linkDeployers fills in each app's deploys and deployers. The parent and children fields form a tree, which
-// cannot represent every case: a root app may deploy itself along with its children, two apps may deploy the same
-// app, and apps may deploy each other.
+// linkDeployers records which apps deploy which, in the fields app.deploys and app.deployers. The parent and
+// children fields form a tree, which cannot represent every case: a root app may deploy itself along with its
+// children, two apps may deploy the same app, and apps may deploy each other.
 func (im *importer) linkDeployers() {
 	apps := slices.DeleteFunc(flatten(im.roots), func(a *app) bool { return a.undeployed || a.kind == kindFile })
 	for _, a := range apps {
@@ -15,8 +15,8 @@ func (im *importer) linkDeployers() {
 			}
 		}
 	}
-	// If an Application deploys a root Application or ApplicationSet, that root becomes its child. Sync waves
-	// and selection by name then apply to the child.
+	// An Application or ApplicationSet may be listed as a root even though an Application deploys it. Make it a
+	// child of that Application, so that sync waves and selection by name apply to it as to any other child.
 	im.roots = slices.DeleteFunc(im.roots, func(a *app) bool {
 		i := slices.IndexFunc(a.deployers, func(d *app) bool { return d.kind == kindApplication && !slices.Contains(a.tree(), d) })
 		if i < 0 || appGroups[a.kind] != groupArgo {

@@ -44,7 +44,8 @@ type proxy struct {
 	reservation.Proxy
 
 	slots map[*Slot]struct{}
-	// idle lists the slots that carry nothing, the most recently used one last.
+	// idle lists the slots (the gateway's leases on this proxy) that no request or tunnel is using. The most
+	// recently used one is last.
 	idle []*Slot
 	// ordering counts the orders (API calls that acquire a slot) in flight that prefer this proxy.
 	ordering int

@@ -8,9 +8,13 @@ import (
 	"example.com/fairlead/internal/pkg/selector"
 )
 
-// pick goes through w's proxies in round-robin order, and returns the first one that has an idle slot for w, with
-// that slot. If mayOrder is true, it also stops at a proxy on which the API is likely to grant a new slot, and
-// returns that proxy with a nil slot. The result usable is true if any proxy suits w, apart from its capacity.
+// pick chooses a proxy for request w. It goes through the proxies that match w's selector in round-robin order,
+// and returns the first one that has an idle slot (a lease that w can reuse), with that slot.
+//
+// mayOrder is true if the caller may order a new slot from the API. In that case, pick also stops at a proxy on
+// which the API is likely to grant one, and returns that proxy with a nil slot.
+//
+// The result `usable` is true if any proxy could serve w, whether or not it has free capacity.
 func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *proxy, usable bool) {
 	if w.Session != "" || w.only != "" {
 		if p = b.boundProxy(w); p == nil {

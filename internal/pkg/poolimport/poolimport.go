@@ -52,7 +52,7 @@ type Import struct {
 	Attributes               map[string]string
 	MaxLeases                int32
 	Rotating                 *bool
-	// RotatingRemedy tells the user how to set Rotating.
+	// RotatingRemedy is the advice in the error for a list that needs a rotating pool, such as "pass --rotating".
 	RotatingRemedy string
 	// Who is the API's caller, for the activity timeline. It may be empty.
 	Who string
@@ -87,8 +87,9 @@ func Fit(data []byte) ([]byte, error) {
 	var compressed bytes.Buffer
 	w := gzip.NewWriter(&compressed)
 	_, err := w.Write(data)
-	// A list is decompressed only once when it is read, so one that is already gzipped cannot be compressed
-	// again.
+	// Fail if the result is still too large, or if the input was already gzipped (it starts with the same two
+	// magic bytes as the result). A list is decompressed only once when it is read, so it must not be compressed
+	// twice.
 	if err = errors.Join(err, w.Close()); err == nil && (compressed.Len() > corev1.MaxSecretSize || bytes.HasPrefix(data, compressed.Bytes()[:2])) {
 		err = errors.New("the list exceeds a Secret's 1 MiB even when compressed; split it, or use list.url")
 	}
