@@ -75,8 +75,8 @@ type builder struct {
 	added *memory.Storage
 }
 
-// tree applies file changes to the git tree with the hash old, and returns the hash of the new tree. A zero hash
-// stands for a directory that does not exist yet.
+// tree applies file changes to an existing git tree, and returns the hash of the new tree. `old` is the hash of
+// the existing tree, or zero for a directory that does not exist yet.
 func (b builder) tree(old plumbing.Hash, files map[string][]byte) (plumbing.Hash, error) {
 	var entries []object.TreeEntry
 	if !old.IsZero() {
@@ -114,8 +114,8 @@ func (b builder) tree(old plumbing.Hash, files map[string][]byte) (plumbing.Hash
 	return b.add(&object.Tree{Entries: entries})
 }
 
-// update applies changes to the tree entry e. The keys of the map below are paths relative to e, and its values
-// are their new content. The empty path is e itself.
+// update applies changes to the tree entry e. `below` maps paths, relative to e, to their new content. The empty
+// path is e itself.
 func (b builder) update(e *object.TreeEntry, below map[string][]byte) (err error) {
 	content, isFile := below[""]
 	mode := filemode.Dir

@@ -9,9 +9,9 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// followPrefix marks the form of annotationPin that is used when an add-on's git source names a branch or tag.
-// Such a source is not pinned to a commit. The rest of the value only identifies the current content of the branch
-// or tag, so that the annotation changes when the content does.
+// followPrefix starts the value of an Addon's pin annotation (annotationPin) if the add-on's git source names a
+// branch or tag. Such a source is not pinned to a commit. The rest of the value only identifies the current
+// content of the branch or tag, so that the annotation changes when the content does.
 const followPrefix = "follows:"
 
 // completeSource fills in an add-on's git source if that source is in the GitSync's own repository. A source
@@ -44,7 +44,10 @@ func (p *plan) follow(ctx context.Context, w *write) error {
 		return err
 	}
 	content := commit
-	if commit == p.tip.Commit { // use the folder's digest, so that a commit to other folders triggers no reconcile
+	// If the revision is at the tip of the GitSync's branch, use a digest of the add-on's own files instead of the
+	// commit ID. A commit that changes only other files then triggers no reconcile. To get the digest, pin a copy
+	// of the source: p.pin sets the copy's pin to digest@commit.
+	if commit == p.tip.Commit {
 		atTip := write{file: w.file, name: w.name, spec: *w.spec.DeepCopy()}
 		atTip.spec.Source.Git.Revision = ""
 		err = p.pin(ctx, &atTip)

@@ -92,7 +92,8 @@ func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 	return a.wakeWaiter(ctx, provider, newRollout(provider, health, proxies))
 }
 
-// passTurn offers p's turn to another Proxy if the status update has ended it. before is p's previous status.
+// passTurn is called after p's status has been written. If p held a turn and that turn has ended, it offers the
+// turn to another Proxy. `before` is p's previous status.
 func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
 	current := before.Current()
 	// Skip a Proxy that was not being replaced: it had no instance, was Ready, or was provisioning its first

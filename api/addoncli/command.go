@@ -34,7 +34,7 @@ func (c commands) all() []*cobra.Command {
 	return append(c.gitCommands(), c.list(), c.objects(), c.diff(), c.sync(), c.history(), c.releases(), c.uninstall(), c.eject())
 }
 
-// withAPI adds the API connection flags to cmd and makes it run a.
+// withAPI adds the API connection flags to cmd, and sets the action that cmd runs.
 func (c commands) withAPI(cmd *cobra.Command, a cli.Action) *cobra.Command {
 	connection := &cli.Connection{Patience: c.retryTimeout}
 	connection.AddFlags(cmd.Flags())

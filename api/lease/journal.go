@@ -17,7 +17,8 @@ type Change struct {
 
 // Journal stores an Engine's state. Except for Held, its methods are called by one goroutine at a time.
 type Journal interface {
-	// Load calls each for every stored record, in any order. The callback may retain the bytes of a Change.
+	// Load passes every stored record to the callback, in any order. The callback may retain the bytes of a
+	// Change.
 	Load(ctx context.Context, each func(Change) error) error
 	// Commit applies changes atomically and in order. They are durable when it returns nil. After an error the
 	// outcome is unknown, and the Journal can only be closed.

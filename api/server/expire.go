@@ -6,7 +6,8 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// expire is like release, but the lease still accepts reports.
+// expire ends a lease as if its TTL had elapsed. The client can still report results for the lease afterwards,
+// which it cannot do after a release.
 func (s *server) expire(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	if err := e.Expire(r.Context(), pathParam(r, "id"), callerOf(r).canModify); err != nil {
 		s.fail(w, r, err)

@@ -73,7 +73,8 @@ func (r *run) startCloud(ctx context.Context, name, dir string) (*gce.Emulator, 
 	return cloud, nil
 }
 
-// cloudSpec returns the GCP settings of a lifecycle's Proxy. Every third lifecycle uses a static address.
+// cloudSpec returns the GCP settings for the Proxy of the lifecycle with the given number. A lifecycle is one test
+// case, which takes a Proxy from creation to deletion. Every third lifecycle uses a static address.
 func cloudSpec(lifecycle int) *crawl.GCPSettings {
 	spec := &crawl.GCPSettings{
 		Zones:       []string{"europe-west1-b", "europe-west1-c", "europe-west4-a", "us-east1-b", "us-east1-c"},

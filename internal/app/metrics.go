@@ -10,8 +10,8 @@ import (
 	"example.com/fairlead/internal/pkg/telemetry"
 )
 
-// addAddonMetrics exports the add-on metrics from the elected starter only, so that sums
-// across replicas are correct.
+// addAddonMetrics exports the add-on metrics from the elected starter only, so that sums across replicas are
+// correct. It adds the event handler in a RunnableFunc, which the manager runs only on the leader.
 func (r *runner) addAddonMetrics(ctx context.Context) error {
 	metrics, err := telemetry.NewAddonMetrics(r.metrics)
 	if err != nil {

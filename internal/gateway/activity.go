@@ -69,8 +69,11 @@ type activity struct {
 	previousSize int
 }
 
-// Quiet implements slots.Tunnel. It returns the time since the last write, minus three times the longest pause in
-// the current response, so that a slow stream does not look idle.
+// Quiet implements slots.Tunnel. It returns how long the tunnel has been idle, or a negative duration if the
+// tunnel must not be evicted. `sure` is true if the last request appears to have been answered.
+//
+// The idle time is the time since the last write, minus three times the longest pause in the current response. The
+// subtraction keeps a slow stream from looking idle.
 func (a *activity) Quiet(now time.Time) (quiet time.Duration, sure bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -138,6 +141,8 @@ func (a *activity) serverRecord(kind byte, size int) {
 	case kind != applicationData:
 		a.handshake(kind, size)
 	case a.hello && !a.encrypted: // the handshake of TLS 1.3, which may end with tickets
+		// A record that follows the server's Finished message is a session ticket. Further records of the same
+		// size are tickets too.
 		a.ticketsDone = a.previousSize == finishedSHA256 || a.previousSize == finishedSHA384 || a.ticketsDone && size == a.previousSize
 		a.tls13, a.previousSize = true, size
 	default:

@@ -52,8 +52,8 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
-	// With the adopted values in out.Set, the chart's original output cannot be recovered from it, so store that
-	// output separately.
+	// A render that has no Unpatched relies on its Set to recover the chart's raw output. That does not work for
+	// out.Set, which includes the adopted values. So recover the raw output from k, and store it in out.Unpatched.
 	if k.Unpatched == nil && r != nil && r.unmodified(k) {
 		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		out.Unpatched, err = manifest.Encode(output)
@@ -63,8 +63,9 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 }
 
 // drift returns the fields whose live values differ from the render k. Among the changed objects, it checks only
-// those that an upgrade could render differently. Normally these are the objects that the chart looks up. If k has
-// been applied and was rendered as an install, any object could differ.
+// those that an upgrade could render differently. Normally these are the objects that the chart looks up. If k was
+// rendered as an install and has been applied, drift checks all the changed objects, because any template may
+// depend on .Release.IsInstall.
 //
 // Objects from the chart's crds folder are always skipped. If k is not applied yet, an object is also skipped if
 // it has not changed since the chart looked it up.

@@ -13,10 +13,10 @@ const (
 	// maxAge is how long after its grant a slot may be reused, except during an API outage. It also bounds the
 	// delay before changed proxy credentials take effect.
 	maxAge = 30 * time.Second
-	// briefAge replaces maxAge for a session's slot, because another replica may move the session. It also
-	// applies to a token with a quota, because another replica may need that quota.
+	// briefAge replaces maxAge for a session's slot, because another gateway replica may move the session to a
+	// different proxy. It also applies to a token with a quota, because another replica may need that quota.
 	briefAge = time.Second
-	// contendedAge replaces maxAge while requests wait for the proxy at the API.
+	// contendedAge replaces maxAge while the API has queued lease requests that are waiting for the slot's proxy.
 	contendedAge = 250 * time.Millisecond
 	// quotaUses is how many times a token at its quota may use one slot. Such a token cannot get another slot
 	// until it releases one, so the limit makes it rotate between proxies.
@@ -26,8 +26,8 @@ const (
 	maxOffers = 128
 )
 
-// Slot is the right to send one request or tunnel at a time through a proxy. Its exported fields
-// do not change, and remain valid for reports after Put.
+// Slot is the right to send one request or tunnel at a time through a proxy. Its exported fields do not change, so
+// the caller can still use them after Put, to report a request's result to the API.
 type Slot struct {
 	reservation.Grant
 	// Client is the name of the token.
@@ -47,8 +47,8 @@ type Slot struct {
 	hold *Hold
 }
 
-// bindingKey identifies the requests that share session slots. It includes the host, because a
-// session can move for one host alone.
+// bindingKey identifies the requests that share session slots. It includes the target host, because a session can
+// move to another proxy for one host and keep its proxy for all other hosts.
 type bindingKey struct {
 	account                 *account
 	selector, session, host string
@@ -135,7 +135,8 @@ func (s *Slot) maxAge() time.Duration {
 	return maxAge
 }
 
-// release drops s and releases its lease in the background. The API still accepts reports on a released lease.
+// release drops s and releases its lease in the background. The API treats a lease that the gateway releases as
+// expired, so it still accepts reports on that lease.
 func (b *Broker) release(s *Slot) {
 	if !b.drop(s) {
 		return

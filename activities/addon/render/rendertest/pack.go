@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// Pack returns a reproducible .tgz archive. The files map holds the content of each file by its path, which is
-// relative to folder in the archive.
+// Pack returns a reproducible .tgz archive. `files` maps each file's path to its content. In the archive, all the
+// paths are under the directory that `folder` names.
 func Pack(tb testing.TB, folder string, files map[string]string) []byte {
 	tb.Helper()
 	var packed bytes.Buffer

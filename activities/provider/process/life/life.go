@@ -54,8 +54,8 @@ func (l *Life) begin(path string) error {
 	if err := l.lock(aliveByte); err != nil {
 		return fmt.Errorf("lock %s: %w", path, err)
 	}
-	// The file may have been removed between opening and locking it. It cannot be removed after this check,
-	// because the provider calls Seize before it removes a lock file.
+	// The file may have been removed between opening and locking it. It cannot be removed after this check: the
+	// provider calls Seize before it removes a lock file, and Seize fails while this process holds the lock.
 	if err := sameFile(l.file, path); err != nil {
 		return err
 	}
