@@ -165,8 +165,9 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 }
 
 // rarest narrows the search for the proxies that match the selector s. It looks up each entry of s in
-// fleet.byAttribute and returns the smallest set found. Only exact matches can be looked up, and only for an
-// attribute that no proxy has as a placeholder. ok is false if s has no such entry.
+// fleet.byAttribute and returns the smallest set found. It skips the entries that are not exact matches. It also
+// skips an attribute if some proxy accepts any value for it (see Candidate.Placeholders), because the lookup would
+// miss that proxy. ok is false if no entry of s can be looked up.
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
 		have := f.byAttribute[attribute{k, v}]

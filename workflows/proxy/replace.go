@@ -9,8 +9,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The creation budget delays the next instance after more than maxRecreations were lost unexpectedly within
-// recreationWindow. So many losses have a persistent cause, which recreating the instance does not fix.
+// These constants define the creation budget. If more than maxRecreations instances are lost unexpectedly within
+// recreationWindow, the creation of the next instance is delayed. Frequent losses point to a persistent cause,
+// which recreating the instance does not fix.
 const (
 	maxRecreations   = 5
 	recreationWindow = time.Hour

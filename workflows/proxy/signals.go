@@ -85,7 +85,8 @@ func (r *run) onHealth(h wire.Health) {
 	}
 }
 
-// onLease handles a lease signal from the API. An irrelevant one does not trigger a reconcile.
+// onLease handles a lease signal from the API. It triggers a reconcile only during a drain, when the last lease
+// may have ended, or if the proxy's address needs a new check for bans.
 func (r *run) onLease() {
 	if r.state.recordLeaseSignal() {
 		r.dirty = true

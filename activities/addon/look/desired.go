@@ -116,9 +116,9 @@ func withHelmState(a *addons.Addon) *addons.Addon {
 	return &view
 }
 
-// dropSuperseded removes the applied render from s.renders, the renders that may be reused, if an interrupted sync
-// has partly replaced it in the cluster. If the source then returns to the applied content, that content is
-// rendered again as a new upgrade.
+// dropSuperseded removes the last applied render from s.renders, so that it cannot be reused. It does so only
+// after an interrupted sync, which may have replaced some of that render's objects in the cluster. If the source
+// then returns to the applied content, that content is rendered again as a new upgrade.
 func (s *stored) dropSuperseded(a *addons.Addon) {
 	if !interrupted(&a.Status) || s.applied.Content != a.Status.AppliedHash {
 		return

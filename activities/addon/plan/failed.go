@@ -22,9 +22,9 @@ func (p *Plan) Err() error {
 	return all
 }
 
-// itemOrFailure plans one object. It skips the object, with Item.Failed set, if the new render is not the cause
-// of a failure. That is the case if the cluster also rejects the manifest that was last applied, or no longer
-// serves the object's kind. A skipped object does not block the others. Any other error fails the plan, so that
+// itemOrFailure plans one object. Two failures cannot be blamed on the new render: the cluster rejects both the
+// new manifest and the one that was last applied, or it no longer serves the object's kind. In these cases the
+// object is skipped, with Item.Failed set, and does not block the others. Any other error fails the plan, so that
 // no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
 	if err = t.mappingErr; err == nil {

@@ -111,8 +111,8 @@ func (s *AddonStatus) fitHooks() {
 	s.HookRuns = last(s.HookRuns, maxHookRuns, hookRunsBytes)
 }
 
-// first returns the longest prefix of items that has no more than maxItems items and whose JSON size does not
-// exceed bytes.
+// first returns the longest prefix of the list that fits two limits: `maxItems` on its length, and `bytes` on its
+// JSON size.
 func first[T any](items []T, maxItems, bytes int) []T {
 	for i := range items {
 		if bytes -= size(items[i]) + 1; bytes < 0 || i == maxItems {

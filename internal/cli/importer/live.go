@@ -34,7 +34,8 @@ type live struct {
 	repositories []object
 }
 
-// discoverCluster finds and converts the apps in the cluster, and returns those that no other deploys.
+// discoverCluster finds and converts the apps in the cluster. It returns the root apps. An app that is deployed by
+// another app becomes a child of that app instead.
 func (im *importer) discoverCluster(ctx context.Context) ([]*app, error) {
 	apps, err := im.live.read(ctx)
 	if err != nil {
