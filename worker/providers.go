@@ -42,9 +42,10 @@ type WakeOptions struct {
 	After func(time.Duration) <-chan time.Time
 }
 
-// WakeMoved signals the Proxies that are affected by changes to the providers file, until ctx is canceled. It
-// runs in the worker, so that it sees the same file as the activity with which a signalled workflow reads its
-// Proxy (wire.ActivityClaim).
+// WakeMoved signals the Proxies that are affected by changes to the providers file, until ctx is canceled.
+//
+// A signalled workflow runs wire.ActivityClaim, which checks the Proxy against the worker's copy of the providers
+// file. WakeMoved runs in the worker too, so that both see the same version of the file.
 func WakeMoved(ctx context.Context, o WakeOptions) {
 	if o.After == nil {
 		o.After = time.After

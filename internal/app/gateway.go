@@ -92,8 +92,8 @@ func (c *Combined) GatewayAddress() string { return c.gateway.address }
 // option.
 func (c *Combined) GatewayCA() string { return c.gateway.files.caCert }
 
-// withGateway runs the gateway while it calls the components parameter, which runs the rest of Fairlead. At
-// shutdown the gateway stops first, because it needs the API to release its leases.
+// withGateway runs the gateway and the rest of Fairlead concurrently. The `components` function runs the rest,
+// including the API. At shutdown the gateway stops first, because it calls the API to release its leases.
 func (c *Combined) withGateway(ctx context.Context, env Environment, components func(context.Context) error) error {
 	g := &c.gateway
 	g.options.APIURL, g.options.ShutdownGrace = env.APIURL, time.Second

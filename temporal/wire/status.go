@@ -45,7 +45,7 @@ const (
 	ReasonWrongCluster = "WrongCluster"
 	ReasonPaused       = "Paused"
 	// ReasonBanned means that the instance is being replaced because its address was banned. An External proxy
-	// only reports the ban.
+	// has no instance to replace, so there the reason only means that the address was banned.
 	ReasonBanned = "Banned"
 	// ReasonSameAddress means that the replacements got the banned address again.
 	ReasonSameAddress = "SameAddress"
@@ -55,7 +55,7 @@ const (
 	ReasonNoAddress = "NoAddress"
 )
 
-// Reasons of the Healthy condition, in addition to those in verdicts.
+// Reasons of the Healthy condition. The `verdicts` table below lists the others.
 const (
 	ReasonNotProbed = "NotProbed"
 	ReasonHealthy   = "Healthy"

@@ -18,8 +18,9 @@ type Record struct {
 	// LostUntil is the latest time at which a lost Create attempt, one whose result the workflow will not
 	// receive, may still be running. The result of a later attempt does not shorten it.
 	LostUntil time.Time `json:"lostUntil,omitzero"`
-	// Waits counts the Get and Settle steps in a row that found the instance Provisioning or Unknown, and the
-	// Vanish steps that did not confirm its deletion.
+	// Waits counts consecutive unsuccessful checks of the instance; each one lengthens the next wait. A Get step
+	// or a Settle step (which waits for the instance to start) counts if it finds the instance Provisioning or
+	// Unknown. A Vanish step (which waits for the deletion) counts if it does not confirm the deletion.
 	Waits int `json:"waits,omitempty"`
 	// Seen is the provider's last report. Its State is empty before the first one.
 	Seen wire.Instance `json:"seen"`
@@ -89,8 +90,8 @@ func (r *Record) observe(i wire.Instance) {
 	}
 }
 
-// providerMissing reports whether r's provider is missing from the providers file. The claim has that
-// information only while the Proxy is being deleted; otherwise the result is false.
+// providerMissing reports whether r's provider is missing from the providers file. It always returns
+// false unless the Proxy is being deleted, because want.Unserved is set only during a deletion.
 func (s *State) providerMissing(r *Record, want wire.Claim) bool {
 	return slices.Contains(want.Unserved, r.Provider)
 }
@@ -151,8 +152,9 @@ func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 	}
 }
 
-// enter adds or renews e in the in-memory ledger. Adding an entry discards the previous instance's probe
-// result, drain and suspected ban. The entry must be published before its Create may run.
+// enter adds e to the in-memory ledger, or updates the entry if it is already there. Adding an entry discards the
+// state that belongs to the previous instance: its probe result, its drain, and any suspicion that its address is
+// banned. The entry must be published before its Create may run.
 func (s *State) enter(e wire.Entry, want wire.Claim) {
 	if r := s.find(e); r != nil {
 		r.Entry, r.Fresh = e, !e.AttemptUntil.IsZero()
@@ -212,8 +214,9 @@ func newest(ledger []wire.Entry) *wire.Entry {
 	return n
 }
 
-// statusRecord returns the record of the instance that the status describes and clients use. While the Proxy is
-// paused or has a problem, that may be an instance outside the desired places.
+// statusRecord returns the record of the instance that the status describes and clients use. That may be an
+// instance outside the desired places (zones or hosts) if the Proxy is paused, or if want.Problem prevents the
+// workflow from acting on the spec.
 func (s *State) statusRecord(want wire.Claim) *Record {
 	cur := s.current(want)
 	if n := newest(s.entries()); cur == nil && n != nil && (want.Problem != nil || s.paused(want)) {

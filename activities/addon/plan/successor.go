@@ -24,7 +24,7 @@ const quotaExceeded = "exceeded quota"
 func (s *session) planReplacement(ctx context.Context, t *target, immutable []string, caveat string) (forecast, error) {
 	f := forecast{planned: s.predict(t), immutable: immutable, unverified: caveat}
 	if holdsData(t.id.GroupKind) || !s.ReplaceAllowed {
-		return f, nil // the item will be blocked, so no dry run is needed
+		return f, nil // the plan will mark the replacement as blocked, so no dry run is needed
 	}
 	body := s.body(t)
 	body.SetUID("")

@@ -19,7 +19,8 @@ const (
 	labelAddon  = "sets.rendimiento.ai/addon"
 	labelKind   = "sets.rendimiento.ai/kind"
 	labelDigest = "sets.rendimiento.ai/digest"
-	// labelChunk is a chunk's index, from 0, and labelChunks the number of chunks in its set.
+	// A set (an add-on's render, plan or inventory) is split into chunks, and each chunk is one Secret. labelChunk
+	// is the chunk's index, from 0. labelChunks is the number of chunks in the set.
 	labelChunk  = "sets.rendimiento.ai/chunk"
 	labelChunks = "sets.rendimiento.ai/chunks"
 	// annotationBytes is the compressed size of the whole set.

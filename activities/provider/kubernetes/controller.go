@@ -19,6 +19,7 @@ import (
 // pod. Such a pod references the kube-system Namespace instead, which cannot be deleted. If reading that Namespace
 // is forbidden, the pod has no controller.
 func (p *Provider) controller(ctx context.Context, req provider.Request) ([]metav1.OwnerReference, error) {
+	// req.Place is the pod's namespace. For a pod in another cluster it ends in "@<cluster UID>" and never matches.
 	if req.Place == req.Owner.Namespace {
 		return []metav1.OwnerReference{{
 			APIVersion: crawl.GroupVersion.String(), Kind: "Proxy", Name: req.Owner.Name, UID: types.UID(req.Owner.UID), Controller: new(true),

@@ -29,8 +29,8 @@ func (p *Proxy) SecretNames() []string {
 }
 
 // Inputs hashes everything that triggers a reconcile: the generation, the deletion state, the crawl.example.com
-// annotations and the versions of the referenced Secrets. secretVersions maps each labelled Secret's name to
-// its resourceVersion.
+// annotations and the versions of the referenced Secrets. secretVersions maps the name of each referenced Secret
+// to its resourceVersion. It must omit Secrets that lack LabelCloudInit, because a Proxy may not read those.
 func (p *Proxy) Inputs(secretVersions map[string]string) string {
 	inputs := struct {
 		Generation  int64

@@ -86,7 +86,7 @@ func initialize(ctx context.Context, bin string, who account, dir, data string) 
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("initialize PostgreSQL in %s: %w: %s", data, err, out)
 	}
-	// This overwrites an existing file, so the account remains its owner.
+	// No chown is needed: initdb created pg_hba.conf as the server's user, and overwriting it preserves the owner.
 	if err := os.WriteFile(filepath.Join(data, "pg_hba.conf"), []byte(hbaConfig), 0o600); err != nil {
 		return fmt.Errorf("write pg_hba.conf: %w", err)
 	}
