@@ -180,8 +180,9 @@ func (e *entry) Size() int64 {
 	return size
 }
 
-// list returns the entries of a directory. It returns an error for a submodule, whose content is not fetched. If a
-// submodule read as an empty directory, a sync would prune the Kubernetes objects that its manifests define.
+// list returns the entries of a directory. It returns an error for a submodule, whose content is not fetched.
+// Treating a submodule as an empty directory would make a sync prune the Kubernetes objects that its manifests
+// define.
 func (e *entry) list() ([]fs.DirEntry, error) {
 	if e.mode == filemode.Submodule {
 		return nil, fetch.Permanent("%s is a %w; use its repository as the source instead", e.name, ErrSubmodule)

@@ -12,16 +12,16 @@ const (
 	// needs. The leases that gateways hold are called reservations, and a gateway releases them when it sees a
 	// waiting request.
 	reclaimWait = 1500 * time.Millisecond
-	// These limits bound the work that Engine.wanted does for each update sent to a gateway. maxWanted limits
-	// the proxies that it lists. maxWantedTargets limits the targets that it counts in each lane, which is a
-	// group of waiting requests that differ only in age and target.
+	// Each update to a gateway includes the number of waiting requests per proxy (see Engine.wanted). These limits
+	// bound the cost of counting them. maxWanted limits the proxies in an update. maxWantedTargets limits the
+	// targets counted in each lane. A lane is a group of waiting requests that differ only in age and target.
 	maxWanted        = 256
 	maxWantedTargets = 32
 )
 
 // SyncReservations applies a gateway's renewals, releases and optional session move. It returns the IDs of the
-// reservations that could not be renewed. A release is handled like Expire, so the reservation still accepts
-// reports.
+// reservations that could not be renewed. A release is handled like Expire rather than Release, so the gateway can
+// still report results for the reservation afterwards.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
 	now, err := e.beginWithoutFleet()
 	if err != nil {

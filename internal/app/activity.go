@@ -61,7 +61,8 @@ func (r *runner) timelineStore() *timeline.Store {
 	return &timeline.Store{Client: r.live, Namespace: r.addons.system, Name: r.manager.scopedName("fairlead-activity")}
 }
 
-// addTimeline records the activity timeline in the elected starter.
+// addTimeline sets up the recording of the activity timeline, which lists what happened to add-ons and proxies.
+// Only the elected starter records it.
 func (r *runner) addTimeline() error {
 	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
 	runnables := []manager.RunnableFunc{func(ctx context.Context) error {

@@ -6,7 +6,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// nextOfDeletion removes the finalizer, after an uninstall or eject if one was requested.
+// nextOfDeletion returns the next step for an Addon that is being deleted. A requested uninstall or eject (a
+// hand-over to Helm) runs first. The last step is Release, which removes the finalizer.
 func nextOfDeletion(s State, c wire.AddonClaim, now time.Time) Step {
 	switch {
 	case !c.Uninstall && (!c.Eject || s.Work.Ejected):

@@ -13,8 +13,10 @@ import (
 // maxReason bounds the text quoted in a reason, in bytes, so that it fits in an Addon's status.
 const maxReason = 400
 
-// unverifiedReason explains why a dry run that the API server rejected is inconclusive. If caveat is set, every
-// rejection is inconclusive. It returns "" if the rejection is conclusive, or if err is not an API status error.
+// unverifiedReason explains why a rejected dry run is inconclusive, meaning that the real apply may still succeed.
+// It returns "" if the rejection is conclusive, or if err is not an API status error. The caller sets `caveat` if
+// it already has a reason to distrust the dry run, such as a change to the object's CRD in the same plan. Every
+// rejection is then inconclusive.
 func (s *session) unverifiedReason(err error, subject manifest.ID, caveat string) string {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(err, &status) {

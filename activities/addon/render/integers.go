@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// maxTrials limits how many integers mostExact tries to keep exact. Each try costs one render. Any further
-// integers are converted to floats.
+// maxTrials limits the search in mostExact, which finds the integers in a chart's values that can stay integers
+// instead of becoming floats as in Helm. Trying one integer costs one render. Integers beyond the limit become
+// floats.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.

@@ -85,8 +85,8 @@ func lineMatchesLoosely(line string, samples []string) bool {
 		!slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) })
 }
 
-// expandBase64 replaces each base64 token in text with the text that it encodes. It leaves a short token alone
-// unless that encodes a large number, because a short random string may decode by chance.
+// expandBase64 replaces each base64 token in text with the text that it encodes. A short random string may be
+// valid base64 by chance, so a short token is replaced only if it encodes a large number.
 func expandBase64(text string) string {
 	return base64Token.ReplaceAllStringFunc(text, func(token string) string {
 		data, err := base64.StdEncoding.DecodeString(token)

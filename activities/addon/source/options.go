@@ -85,8 +85,9 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 	return manifest.Check(out.Set)
 }
 
-// markOwnership adds Helm's ownership label and annotations to the chart's objects. For objects from the
-// folder, it interprets their hook and skip annotations instead.
+// markOwnership adds Helm's ownership label and annotations to the chart's objects. An add-on may have a folder of
+// manifests in addition to its chart. The folder's objects are not part of the Helm release, so they are not
+// marked. Their hook and skip annotations are interpreted here.
 func (r *rendering) markOwnership(out *kept.Render) {
 	var chart, fromFolder []manifest.Object
 	for _, o := range out.Set.Objects {
@@ -157,10 +158,10 @@ func removeMetadata(o manifest.Object, field string, keys ...string) {
 	}
 }
 
-// withStringData lets the Secrets of a stored render be compared, path by path, with those of a new chart output
-// (the parameter shape). A stored render may have stringData folded into data. So for each stringData key in the
-// new output, withStringData copies the stored value from data back to stringData. It does not modify its
-// arguments.
+// withStringData restores stringData in the Secrets of a stored render, so that they can be compared field by
+// field with `shape`, the chart's new output. The stored render may have stringData folded into data. For each
+// stringData key in the new output, withStringData copies the stored value from data back to stringData. It does
+// not modify its arguments.
 func withStringData(stored, shape manifest.Set) manifest.Set {
 	plain := map[manifest.ID]map[string]any{}
 	for _, o := range objectsAndHooks(shape) {

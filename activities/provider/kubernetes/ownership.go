@@ -47,8 +47,9 @@ func (p *Provider) objectMeta(req provider.Request) metav1.ObjectMeta {
 	}
 }
 
-// owned reports whether o is part of an instance of this cluster. Other objects of the same name are never
-// modified, unless they are adoptable.
+// owned reports whether o's labels mark it as the pod or Secret of an instance that has this cluster's ID. The
+// provider never modifies any other object, even one with an instance's name. The exception is an object that the
+// legacy operator created; see adoptable.
 func (p *Provider) owned(o client.Object) bool {
 	l := o.GetLabels()
 	return l[labelManaged] == "true" && l[labelUID] != "" && l[labelClusterID] == p.clusterID

@@ -52,7 +52,7 @@ type Options struct {
 // state directory at a time.
 type Provider struct {
 	stateDir     string
-	stateID      string // the ID expected in the state directory's identity file; set by forPlace
+	stateID      string // expected random ID of stateDir, used to detect a replaced directory; set by forPlace
 	network      netip.Prefix
 	maxInstances int
 	clusterID    string

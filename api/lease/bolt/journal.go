@@ -28,7 +28,7 @@ type journal struct {
 	compactor sync.WaitGroup
 
 	mu sync.Mutex
-	// generation numbers the file's current snapshot and its log; each compaction increments it (see layout.go).
+	// generation is the number of the current snapshot and its log. Each compaction increments it (see layout.go).
 	// head is the number of the log that commits go to: generation+1 during a compaction, otherwise generation.
 	generation, head uint64
 	// headBytes and snapshotBytes are the total value sizes of the head log and the snapshot.

@@ -22,7 +22,8 @@ const (
 	attemptsBeforeReport = 8
 )
 
-// Place is a lease.Place in a file that only one process can open at a time.
+// Place implements lease.Place, the store that holds the journal and elects its writer. The store is a file that
+// only one process can open at a time, and that process is the writer.
 type Place struct {
 	path  string
 	log   *slog.Logger

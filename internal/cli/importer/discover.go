@@ -56,8 +56,8 @@ func flatten(roots []*app) (all []*app) {
 	return all
 }
 
-// expand converts apps from files and finds their descendants, one level at a time so that an app
-// can use the variables and sources that its siblings deploy.
+// expand converts root apps that were read from files, then the apps that they deploy, and so on. It works one
+// level at a time, so that an app can use the variables and sources that its siblings deploy.
 func (im *importer) expand(ctx context.Context, roots []*app) {
 	seen := map[string]bool{}
 	for _, a := range roots {
@@ -89,8 +89,9 @@ func (im *importer) expand(ctx context.Context, roots []*app) {
 	}
 }
 
-// convert creates the add-ons of an app that can deploy others. With -f, it also renders them to find their
-// objects. HelmReleases are converted later, when all sources are known.
+// convert creates the add-ons of an Application or Kustomization. With -f, it also renders them to find their
+// objects, which may be further apps, and generates the apps of an ApplicationSet. HelmReleases are converted
+// later, when all sources are known.
 func (im *importer) convert(ctx context.Context, a *app) {
 	switch a.kind {
 	case kindApplication:

@@ -67,7 +67,8 @@ type Use struct {
 type waiter struct {
 	Request
 	account *account
-	// order is the state of the request's call to the API, and orderedAt the start of that call.
+	// An order is a call to the API that requests a new slot. `order` is the state of this request's order, and
+	// orderedAt is when it was sent.
 	order     orderState
 	orderedAt time.Time
 	// polled is true once the request has waited for firstPoll.
