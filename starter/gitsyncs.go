@@ -22,7 +22,8 @@ import (
 // AddGitSyncs watches GitSyncs once their CRD is installed, and restarts within a minute any
 // workflow that was terminated or lost.
 func AddGitSyncs(mgr manager.Manager, s *Signaller, log *slog.Logger) error {
-	// Only the elected starter exports the metrics, so that sums across replicas are correct.
+	// The metrics collector is registered inside the check function, which runs only on the elected leader. If
+	// every replica exported the metrics, sums across replicas would be too high.
 	watching, collector := false, gitSyncMetrics{mgr.GetClient()}
 	check := func(ctx context.Context) error {
 		var list addons.GitSyncList

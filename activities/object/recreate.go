@@ -87,7 +87,8 @@ func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration
 	if len(p.Status.Instances) > 0 {
 		next.Status = p.Status
 		next.Status.ObservedInputs = ""
-		// Best effort: without a status, the origin annotation identifies the instance.
+		// The error is ignored. If the copy has no status, its instance is still found through the origin
+		// annotation, which r.record sets above to the UID that the instance is named after.
 		_ = a.Client.Status().Update(ctx, next, kube.FieldOwner)
 	}
 	return nil

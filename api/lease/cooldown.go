@@ -32,7 +32,8 @@ type cooldown struct {
 	strikes int
 	// trial is the ID of the active trial lease, if any.
 	trial string
-	// blocking is true while the proxy must not be leased for the target: before until, and during a trial.
+	// blocking is true while the proxy must not be leased for the target: before the deadline in the `until`
+	// field, and during a trial.
 	blocking bool
 	// indexedUntil is the cooldown's sort key in target.deadlines, copied from the until field on insertion. It is
 	// 0 once the cooldown has elapsed and left that index.
@@ -211,9 +212,9 @@ func (e *Engine) clearCooldown(p *proxy, c *cooldown) {
 	e.forgetCooldown(c)
 }
 
-// forgetCooldown deletes c without updating the class and target counts. The caller must already have taken c out
-// of those counts, by calling setBlocking(c, false) or by making the proxy unavailable, in either case inside
-// Engine.updateProxy.
+// forgetCooldown deletes c. It does not update the counts of proxies in cooldown, which the engine maintains per
+// target and per class (the proxies that match one selector). The caller must already have taken c out of those
+// counts inside Engine.updateProxy, either by calling setBlocking(c, false) or by making the proxy unavailable.
 func (e *Engine) forgetCooldown(c *cooldown) {
 	delete(c.proxy.cooldowns, c.target)
 	e.unschedule(&c.alarm)

@@ -77,7 +77,8 @@ func createDatabaseFile(file string, cfg *config.SQL) error {
 	draftFile := file + ".new"
 	draft := *cfg
 	draft.DatabaseName = uriPath(draftFile)
-	// Without a write-ahead log, the temporary database is a single file that can be renamed.
+	// Drop the configured pragmas, which by default enable the write-ahead log. Without that log, the temporary
+	// database is a single file that can be renamed.
 	draft.ConnectAttributes = map[string]string{"mode": "rwc"}
 	// Remove leftover files, or SQLite would replay a deleted database's log into the new one.
 	for _, old := range []string{draftFile, draftFile + "-journal", file + "-wal", file + "-shm", file + "-journal"} {

@@ -65,6 +65,10 @@ func firstLifecycle(a *addons.Addon) string {
 
 // lifecycleFor returns the lifecycle for a sync of the given render. It calls the lifecycle function and makes one
 // correction: a move to another release name or namespace is an install, as in Helm.
+//
+// After such a move the chart is rendered as an install, so lifecycleFor detects the move from next.Release. Two
+// cases do not count as a move: an unfinished sync of the same content is being resumed, or the applied chart and
+// values were only rendered again while no install is in progress.
 func (s *stored) lifecycleFor(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content

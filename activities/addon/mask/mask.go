@@ -30,10 +30,11 @@ type Mask struct {
 	long  *strings.Replacer
 	short []string // secrets that are masked only as whole words, longest first
 	// names are the texts by which messages refer to the add-on's objects, such as "Secret shop/db", longest
-	// first. They stay readable even if they contain a secret, except as described for the next field.
+	// first. Only the replacer in the private field masks secrets inside these texts.
 	names []string
-	// private masks long secrets everywhere, even inside such an object reference. It omits secrets that equal a
-	// public name, such as the release name; see ForSet.
+	// private masks long secrets everywhere, even inside an object's name, because a template may put a real
+	// secret there. It skips a secret that equals a public name, such as the release name, so that object names
+	// stay readable. See ForSet.
 	private *strings.Replacer
 }
 

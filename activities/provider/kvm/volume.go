@@ -23,7 +23,7 @@ func (s *session) ensureOverlay(pool libvirt.StoragePool, name string, base base
 	if _, capacity, _, err := s.StorageVolGetInfo(volume); err != nil || capacity > 0 {
 		return err
 	}
-	// A host crash left the file without a qcow2 header.
+	// A capacity of 0 means that a host crash left the file without a qcow2 header. Recreate the volume.
 	if err := s.StorageVolDelete(volume, 0); err != nil {
 		return err
 	}

@@ -16,7 +16,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Program is the file name of the server that is built from temporal/devserver. See also CLI.
+// Program is the file name of the server that is built from temporal/devserver. If it is missing, Start runs
+// the official Temporal CLI instead, whose file name is the constant CLI.
 const Program = "temporal-devserver"
 
 const (

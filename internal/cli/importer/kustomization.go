@@ -167,7 +167,8 @@ func (a *app) decodeSource(o object, namespace string, spec any, access *sourceA
 	return ref{kindSecret, namespace, access.SecretRef.Name}
 }
 
-// fluxRepository resolves a source that is, or is copied from, a GitRepository.
+// fluxRepository returns the git repository behind a Flux source. The source must be a GitRepository, or an
+// ExternalArtifact whose files are copied from a GitRepository.
 func (im *importer) fluxRepository(a *app, source ref, folder string) (repository, bool) {
 	if source.kind == "ExternalArtifact" {
 		return im.artifact(a, source, folder)

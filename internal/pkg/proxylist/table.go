@@ -99,8 +99,8 @@ func (r row) cell(i int) string {
 	return r[i]
 }
 
-// parseRow parses one row into an entry. A non-empty cell that may hold a credential does not become an attribute;
-// its column is reported to the callback withheld instead.
+// parseRow parses one row into an entry. A non-empty cell that may hold a credential does not become an attribute.
+// parseRow calls the `withheld` function with the column of each such cell.
 func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, error) {
 	if r == nil {
 		return item{}, errors.New("a quoted cell does not end on this line")
@@ -169,7 +169,8 @@ func (t *table) impliedScheme(r row) string {
 		case isProtocol(value):
 			return value
 		case name != "https" && isProtocol(name) && slices.Contains([]string{"true", "yes", "1"}, strings.ToLower(value)):
-			flagged = append(flagged, name) // https=yes only says that the proxy supports CONNECT
+			// A column named https is excluded, because https=yes only says that the proxy supports CONNECT.
+			flagged = append(flagged, name)
 		}
 	}
 	return strings.Join(flagged, ",")
