@@ -6,9 +6,12 @@ import (
 	"time"
 )
 
-// Sync replaces the fleet with the given proxies. The first call starts engine time and enables grants. A proxy
-// that is missing from the list is removed at once, unless the engine knows it only from the journal. Such a proxy
-// is retained for staleViewGrace, because the caller's list may be older than the journal.
+// Sync replaces the fleet with the given proxies. The first call enables grants and starts engine time, the clock
+// by which leases expire.
+//
+// A proxy that is missing from the list is removed at once. The exception is a proxy that was loaded from the
+// journal at startup, and that no Sync or Put has confirmed yet. It is retained for staleViewGrace, because the
+// caller's list may be older than the journal.
 func (e *Engine) Sync(candidates []Candidate) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -74,9 +77,11 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 	}
 }
 
-// fire ends the exclusion that SetAside started. A proxy counts as set aside while its alarm is scheduled. To
-// adjust the class counts, updateProxy must see the state both before and after the change, but the alarm is
-// already unscheduled when it fires. fire therefore schedules it again and unschedules it inside updateProxy.
+// fire handles the alarm p.setAside, which ends the exclusion that SetAside started.
+//
+// A proxy counts as set aside while that alarm is scheduled, and an alarm is unscheduled before it fires. So p
+// already looks as if the exclusion had ended. But updateProxy must see p change, in order to adjust the counts of
+// available proxies. fire therefore schedules the alarm again, and unschedules it inside updateProxy.
 func (p *proxy) fire(e *Engine, now instant) {
 	e.schedule(&p.setAside, now)
 	e.updateProxy(p, func() { e.unschedule(&p.setAside) })
@@ -104,7 +109,8 @@ func (e *Engine) put(c Candidate, now instant) {
 	}
 	e.confirm(p)
 	was := p.Candidate
-	// Class membership depends on the attributes, so remove p under the old ones first.
+	// A class indexes the proxies whose attributes match one selector. The attributes may change here, so remove p
+	// from its classes before the update, and add it again afterwards.
 	e.updateProxy(p, func() {
 		e.fleet.remove(p)
 		p.Candidate, p.snapshot = c, nil
@@ -128,7 +134,8 @@ func (c Candidate) restricts(was Candidate) bool {
 	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }
 
-// reevaluateWaiters re-evaluates the batches that hold slots on p, and the session requests that wait for p.
+// reevaluateWaiters re-evaluates the waiting requests that depend on p. These are the batches (requests for
+// several leases) that have reserved capacity on p, and the requests whose session is bound to p.
 func (e *Engine) reevaluateWaiters(p *proxy, now instant) {
 	e.unreserveProxy(p, now)
 	e.requeueSessions(p, anyTarget, now)

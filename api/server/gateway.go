@@ -159,9 +159,9 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		return
 	}
 	if update.Snapshot {
-		// A snapshot carries the full state, and other updates carry only changes. Gateways still receive every
-		// change to the ban rules: each reload of the targets file calls Engine.SetBudgets, which triggers a
-		// snapshot.
+		// The ban rules are sent only with a snapshot, which is an update that carries the full state. That is
+		// enough to deliver every change to the rules. They come from the targets file, and each reload of that
+		// file calls Engine.SetBudgets, which triggers a snapshot.
 		update.Bans = s.Targets.banRules()
 	}
 	respond(w, r, http.StatusOK, update)

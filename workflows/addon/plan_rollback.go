@@ -7,7 +7,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// remediates reports whether a sync with this lifecycle is rolled back if it fails.
+// remediates reports whether a sync is rolled back automatically if it fails. The parameter lifecycle is the kind
+// of sync, such as install or upgrade.
 func remediates(c wire.AddonClaim, lifecycle string) bool {
 	return c.RollbackAfter > 0 && c.LastHealthy > 0 && lifecycle == wire.LifecycleUpgrade
 }

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// runV0 is the workflow logic of runs that started before Version was introduced, kept so that they replay.
-// Such a run reconciles once, in a single activity.
+// runV0 is the workflow logic for a run whose history has no version marker (see Version). Such a run needs this
+// logic in order to replay. It reconciles once, in a single activity.
 func runV0(ctx workflow.Context, in Input, changed workflow.ReceiveChannel) error {
 	activity, cancel := workflow.WithCancel(workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		Summary:             "reconcile " + in.Pool.String(),

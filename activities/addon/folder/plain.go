@@ -96,9 +96,10 @@ func ignoredBelow(t *tree, dir string) ([]string, error) {
 	return ignored, errors.Join(err, t.ctx.Err())
 }
 
-// ignoredFolder examines one entry below dir, and returns the folder to report as ignored, or "". It returns the
-// subfolder that contains the entry if the entry may be a manifest, or if the search stops here (the parameter
-// last). Otherwise it returns the entry itself if that is a symlink that may lead to a folder.
+// ignoredFolder examines one entry below dir, and returns the folder to report as ignored, or "". The parameter
+// `last` is true if the search has reached its limit and stops at this entry.
+//   - If the entry is in a subfolder, and it may be a manifest or `last` is true, the result is that subfolder.
+//   - Otherwise, if the entry is a symlink that may lead to a folder, the result is the symlink itself.
 func (t *tree) ignoredFolder(dir, name string, entry fs.DirEntry, last bool) string {
 	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name)) {
 		return parent

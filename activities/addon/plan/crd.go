@@ -126,7 +126,8 @@ func elementSchema(s *apiextensions.JSONSchemaProps) *apiextensions.JSONSchemaPr
 }
 
 // implicitField reports whether name is a top-level field that every object has, whether or not its schema
-// declares it. At the top level, path is only a message prefix, which ends with a space.
+// declares it. The parameter path is the path of the field's parent. Paths start with a label for messages, such
+// as "stored field ". At the top level the path is only that label, so a trailing space identifies the top level.
 func implicitField(path, name string) bool {
 	return strings.HasSuffix(path, " ") && slices.Contains([]string{"apiVersion", "kind", "metadata"}, name)
 }

@@ -38,10 +38,11 @@ func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	return out
 }
 
-// visibleAPIs returns the API list to show to a chart. That is the list of served APIs, except for the APIs that
-// the release itself defines, which are the keys of the map own. Such an API is listed only if it maps to true,
-// meaning that it was already served at the release's first render. Installing a chart's CRDs therefore does not
-// change how the chart renders.
+// visibleAPIs returns the APIs that a chart sees in .Capabilities.APIVersions. These are the APIs that the cluster
+// serves, with one exception: an API that the release itself defines is listed only if it was already served at
+// the release's first render. Installing a chart's CRDs therefore does not change how the chart renders.
+//
+// The keys of `own` are the APIs that the release defines. A value is true if the API was served at that render.
 func visibleAPIs(served []string, own map[string]bool) []string {
 	out := slices.DeleteFunc(slices.Clone(served), func(api string) bool {
 		_, defined := own[api]

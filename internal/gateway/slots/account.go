@@ -22,7 +22,7 @@ const (
 	retryPause = 250 * time.Millisecond
 )
 
-// account holds the slots of one token.
+// account holds the slots of one API token. A slot is a lease that carries one request or tunnel at a time.
 type account struct {
 	token, name string
 	quota       int

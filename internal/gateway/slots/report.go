@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// feedLag is how long a reported proxy is avoided locally, to cover the time until the feed delivers its
-	// cooldown.
+	// feedLag is how long this gateway avoids a proxy after reporting a ban or rate limit on it. The API puts the
+	// proxy in cooldown, but the gateway learns of that only a little later, from the API's feed of updates.
 	feedLag = 500 * time.Millisecond
-	// suspectFor is how long a proxy is a last resort after it failed where another succeeded.
+	// suspectFor is how long a proxy is a last resort for a host, after a request to that host failed on it and
+	// then succeeded on another proxy.
 	suspectFor = 30 * time.Second
 	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
 	maxStrikes = 3

@@ -128,7 +128,9 @@ func (t *target) revisions(ctx context.Context) ([]gitops.Revision, error) {
 	log, err := h.Log(t.file, maxRevisions)
 	var revisions []gitops.Revision
 	for _, r := range log {
-		if r.Truncated { // the commit's author and message probably belong to an unrelated change
+		// The fetched history ends at a truncated revision. The file was probably changed by an earlier commit, so
+		// this commit's author and message would mislead.
+		if r.Truncated {
 			r.Author, r.Message = "unknown", "(changed in this commit or an earlier one)"
 		}
 		if subject, _, _ := strings.Cut(r.Message, "\n"); !r.Deleted {
