@@ -104,8 +104,9 @@ func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]p
 	return nil, nil
 }
 
-// copiedWithoutOrigin reports whether p appears to be restored from a backup of a release that did not set the
-// origin annotation.
+// copiedWithoutOrigin reports whether p appears to be restored from a backup, although it has no origin
+// annotation. Older Fairlead releases did not set that annotation. The sign of such a restore is that p already
+// has Fairlead's finalizer, but no workflow has written its status yet.
 func copiedWithoutOrigin(p *crawl.Proxy) bool {
 	return p.Status.Sequence == 0 && !p.Foreign() && origin.Of(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
 }

@@ -72,7 +72,7 @@ type snapshot struct {
 	// usage is the API's view of the members by name, or nil if it was not consulted.
 	usage map[string]usage
 	now   time.Time
-	// restoring is set while a restored pool waits for its members.
+	// restoring is set if the pool was restored from a backup and is waiting for its members to be restored too.
 	restoring bool
 }
 

@@ -103,8 +103,9 @@ func appliedList(pool *crawl.ProxyPool) crawl.PoolListStatus {
 	return *cmp.Or(pool.Status.List, &crawl.PoolListStatus{})
 }
 
-// usableWith reports whether s is the list that the status records as applied, or was downloaded after that
-// list was applied.
+// usableWith reports whether s is the list that the pool's status records as applied, or is newer than that list.
+// The status's sequence number increases each time a different list is applied. So if the number has not changed
+// since s was downloaded, s is the newer one.
 func (s *source) usableWith(applied crawl.PoolListStatus) bool {
 	return s.revision == applied.Revision && s.err == nil || s.sequence == applied.Sequence
 }

@@ -17,7 +17,8 @@ type waitQueue struct {
 
 func (q *waitQueue) empty() bool { return len(q.singles)+len(q.batches) == 0 }
 
-// lanesOf returns the lanes that w belongs in: those for batches or for single leases.
+// lanesOf returns the part of q that w belongs in: the batches or the requests for one lease. Each part is divided
+// into lanes, which are groups of similar requests (see laneKey).
 func (q *waitQueue) lanesOf(w *waiter) *lanes {
 	if w.count > 1 {
 		return &q.batches
@@ -58,13 +59,14 @@ func (e *Engine) enqueue(w *waiter, now instant) {
 	}
 }
 
-// tooManySelectors reports whether queuing w would exceed maxWaitedClasses.
+// tooManySelectors reports whether queuing w would exceed the limit on the number of distinct selectors that have
+// waiting requests.
 func (e *Engine) tooManySelectors(w *waiter) bool {
 	return w.bound == nil && w.class.waiting.empty() && e.fleet.classesWithWaiters >= maxWaitedClasses
 }
 
-// joinQueue adds w to its lane. A request bound to a proxy waits in that proxy's queue, so that it does not
-// slow down other requests.
+// joinQueue adds w to the queue of its selector. If w's session is bound to a proxy, w joins that proxy's queue
+// instead, so that it does not slow down other requests.
 func (e *Engine) joinQueue(w *waiter) {
 	w.queue = w.class.waiting
 	switch {

@@ -25,8 +25,9 @@ type session struct {
 	// idleUntil is when the binding expires, if it has no leases.
 	idleUntil instant
 	alarm     alarm
-	// latest is the most recent lease. moved is set when the session moves between two grants: it holds the
-	// reason, which the next grant returns in Grant.Moved. Neither field is journaled.
+	// latest is the most recent lease. moved is set if nextExit has moved the session to another exit address
+	// since its last grant. It holds the reason, which the next grant returns in Grant.Moved. Neither field is
+	// journaled.
 	latest *record
 	moved  string
 }

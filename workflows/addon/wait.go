@@ -12,8 +12,8 @@ import (
 // add-on sweep checks their health.
 const settleTimeout = time.Hour
 
-// sleep waits for a signal, the next retry, or a change in the health of the applied objects. It also returns
-// when the history is full.
+// sleep waits for a signal, the next retry, or a change in the health of the applied objects. It also returns when
+// the workflow's event history has grown so long that the workflow should continue as new.
 func (r *run) sleep(ctx workflow.Context) error {
 	if r.hasWork() {
 		return nil

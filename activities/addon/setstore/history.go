@@ -16,7 +16,8 @@ import (
 const (
 	// LabelHistory marks the Secret that holds a release history. Its value is the add-on's name.
 	LabelHistory = "sets.rendimiento.ai/history"
-	// NotStored is a label selector that excludes sets and histories.
+	// NotStored is a label selector that excludes the Secrets in which this package stores sets (renders, plans
+	// and inventories) and release histories.
 	NotStored = "!" + labelAddon + ",!" + LabelHistory
 
 	historyField = "history.json"

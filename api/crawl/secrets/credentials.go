@@ -43,7 +43,8 @@ func ForProxy(ctx context.Context, r client.Reader, p *crawl.Proxy) (*Credential
 		return nil, err
 	}
 	password, err := valueOf(s, crawl.SecretKeyPassword, ErrCredentials)
-	// Vendors often issue an API key as the user name, with an empty password.
+	// Accept an empty password for an External proxy, because vendors often issue an API key as the user name,
+	// with no password. The Secret must still have the password key.
 	if _, present := s.Data[crawl.SecretKeyPassword]; err != nil && (!present || p.Spec.Mode != crawl.ModeExternal) {
 		return nil, err
 	}

@@ -28,8 +28,8 @@ const (
 // plan is the difference between a backup and a cluster.
 type plan struct {
 	*file
-	// live holds Fairlead's objects in the cluster, and the Secrets and ConfigMaps in the namespaces where the
-	// backup has any.
+	// live holds Fairlead's objects in the cluster. It also holds the cluster's Secrets and ConfigMaps, but only
+	// from the namespaces in which the backup has an object of the same kind.
 	live map[id]*object
 	// own lists the cluster's Proxies, ProxyPools, Addons and GitSyncs. It omits GitSyncs that manage no Addon.
 	own []*object
@@ -194,11 +194,13 @@ func (p *plan) replacedByPool(o *object) bool {
 	return (live == nil || live.GetDeletionTimestamp() != nil) && p.poolContinues(o)
 }
 
-// poolContinues reports whether o is a Proxy whose pool exists in the cluster and once had all the members in the
-// backup. If so, any difference in its members is a later change, which the restore must not undo.
+// poolContinues reports whether o is a Proxy whose pool exists in the cluster and, at some point, had all the
+// members that the backup lists for it. If the pool's members differ from the backup, the pool has changed them
+// since, and the restore must not undo that.
 //
 // Two kinds of pool qualify. One is the original pool, recognized by its saved UID. The other is a pool that an
-// earlier run restored, because pools are restored after their members.
+// earlier run restored from this backup. A restore creates the members before their pool, so that run had already
+// created all of them.
 func (p *plan) poolContinues(o *object) bool {
 	pool := p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}]
 	if pool == nil || o.GroupVersionKind() != kindProxy {

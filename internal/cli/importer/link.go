@@ -125,8 +125,8 @@ func (a *app) wave() int {
 	return wave
 }
 
-// addonsOf returns the names of the add-ons that replace a dependency of app a (the parameter needed) and that
-// dependency's descendants. If one of those apps is not imported, it adds a note to app a.
+// addonsOf returns the names of the add-ons that replace the app `needed` and its descendants. The receiver is the
+// app that depends on `needed`. It gets a note for each of those apps that is not imported.
 func (a *app) addonsOf(needed *app) (names []string) {
 	for _, part := range needed.tree() {
 		if part.cluster != a.cluster {

@@ -20,8 +20,9 @@ type Tunnel interface {
 	Abort()
 }
 
-// Hold is a tunnel's claim on a proxy. An idle tunnel may be parked: it gives up its slot and
-// remains open, and needs a slot on the same proxy before it carries data again.
+// Hold is a tunnel's claim on a proxy. To carry data, the tunnel needs a slot, which is a lease that serves one
+// request or tunnel at a time. An idle tunnel may be parked: it gives up its slot but remains open. It must get a
+// slot on the same proxy before it carries data again.
 type Hold struct {
 	broker  *Broker
 	tunnel  Tunnel
