@@ -6,8 +6,9 @@ import (
 )
 
 const (
-	// An urgent probe may skip the gap between probes if fewer than urgentProbes probes of its host are running
-	// and no 429 has slowed the host down. Urgent probes of a host that answers quickly therefore hardly wait.
+	// The pacer normally leaves a gap between two probes of the same host. An urgent probe may skip that gap if
+	// fewer than urgentProbes probes of the host are running and no 429 response has widened the gap. If the host
+	// answers quickly, urgent probes therefore hardly wait.
 	//
 	// A probe is urgent if it was requested, if it confirms a failure that a client reported, or if it is the
 	// first probe of a proxy whose health is unknown.

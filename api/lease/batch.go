@@ -2,9 +2,10 @@ package lease
 
 import "slices"
 
-// tryBatch handles a batch, which is a request for several leases. If enough slots are free, it grants w its
-// leases, or refuses w if the target's budget is exhausted, and returns true. Otherwise it releases the slots that
-// it reserved for w and returns false.
+// tryBatch tries to finish the batch w at once, and reports whether it did. A batch is a request for several
+// leases. If too few slots are free, tryBatch releases the slots that it reserved for w and returns false.
+// Otherwise w is finished: it is granted its leases, or is refused because its target's budget (rate limit) is
+// exhausted.
 func (e *Engine) tryBatch(w *waiter, now instant) bool {
 	e.fill(w)
 	if len(w.reserved) < w.minCount {
@@ -121,8 +122,9 @@ func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 			next = w
 			return false
 		}
-		// w cannot finish. The other batches in l have the same requirements except for the target, so they can do
-		// better only if cooldowns for the target of w held it back. Stop the scan if that target has none.
+		// w cannot finish. The other batches in l differ from w only in their target, so one of them can finish only
+		// if w was held back by its own target's cooldowns. A target that is not in e.targets has no cooldowns, so
+		// stop the scan in that case.
 		return e.targets[w.req.Target] != nil
 	})
 	return next

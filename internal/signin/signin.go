@@ -171,7 +171,7 @@ func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
 	scopes := c.config.Scopes
 	if scopes == nil {
 		scopes = []string{"profile", "email"}
-		if slices.Contains(supported.Scopes, "groups") { // Google and Entra ID refuse this scope
+		if slices.Contains(supported.Scopes, "groups") { // only if advertised: Google and Entra ID refuse this scope
 			scopes = append(scopes, "groups")
 		}
 	}

@@ -69,8 +69,9 @@ func (s *session) ignores(t *target, path fieldpath.Path) bool {
 	})
 }
 
-// fieldsToDrop returns the fields that the applied render had and the source no longer has, but that server-side
-// apply would leave in place because another manager also owns them. The plan removes them, as Helm would.
+// fieldsToDrop returns the fields that were removed from the source since the last applied render and that another
+// manager also owns. Server-side apply would leave such fields in place, so the plan removes them explicitly, as
+// Helm would.
 func (s *session) fieldsToDrop(t *target) *fieldpath.Set {
 	out := fieldpath.NewSet()
 	before, ok := s.before[t.id]
@@ -90,7 +91,7 @@ func encodeFields(fields *fieldpath.Set) string {
 	if fields == nil || fields.Empty() {
 		return ""
 	}
-	data, _ := fields.ToJSON() // the paths were decoded from JSON
+	data, _ := fields.ToJSON() // cannot fail, because the paths were decoded from JSON
 	return string(data)
 }
 
@@ -126,7 +127,8 @@ func (s *session) displacingFields(t *target, invalid error) []fieldpath.Path {
 // kubectlAnnotations are annotations that kubectl writes itself, which do not count as manual additions.
 var kubectlAnnotations = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
 
-// addedByHand returns a warning about the fields of planned that were added with kubectl, or "".
+// addedByHand returns a warning about fields that were added with kubectl and are not in the source, or "" if there
+// are none. It looks for them in `planned`, which is the object as it would be after the apply.
 func (s *session) addedByHand(t *target, planned map[string]any) string {
 	if t.live == nil || t.Shared || s.adopts(t) {
 		return ""

@@ -128,7 +128,9 @@ func (s *session) payload(t *target, fresh Item) *unstructured.Unstructured {
 	switch {
 	case t.rewrite != nil:
 		return t.rewrite
-	case fresh.Rewrites && fresh.Action != Replace: // no dry run was possible
+	case fresh.Rewrites && fresh.Action != Replace:
+		// The object must be written whole, without server-side apply. A dry run normally stores the whole object in
+		// t.rewrite, but none was possible, so compute the object locally.
 		return &unstructured.Unstructured{Object: s.predict(t)}
 	}
 	return s.body(t)

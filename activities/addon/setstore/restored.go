@@ -10,8 +10,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AdoptRestoredKey switches from the key in memory to the key in the Secret, if any set was stored with the
-// Secret's key. Such a set shows that the key was restored from a backup.
+// AdoptRestoredKey switches the store to a key that was restored from a backup. The store computes the digests of
+// its sets with a key that it loaded from the Secret named by KeySecret, and a restore can put a different key in
+// that Secret. AdoptRestoredKey switches to the Secret's key only if some set was stored with it, because such a
+// set shows that the key came from a backup.
 //
 // Call it before an add-on stores its first set. Otherwise the store switches only when it reads a restored set,
 // and the sets that it stored until then with the old key become unreadable.
@@ -29,6 +31,7 @@ func (s *Store) AdoptRestoredKey(ctx context.Context) error {
 	if err := s.Client.List(ctx, &chunks, client.InNamespace(s.Namespace), client.MatchingLabels{labelChunk: "0"}); err != nil {
 		return fmt.Errorf("list the stored sets of namespace %s: %w", s.Namespace, err)
 	}
+	// Read each set in turn. As a side effect, s.get switches keys when a set's digest matches the Secret's key.
 	for i := 0; i < len(chunks.Items) && !inUse(); i++ {
 		labels := chunks.Items[i].Labels
 		if _, err := s.get(ctx, labels[labelAddon], Kind(labels[labelKind]), Digest(labels[labelDigest])); err != nil && !IsLost(err) {

@@ -53,7 +53,7 @@ type Options struct {
 	// Namespace holds the Secrets.
 	Namespace string
 	Clock     clock.PassiveClock
-	// Random is the source for generating the key.
+	// Random is used to generate the secret key with which digests are computed, if the namespace has no key yet.
 	Random io.Reader
 	// CacheFor is how long a set that this process stored is read from memory. Only sets that fit in one Secret
 	// are cached. Zero disables the cache.
@@ -64,7 +64,8 @@ type Options struct {
 type Store struct {
 	Options
 
-	// keys is replaced when a restored key is found.
+	// keys holds the secret keys for digests and hashes. They are replaced when the store finds that its key Secret
+	// was restored from a backup.
 	keys *atomic.Pointer[keys]
 	// recent caches the single-chunk sets that this process stored within CacheFor.
 	recent *cache.Expiring

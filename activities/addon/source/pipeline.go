@@ -49,10 +49,12 @@ type pipelineOutput struct {
 	// chart is nil if the add-on has only a folder of manifests.
 	chart  *Package
 	values map[string]any
-	// folder is empty if the add-on has only a chart. folder.Text is set to nil when the objects are modified.
+	// folder is empty if the add-on has only a chart. folder.Text is the output of `kustomize build`. A stage that
+	// modifies the objects sets it to nil, because the text would no longer match them.
 	folder   folder.Result
 	warnings []string
-	// sensitive and inflated become Sensitive and Inflated of the manifest.Set.
+	// sensitive holds the secret values to mask. inflated caches the rendered helmCharts of a kustomization. Both
+	// are copied to the fields of the same names in the resulting manifest.Set.
 	sensitive [][]byte
 	inflated  map[string]string
 }

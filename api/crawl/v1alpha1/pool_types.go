@@ -76,7 +76,7 @@ type ProxyPoolSpec struct {
 	MaxSurge *intstr.IntOrString `json:"maxSurge,omitempty"`
 
 	// maxUnavailable is how many of the desired replicas may be unavailable during a rolling update: a number,
-	// or a percentage that is rounded down. Defaults to 25%. At least 1 if maxSurge is 0.
+	// or a percentage that is rounded down. Defaults to 25%. If maxSurge is 0, a value of 0 is treated as 1.
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="must be a non-negative number or a percentage such as 25%"
 	// +optional
 	MaxUnavailable *intstr.IntOrString `json:"maxUnavailable,omitempty"`

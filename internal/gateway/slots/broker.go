@@ -25,8 +25,8 @@ import (
 const (
 	// maxRemembered bounds each table that has an entry per host or session.
 	maxRemembered = 1 << 13
-	// outagePause is how long after a failed API call the broker prefers its existing slots to ordering new
-	// ones.
+	// outagePause is how long the broker considers the API unavailable after a failed call. During that time, it
+	// reuses its existing slots where it can, instead of ordering new ones.
 	outagePause = time.Second
 )
 

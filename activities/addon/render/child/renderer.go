@@ -43,8 +43,9 @@ type Renderer struct {
 	idle  []*process // most recently used last
 }
 
-// Chart runs render.Chart and Result.Set in a child. req.Hash is never sent to the child. If the child crashes
-// or exceeds a limit, the error wraps ErrRecursion, ErrMemory, ErrTime or ErrEnded.
+// Chart renders a packaged chart in a child, which runs render.Chart and then render.Result.Set. This process
+// computes the digests, so the child never receives the secret key that req.Hash uses. If the child crashes or
+// exceeds a limit, the error wraps ErrRecursion, ErrMemory, ErrTime or ErrEnded.
 func (r *Renderer) Chart(
 	ctx context.Context, archive []byte, req render.Request,
 ) (set manifest.Set, answers []render.Answer, digest render.Digest, err error) {
