@@ -47,8 +47,8 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
 	register(waits, wire.ActivityAddonTidy, acts.TidyHooks)
 	register(waits, wire.ActivityAddonRemove, acts.RemoveObjects)
-	// Healing runs on this queue, because previews that hang on an unreachable source can fill every slot of
-	// the main queue.
+	// Heal corrects drift, and must work while a source is unreachable. It runs on this queue, because previews
+	// that hang on such a source can fill every slot of the main queue.
 	register(waits, wire.ActivityAddonHeal, acts.Heal)
 	return map[string]sdkworker.Worker{wire.QueueAddons: w, waiting: waits}
 }

@@ -25,8 +25,8 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 }
 
 // maxTargetListBytes limits the list of targets that banned a proxy. When the workflow replaces a banned proxy, it
-// records the reason in the Proxy's replace annotation. That value must hold this list as well as the proxy's
-// address and the ban count.
+// writes this list, the proxy's address and the ban count to the Proxy's replace annotation. Together they must
+// fit in wire.MaxReplaceValue bytes.
 const maxTargetListBytes = 120
 
 // banTargets lists the targets for which the proxy is cooling down after a ban.

@@ -134,9 +134,10 @@ func (s *state) interval() time.Duration {
 	case s.confirming:
 		return min(c.Interval, confirmEvery)
 	}
-	// The proxy is still healthy, but its last probe failed. Spread the duration of that probe over the intervals
-	// until the failure threshold, and shorten each by its share. A proxy whose probes time out is then marked
-	// unhealthy as quickly as one that refuses connections at once.
+	// The proxy is still healthy, but its last probe failed. Reaching the failure threshold takes
+	// FailureThreshold-1 intervals plus the duration of the final probe. Shorten the intervals so that together
+	// they save the duration of one probe. A proxy whose probes time out is then marked unhealthy as quickly as
+	// one that refuses connections at once.
 	return c.Interval - s.lastFailure.Sub(s.lastProbe)/time.Duration(max(1, c.FailureThreshold-1))
 }
 

@@ -18,7 +18,7 @@ type savedCooldowns struct {
 }
 
 // ResumeBan restores a ban: it starts a cooldown of at least d, with strikes as the count of consecutive bans.
-// As with any ban, a trial lease follows the cooldown.
+// As with any ban, the first lease after the cooldown is a trial, which tests whether the ban is over.
 func (e *Engine) ResumeBan(_ context.Context, uid, target string, d time.Duration, strikes int) (Cooldown, error) {
 	now, err := e.begin()
 	if err != nil {

@@ -46,8 +46,8 @@ func proxyURL(p client.Proxy) string {
 
 // fromTerminal reports whether s probably came from the keyboard, as with Ctrl-C. The terminal sends such a
 // signal to the child process too, so forwarding it would deliver it twice. The result is a guess: while this
-// process is in the foreground, it is true for any SIGINT or SIGQUIT. So one that was sent with kill is not
-// forwarded either.
+// process is in the foreground, it is true for any SIGINT or SIGQUIT. If such a signal was sent with kill
+// instead, the child does not receive it.
 func fromTerminal(s os.Signal) bool {
 	if s != syscall.SIGINT && s != syscall.SIGQUIT {
 		return false

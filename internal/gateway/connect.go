@@ -13,14 +13,15 @@ import (
 
 const (
 	established = "HTTP/1.1 200 Connection established\r\n"
-	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. A tunnel that
-	// gave up its slot while idle (see slots.Hold) may forward such a write without getting a new slot.
+	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. Such a write
+	// does not need a slot (a lease on the proxy). A tunnel that gave up its slot while idle (see slots.Hold)
+	// forwards it without waiting for a new slot.
 	maxAlert = 39
 )
 
 // connect serves a CONNECT request, and reports whether the connection can carry another request.
 func (p *peer) connect(ctx context.Context, t target) bool {
-	p.unread = false // whatever follows belongs to the tunnel
+	p.unread = false // the request is complete: any further bytes are tunnel data, not a request body
 	if p.login.intercept {
 		if err := p.checkInterception(ctx); err != nil {
 			return p.refuse(err, nil)
@@ -106,8 +107,8 @@ type monitor struct {
 	usage    tunnelUsage
 }
 
-// Writing implements tunnel.Monitor. If the tunnel is parked (see slots.Hold), it blocks until the tunnel has a
-// slot again.
+// Writing implements tunnel.Monitor. If the tunnel gave up its slot while idle (see slots.Hold), Writing blocks
+// until the tunnel has a slot again.
 func (m *monitor) Writing(toTarget bool, data []byte) {
 	m.activity.Writing(toTarget, data)
 	m.usage.transfer(toTarget, len(data))

@@ -40,8 +40,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if err != nil {
 		return r.publishFailed(ctx, err)
 	}
-	// A sync request without a plan hash approves the plan in r.state.Stored. Queue the pending requests before
-	// Stored changes, so that they do not approve a plan that the requester has not seen.
+	// Queue the pending sync requests before r.state.Stored changes. A request without a plan hash gets the hash
+	// in Stored when it is queued. If it were queued later, it could approve a plan that the requester has not
+	// seen.
 	r.inbox.drainSyncs(r)
 	r.state.Stored, r.state.Sync, r.superseded = s.Status, cloneSync(s.Status.Sync), false
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil
@@ -97,7 +98,9 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	in := wire.AddonApplyInput{Addon: r.addon, Plan: s.Plan, Part: s.Part, Approved: s.Approved}
 	var applied wire.AddonApplied
 	if err := r.runLong(ctx, claim, withLongOptions(ctx, asRollback(r.state.Work.Preview, applySummaries[s.Part]), applyWindow), wire.ActivityAddonApply, in, &applied); err != nil {
-		if failureType(err) == wire.FailureLost { // The next preview stores the plan again. A different plan needs a new approval.
+		// FailureLost means that the stored plan is missing. The next preview computes and stores it again. If
+		// that plan is different, it needs a new approval.
+		if failureType(err) == wire.FailureLost {
 			r.state.LostPlan = s.Plan
 			r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 		}

@@ -7,9 +7,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// message is the text of the Provisioned condition. Its key is a hash of the message's ID and arguments. Next
-// compares keys instead of texts, so rewording does not affect replay. Texts are compared only if there is no
-// key (see verbatim), and in plan version 4.
+// message is the text of the Provisioned condition. Its key is a hash of the message's ID and arguments. To decide
+// whether the status has changed, the workflow compares keys instead of texts, so rewording does not affect
+// replay. It compares texts in only two cases: the message has no key (see verbatim), or the run has plan
+// version 4. The plan version is the version of the workflow logic that a run follows; see Version.
 type message struct{ key, text string }
 
 // messageID identifies a message. Changing an ID or its list of arguments changes the message's key, and so

@@ -151,8 +151,9 @@ func adoptLabelled(p *plan.Plan) {
 	}
 }
 
-// adoptsNothing reports whether a first sync with spec.adopt finds nothing running. If the plan creates any
-// object, existing objects that survive an uninstall, such as CRDs, do not count as running.
+// adoptsNothing reports whether a first sync with spec.adopt finds no installation to adopt. That is the case if
+// none of the plan's objects exist. It is also the case if some are missing and the rest would survive an
+// uninstall, as CRDs do, because those may be left over from an earlier installation.
 func adoptsNothing(a *addons.Addon, l *Look) bool {
 	if a.Status.Adopted || l.Lifecycle != None {
 		return false

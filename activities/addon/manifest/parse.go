@@ -15,8 +15,8 @@ var separator = regexp.MustCompile(`(?m)^---[ \t]*`)
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
 // Parse reads the objects in YAML or JSON documents, with the values that Helm and kubectl would
-// send. It flattens lists and skips empty documents. Integers beyond int64 become float64. An object
-// may have only a generateName; see Check.
+// send. It flattens lists and skips empty documents. Integers beyond int64 become float64. Parse accepts
+// an object that has a generateName instead of a name; Check rejects such an object unless it is a hook.
 func Parse(source string, data []byte) ([]Object, error) {
 	file := reader{source: source}
 	if err := eachDocument(source, data, decode, file.add); err != nil {

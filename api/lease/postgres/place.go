@@ -64,7 +64,8 @@ func (o Options) drift() time.Duration { return o.LeaderLease / 20 }
 // setting that clock back would let a dead leader's row block elections.
 func (o Options) frozenAfter() time.Duration { return 2 * o.LeaderLease }
 
-// Place is a lease.Place in PostgreSQL. One replica at a time writes the journal.
+// Place implements lease.Place: it stores the journal in PostgreSQL and elects the leader, which is the only
+// replica that writes the journal.
 type Place struct {
 	config  *pgx.ConnConfig
 	options Options
