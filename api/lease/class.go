@@ -19,9 +19,9 @@ const (
 	maxClasses       = 256
 	maxWaitedClasses = 1024
 	// If many proxies are in cooldown for a target, the target gets its own class, which leaves those proxies out
-	// (see class.perTarget). This happens once picking a proxy has skipped maxSkips of them, or when counting them
-	// would scan more than maxScan. The class is not created sooner, because each class slows down changes to its
-	// proxies.
+	// (see class.perTarget). Each class slows down changes to its proxies, so the engine creates this one only in
+	// two cases: a selection has skipped maxSkips proxies that are in cooldown, or counting the proxies in cooldown
+	// for an error message would scan more than maxScan entries.
 	maxSkips = 128
 	maxScan  = 2048
 )
@@ -164,10 +164,10 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 	}
 }
 
-// rarest narrows the search for the proxies that match the selector s. It looks up each entry of s in
-// fleet.byAttribute and returns the smallest set found. It skips the entries that are not exact matches. It also
-// skips an attribute if some proxy accepts any value for it (see Candidate.Placeholders), because the lookup would
-// miss that proxy. ok is false if no entry of s can be looked up.
+// rarest narrows the search for the proxies that match the selector s. It looks up the terms of s in the index
+// fleet.byAttribute, and returns the smallest set found. The index can answer only key=value terms, not any-of or
+// none-of terms. It also cannot answer for a key if some proxy accepts any value for that key (see
+// Candidate.Placeholders). ok is false if the index can answer no term of s.
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
 		have := f.byAttribute[attribute{k, v}]
