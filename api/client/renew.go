@@ -22,7 +22,7 @@ const (
 func localTTL(ttl time.Duration) time.Duration { return ttl - min(ttl/10, maxMargin) }
 
 // Renew extends the lease to ttl from now and uses ttl for later renewals; 0 keeps the current
-// TTL. It is only needed to change the TTL.
+// TTL. A Lease renews itself in the background, so call Renew only to change the TTL.
 func (l *Lease) Renew(ctx context.Context, ttl time.Duration) (Renewal, error) {
 	if ttl == 0 {
 		ttl = l.snapshot().ttl

@@ -33,7 +33,8 @@ func downgrade(a *addons.Addon, applied kept.Render, l *Look) string {
 	return fmt.Sprintf("the range %s now resolves to %s, which downgrades %s: restore that version in the repository, or approve", helm.Version, next.Version, applied.Version)
 }
 
-// abandonedSecrets describes the Secrets that a change of the release name or namespace prunes.
+// abandonedSecrets returns a message if the plan changes the release's name or namespace and also prunes Secrets.
+// The message lists those Secrets.
 func abandonedSecrets(applied kept.Render, l *Look) string {
 	var secrets []string
 	for _, item := range l.Plan.Items {
@@ -74,8 +75,8 @@ func revertedSecrets(applied kept.Render, l *Look) string {
 	return "the rollback replaces the current value of key " + joinLimited(keys, ", ", maxSummary)
 }
 
-// missingDependencies returns a warning that names the dependencies of a that are deleted or being deleted, or
-// "".
+// missingDependencies returns a warning that names the Addons in spec.dependsOn that do not exist or are being
+// deleted. It returns "" if there are none.
 func (l *Looker) missingDependencies(ctx context.Context, a *addons.Addon) (string, error) {
 	var missing []string
 	for _, d := range a.Spec.DependsOn {

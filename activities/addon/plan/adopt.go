@@ -112,9 +112,10 @@ func isElement(element any, e fieldpath.PathElement) bool {
 	return true
 }
 
-// toolLabels returns the managed-by and instance labels that change only because t is being adopted. Either the
-// previous owner, Helm or Argo CD, set them, or the render of a chart adds them. They are left out of the
-// comparison, so that they do not count as changes.
+// toolLabels returns the labels to ignore when comparing the live object with the planned one, because they change
+// only as a side effect of adopting t. There are two cases. Rendering a chart adds the managed-by label, which the
+// live object may lack. And the live object may have a label from its previous tool that the manifest lacks:
+// managed-by from Helm, or instance from Argo CD.
 func (s *session) toolLabels(t *target) []pointer {
 	if !s.adopts(t) {
 		return nil

@@ -41,9 +41,10 @@ func (b *Broker) freeForAPIWaiters(now time.Time) {
 	}
 }
 
-// evictFor evicts one idle tunnel to free a slot for w, and reports whether it did. If w's account is at its
-// quota, the tunnel is one of that account's. Otherwise it is on a proxy that w could use. evictFor does
-// nothing while w's order is queued at the API, because freeForAPIWaiters handles that case.
+// evictFor evicts one idle tunnel to free a slot for the waiting request w, and reports whether it did. If w's
+// account is at its quota, evictFor picks one of that account's tunnels. Otherwise it picks a tunnel on a proxy
+// that w could use. It does nothing while w's order (its API call to acquire a slot) is queued at the API, because
+// freeForAPIWaiters handles that case.
 func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	if len(b.tunnels) == 0 || w.order == queued || time.Now().Before(w.evictAfter) {
 		return false

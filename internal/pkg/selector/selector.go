@@ -48,8 +48,8 @@ func (t Terms) Selector() Selector {
 // term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
-// Matches reports whether a proxy satisfies s. placeholders names the attributes that are filled into the proxy's
-// credentials, such as country for {country}.
+// Matches reports whether a proxy satisfies s. The parameter `placeholders` lists the variables in the proxy's
+// credentials. For example, it contains "country" if the user name is "bob-country-{country}".
 func Matches(s Selector, attributes map[string]string, placeholders []string) bool {
 	for name, value := range s {
 		if !MatchesEntry(name, value, attributes, placeholders) {

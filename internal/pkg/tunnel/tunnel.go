@@ -16,8 +16,9 @@ import (
 const (
 	// halfClosedIdle caps the idle timeout once one side has finished sending.
 	halfClosedIdle = time.Minute
-	// Each direction waits for data with a small buffer, and switches to a pooled large one until the data
-	// pauses for burstGap. This saves memory, because most tunnels are idle most of the time.
+	// Each direction waits for data with a small buffer. When a read fills that buffer, the direction takes a large
+	// one from a pool, and uses it until the data pauses for burstGap. This saves memory, because most tunnels are
+	// idle most of the time.
 	smallBuffer = 2 << 10
 	largeBuffer = 128 << 10
 	burstGap    = 20 * time.Millisecond
