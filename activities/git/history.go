@@ -18,7 +18,7 @@ const historyDepth = 200
 
 // History is the recent ancestry of a commit. It is not safe for concurrent use.
 type History struct {
-	files   *tree // while this is reachable, the cache does not delete the fetched objects
+	files   *tree // the cache retains the fetched git objects until Go garbage-collects this tree
 	tip     *object.Commit
 	commits map[plumbing.Hash]*object.Commit
 }
@@ -47,7 +47,7 @@ type Removal struct {
 	// newest first. Each of them lacks the file and has a parent that contains it.
 	Commits []Revision
 
-	files  *tree // while this is reachable, the cache does not delete the fetched objects
+	files  *tree // the cache retains the fetched git objects until Go garbage-collects this tree
 	before []*object.Commit
 }
 

@@ -26,8 +26,8 @@ func (q *waitQueue) lanesOf(w *waiter) *lanes {
 	return &q.singles
 }
 
-// enqueue queues w, or refuses it if a waiting limit is reached. It does neither if the wait has already
-// elapsed.
+// enqueue queues w. It refuses w instead if the client has too many waiting requests, or if too many selectors
+// have waiting requests. If w has no time left to wait, it is not queued, and the caller must refuse it.
 func (e *Engine) enqueue(w *waiter, now instant) {
 	c := e.client(w.req.Client)
 	if limit := w.req.Quota.Waiting; limit > 0 && c.waiting >= limit {

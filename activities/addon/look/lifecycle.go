@@ -36,8 +36,8 @@ type Step struct {
 	Event manifest.Event
 }
 
-// lifecycle returns the lifecycle for a sync of the given content hash. An unfinished sync of the same content
-// keeps its lifecycle, unless it is a rollback or a prune.
+// lifecycle returns the lifecycle for a sync of the given content hash. If the status records an unfinished sync
+// of the same content, that sync's lifecycle is reused. Rollback and Prune are never reused.
 func lifecycle(a *addons.Addon, content string) string {
 	s := &a.Status
 	switch {
@@ -66,9 +66,11 @@ func firstLifecycle(a *addons.Addon) string {
 // lifecycleFor returns the lifecycle for a sync of the given render. It calls the lifecycle function and makes one
 // correction: a move to another release name or namespace is an install, as in Helm.
 //
-// After such a move the chart is rendered as an install, so lifecycleFor detects the move from next.Release. Two
-// cases do not count as a move: an unfinished sync of the same content is being resumed, or the applied chart and
-// values were only rendered again while no install is in progress.
+// After such a move, the chart is rendered as an install, which next.Release records. So lifecycleFor assumes a
+// move if the lifecycle would be Upgrade although the chart was rendered as an install. There are two exceptions:
+//   - The sync resumes an unfinished sync of the same content.
+//   - The new render has the same chart, values, release name and namespace as the applied one, and no install is
+//     in progress.
 func (s *stored) lifecycleFor(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content

@@ -62,8 +62,9 @@ func flawsIn(message string) []flaw {
 	return all
 }
 
-// warning returns Item.Warning for t. It reports tolerated mistakes in the manifest, fields that were added
-// with kubectl, and ignoreDifferences pointers that now select another list entry.
+// warning returns Item.Warning for t. It reports tolerated mistakes in the manifest, and fields that were added
+// with kubectl. It also reports each JSON pointer in spec.ignoreDifferences whose list index selects a different
+// entry than it did in the applied render.
 func (s *session) warning(t *target, f forecast) string {
 	all := s.movedRules(t)
 	if added := s.addedByHand(t, f.planned); added != "" {

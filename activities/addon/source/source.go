@@ -77,8 +77,9 @@ type Rendered struct {
 	Partial string
 	// Unread lists the parts of a folder that may hold manifests and were not read.
 	Unread string
-	// Regenerates names the random values of the running release that applying this render would regenerate. It
-	// is a copy of Render.Uncertain, and is empty once the render has been applied.
+	// Regenerates names random values, such as generated passwords, that could not be copied from the running
+	// release. Applying this render would replace them with new ones. The field is a copy of Render.Uncertain, and
+	// is empty once the render has been applied.
 	Regenerates string
 	// Known is an index into the stored renders that were passed to Sources.Render. It identifies the one that was
 	// reused, and is -1 if none was. A folder's stored render is reused if newer commits do not affect it.
@@ -95,9 +96,13 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 }
 
 // Render renders the Addon's source. The parameter known holds the add-on's stored renders, with the applied one
-// last. Their random values are preserved while the chart, values, release name, namespace and spec.helmVersion
-// are unchanged. If a change in the cluster makes that impossible, Rendered.Regenerates names the values. Errors
-// have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
+// last.
+//
+// A chart may generate random values, such as passwords. Render preserves those of the stored renders as long as
+// the chart, its Helm values, the release name, the namespace and spec.helmVersion are unchanged. If a change in
+// the cluster makes that impossible, Rendered.Regenerates names the affected random values.
+//
+// Errors have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
 	in, err := s.read(ctx, a)
 	if err == nil {

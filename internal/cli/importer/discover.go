@@ -19,13 +19,14 @@ const maxDepth = 16
 // importer holds the state of one import.
 type importer struct {
 	*options
-	// outputCopy is the working copy that contains --out, if there is one.
+	// outputCopy is the root of the git working copy that contains the output directory (--out), or "".
 	outputCopy string
 	roots      []*app
 	// remarks are printed before the report.
 	remarks []string
 
-	// Set with -f: the checkouts, their scanned files, and the paths that the -f arguments name.
+	// These fields are set only with the -f flag, which imports from files instead of the cluster. They hold the
+	// checkouts, their scanned files, and the paths that the -f arguments name.
 	checkouts []*checkout
 	scan      scan
 	wanted    []location
@@ -140,9 +141,11 @@ func (im *importer) argoClusters() (all []appset.Cluster) {
 	return all
 }
 
-// find looks up an object that app a refers to. With -f, it returns the object before variable substitution. It
-// first searches the objects deployed by the tree of apps that contains app a, then those of the other apps for
-// the same cluster, and finally the scanned files, nearest to the root app's file first.
+// find looks up an object that the given app refers to. With -f, it returns the object before variable
+// substitution, and searches in this order:
+//  1. The objects deployed by the app's root app and all of its descendants.
+//  2. The objects deployed by the other apps for the same cluster.
+//  3. The scanned files. If several match, the file nearest to the root app's file wins.
 func (im *importer) find(a *app, want ref) (object, bool) {
 	if im.live != nil {
 		o, found := im.live.objects[want]

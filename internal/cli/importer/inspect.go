@@ -58,7 +58,7 @@ func (im *importer) inspectionFailed(a *app, d *addon, err error, incomplete boo
 	case hidesApps:
 		a.refuse("the apps in %s cannot be read: %v", dir.path, err)
 	case errors.Is(err, source.ErrNoNetwork) || incomplete:
-	case d.chart && a.kind != kindFile: // the chart may fail only because the cluster's APIs are unknown
+	case d.chart && a.kind != kindFile: // only a note: the chart may render once the cluster's APIs are known
 		a.note("it does not render without a cluster: %v", err)
 	default:
 		a.refuse("%v", err)
@@ -143,7 +143,8 @@ func (f *localFiles) withoutRemotes(text []byte) (_ []byte, changed bool) {
 	if !changed {
 		return nil, false
 	}
-	k["metadata"] = map[string]string{"name": "local"} // kustomize rejects an empty file
+	// The removals may have left the kustomization empty, which kustomize rejects. Add a placeholder field.
+	k["metadata"] = map[string]string{"name": "local"}
 	text, err := yaml.Marshal(k)
 	return text, err == nil
 }
