@@ -30,7 +30,8 @@ const (
 	maxUnreconciled = 12
 )
 
-// lifecycle runs the objects of a script in sequence. They all have the same name.
+// lifecycle runs a script, which describes a sequence of Proxy objects that share one name. Each object is
+// created, put through its scripted steps and deleted before the next one is created.
 func (r *run) lifecycle(ctx context.Context, s script) error {
 	for i, l := range s.objects {
 		r.slots <- struct{}{}

@@ -154,8 +154,8 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		return nil, fmt.Errorf("read the inventory: %w", err)
 	}
 	for _, o := range inventory {
-		// New marks an object that is planned but not yet recorded as created. It is listed only while a sync is
-		// running, because the sync may have just created it.
+		// o.New is true if the object is planned but not yet recorded as created. Skip such an object unless a sync
+		// is running. A running sync may have just created it.
 		if !o.New || a.Status.Sync != nil {
 			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}})
 		}

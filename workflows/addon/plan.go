@@ -105,7 +105,9 @@ func (s *State) approved(c wire.AddonClaim) bool {
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
-	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune { // the approval of the upgrade also covers its rollback and its deferred prunes
+	// These two kinds of sync follow up on an earlier sync, whose approval covers them. An automatic rollback undoes
+	// a failed upgrade. A prune deletes the objects whose deletion the earlier sync postponed.
+	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune {
 		return false
 	}
 	return c.ManualSync || p.Counts.Replace > 0 || risks(p) != "" || p.Held || p.Rollback.Revision > 0

@@ -54,9 +54,13 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 		}
 		in.Told, in.Patience = rec.Seen.Message, waitInterval(s.Kind, rec.Waits)
 		in.Settled = rec.Tracked && rec.LostUntil.IsZero()
-		in.Prepared = rec.Prepared && !s.Quiet // A Quiet retry can outlast what Prepare set up, so Create must prepare again.
+		// A Quiet retry can run for up to a day, and the resources that Prepare set up may be gone by then. Leaving
+		// in.Prepared false makes Create set them up again.
+		in.Prepared = rec.Prepared && !s.Quiet
 		if r.state.unconfirmedGone(rec) {
-			in.Patience = 0 // No deletion is in progress, so there is nothing to wait for.
+			// The provider did not find the instance, although the workflow has not deleted it. If Vanish finds the
+			// instance after all, it should return at once, because there is no deletion to wait for.
+			in.Patience = 0
 		}
 	}
 	// A signal may interrupt the steps that can take long: Prepare, Settle, Vanish and a Quiet retry. A first
@@ -75,9 +79,10 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 	return r.applyResult(ctx, s, seen, err)
 }
 
-// waitInterval returns how long Settle or Vanish waits before it may return early. Settle then returns if the
-// instance's message has changed, so that the status shows it. Vanish returns so that the Delete is repeated.
-// The interval doubles with each unsuccessful wait.
+// waitInterval returns how long a Settle or Vanish activity polls before it may return to the workflow with the
+// instance still starting or still present. The interval doubles with each unsuccessful wait. Once it has passed:
+//   - Settle returns if the instance's message has changed, so that the workflow can show it in the status.
+//   - Vanish returns, so that the workflow can repeat the Delete.
 func waitInterval(k StepKind, waits int) time.Duration {
 	switch k {
 	case Settle:
@@ -167,9 +172,10 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.providerConfig
 	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
-		// After a failed Prepare, read the Proxy again, which detects whether the workflow was reset in Temporal.
-		// This run sent no Create, so the planner (Next) may drop the instance's record without calling the
-		// provider. After a reset that could leak an instance, because the original run may have sent a Create.
+		// After a failed Prepare, the planner (Next) may assume that no Create was sent, and drop the instance's
+		// record without calling the provider. That could leak an instance if the workflow was reset (rewound to an
+		// earlier event) in Temporal, because the original run may have sent a Create. Setting r.dirty makes the
+		// workflow read the Proxy again first, and that read detects a reset.
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}

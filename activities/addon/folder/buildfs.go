@@ -13,7 +13,8 @@ import (
 )
 
 // mount is the directory in which kustomize sees the repository, and remoteMount is the one for remote content.
-// Neither is the root directory, where ".." has no effect, so a path that escapes with ".." can be detected.
+// Both are below the root directory, so that a path that escapes with ".." ends up outside them and is detected.
+// A mount at "/" would hide the escape, because "/.." resolves to "/".
 const (
 	mount       = "/repository"
 	remoteMount = "/remote"

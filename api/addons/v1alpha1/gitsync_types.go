@@ -78,7 +78,8 @@ type GitSyncSpec struct {
 	// push webhooks.
 	// +optional
 	WebhookSecretRef *SecretRef `json:"webhookSecretRef,omitempty"`
-	// approveRemoval approves the removal whose status.pendingRemoval.hash has this value.
+	// approveRemoval approves the Addon deletions that are listed in status.pendingRemoval. Set it to the value of
+	// status.pendingRemoval.hash.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	ApproveRemoval string `json:"approveRemoval,omitempty"`

@@ -9,9 +9,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharedDir is shared by all nodes on this host. It holds the saved host state and one file per running node.
-// The last node to stop restores the host state. A reboot clears both the directory and the changes to the
-// host.
+// sharedDir is shared by all nodes on this host. It holds one file per running node, and the saved host state.
+// That state includes the host's kernel settings from before the first node changed them. The last node to stop
+// restores the host state. A reboot clears both the directory and the changes to the host.
 const sharedDir = "/run/fairlead"
 
 var (

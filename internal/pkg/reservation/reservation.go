@@ -1,8 +1,9 @@
 // Package reservation defines the messages between the gateway and the lease API.
 //
 // A reservation is a lease that the gateway uses for one request after another, for any target.
-// Capacity and quotas therefore hold across replicas without an API call per request. The gateway
-// follows a feed of proxies and cooldowns to know which reservation may serve which target.
+// Reusing the lease saves an API call per request. The API still grants every reservation, so it
+// enforces proxy capacity and quotas across all gateway replicas. The gateway follows a feed of
+// proxies and cooldowns to know which reservation may serve which target.
 package reservation
 
 import (

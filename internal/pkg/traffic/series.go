@@ -69,7 +69,8 @@ type entry struct {
 
 // table tracks a bounded number of keys, and prefers those with the highest weight (see counts.weight). It uses
 // the Space-Saving algorithm: a new key starts with the weight of the keys that were last evicted, instead of 0.
-// Without that head start, it could rarely displace an old key that has a high weight but no more traffic.
+// Without that head start, a new key would usually be evicted before it could overtake old keys that have a high
+// weight but no more traffic.
 type table[K comparable] struct {
 	// limit is the maximum number of entries. keep is the number that remain after a full table has evicted
 	// entries to admit a new key.
