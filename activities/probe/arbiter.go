@@ -136,7 +136,8 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 }
 
 // checkDirectly fetches u without a proxy. Probes that fail together share one request. A successful request is
-// reused only if it began after probeStart, because the URL may have gone down since.
+// reused only if it began after probeStart. An earlier success proves nothing, because the URL may have gone down
+// between that request and the probe.
 func (a *arbiter) checkDirectly(ctx context.Context, s *site, t Target, u string, probeStart time.Time) Result {
 	s.checking.Lock()
 	defer s.checking.Unlock()

@@ -67,8 +67,8 @@ func (e *Engine) inherit(p *proxy, now instant) {
 	}
 }
 
-// mergeCooldown merges the given cooldown into the one that p has for the same target, creating that one if
-// necessary. The result has the later deadline and the higher number of strikes.
+// mergeCooldown merges `other` into p's cooldown for the same target. If p has no such cooldown, it creates one
+// first. The result has the later deadline and the higher number of strikes.
 func (e *Engine) mergeCooldown(p *proxy, other *cooldown, now instant) *cooldown {
 	c := p.cooldowns[other.target]
 	if c == nil {

@@ -88,8 +88,8 @@ type run struct {
 
 	slots, exports chan struct{}
 	admission      sync.Mutex
-	settled        sync.WaitGroup // done when every lifecycle has ended or is waiting for the idle check
-	idle           chan struct{}  // closed once the idle check has passed
+	settled        sync.WaitGroup // done when every lifecycle has ended or is waiting for the channel below to close
+	idle           chan struct{}  // closed once checkIdle finds every remaining object Ready and nothing leaked
 	target         net.Listener   // probe target
 
 	stop       context.CancelCauseFunc

@@ -96,8 +96,8 @@ func (x *exchange) handleForbidden(r *response) {
 	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)
 	// On a rotating proxy, a session has a sequence of exit addresses, and the retry uses the next one. If that
-	// retry also gets a 403 (r.nextExit), stop retrying. A ban report advances the session by only one address, so
-	// the session could not move to a later address even if that address worked.
+	// retry also gets a 403 (r.nextExit), stop retrying. Finding a working address further along would not help
+	// the session: it changes address through a ban report, which advances it by only one.
 	x.setAside(r, !r.nextExit)
 }
 

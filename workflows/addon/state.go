@@ -12,9 +12,9 @@ import (
 //	2: Fairlead 0.1.0
 //	3: drift signals are healed from the stored render; the status has a warning field and
 //	   new messages
-//	4: rollback, remediation, eject and deferred prunes. Each is triggered by a field of an
-//	   activity result that earlier histories lack, so they need no version check. The
-//	   status has a risk field.
+//	4: rollback, remediation, eject and deferred prunes; the status has a risk field. The
+//	   four features need no version check. Each is triggered by a field of an activity
+//	   result, and earlier histories lack those fields.
 const Version = 4
 
 // oldestVersion is the oldest plan version that still replays.
@@ -42,8 +42,8 @@ type State struct {
 	Stored wire.AddonStatus `json:"stored"`
 	// Sync is the progress of the current sync or uninstall.
 	Sync *wire.AddonSync `json:"sync,omitempty"`
-	// LostPlan is the digest of a plan whose apply failed with wire.FailureLost, for example because the plan is
-	// missing from the store that holds renders and plans (see wire.AddonSets). The plan must be computed again.
+	// LostPlan is the digest of a plan that must be computed again. Applying it failed with wire.FailureLost,
+	// which means that stored data, such as the plan itself, is missing (see wire.AddonSets).
 	LostPlan string `json:"lostPlan,omitempty"`
 	// Work holds the results of the current reconcile.
 	Work Work `json:"work,omitzero"`
@@ -77,7 +77,7 @@ type Work struct {
 	Applied *wire.AddonApplied `json:"applied,omitempty"`
 	// Verified is the health of an upgrade that became healthy in time.
 	Verified *wire.AddonHealth `json:"verified,omitempty"`
-	// Ejected is true once Helm's release record is written.
+	// Ejected is true once the add-on has been handed over to Helm, by writing Helm's release record.
 	Ejected bool `json:"ejected,omitempty"`
 	// Kept names the objects that an uninstall retained.
 	Kept string `json:"kept,omitempty"`

@@ -35,8 +35,8 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	if changed.Len() == 0 {
 		state := report.Reason + ": " + report.Message
 		workflow.SetCurrentDetails(ctx, state)
-		// The activity polls git for a change by being retried, which adds no history events. It only reads, so it
-		// is safe to abandon when a signal arrives first.
+		// The activity fails until it finds a change, so Temporal's retries do the polling of git. Retries add no
+		// history events. The activity only reads, so it is safe to abandon when a signal arrives first.
 		poll := workflow.ExecuteActivity(withSummary(ctx, "poll while "+state), wire.ActivityGitAwait, ref, report.PollAfter)
 		workflow.NewSelector(ctx).
 			AddFuture(poll, func(workflow.Future) {}).

@@ -180,10 +180,12 @@ func deploys(parent, child *app) bool {
 	return slices.ContainsFunc(parent.contents, func(o object) bool { return o.ref() == child.ref })
 }
 
-// hideSecretVariables keeps secret values out of the definitions of app a. Flux may have substituted variables
-// from the parent's Secrets into the app's manifest. In the fields where an add-on cannot repeat that
-// substitution, each such value is replaced with a marker (the constant unresolved). If the marker ends up in a
-// definition, app.format refuses the app.
+// hideSecretVariables keeps secret values out of the add-on definitions that the import writes for an app.
+//
+// When Flux deployed the app, it may have replaced ${NAME} in the app's manifest with a value from the parent's
+// Secrets. An add-on does not substitute variables in the fields listed below, so ${NAME} cannot be put back there.
+// Instead, each secret value is replaced with the marker `unresolved`. If the marker ends up in a definition,
+// app.format refuses the app.
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return

@@ -19,8 +19,8 @@ import (
 // These annotations deliberately do not use the prefix crawl.example.com/. Annotations with that prefix are hashed
 // by Proxy.Inputs, so every change to them wakes the Proxy's workflow.
 const (
-	// AnnotationResult holds the prober's Result as JSON while the Healthy condition in the Proxy's status says
-	// the opposite. The prober removes it once the status has caught up.
+	// AnnotationResult holds the prober's Result as JSON. The prober sets it when that result contradicts the
+	// Healthy condition in the Proxy's status, and removes it once the status has caught up.
 	AnnotationResult = "probe.crawl.example.com/result"
 	// AnnotationRequested triggers a probe whenever its value changes.
 	AnnotationRequested = "probe.crawl.example.com/requested"
