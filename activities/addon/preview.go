@@ -18,8 +18,8 @@ import (
 // maxHookName bounds a hook's name in a workflow history, in bytes.
 const maxHookName = 63
 
-// Preview renders an add-on's source and plans its sync. It saves the render, inventory and plan in the set store,
-// for the sync to use. It writes nothing if the render and inventory are unchanged and there is nothing to do.
+// Preview renders an add-on's source and plans its sync. It saves the render, inventory and plan in a.Store, for
+// the sync to use. It writes nothing if the render and inventory are unchanged and there is nothing to do.
 func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wire.AddonPreview, error) {
 	_, stop := startHeartbeat(ctx)
 	defer stop()

@@ -18,7 +18,8 @@ const (
 	// passes or the proxy is marked unhealthy.
 	confirmEvery = time.Second
 	// detailEvery is the minimum time between reports of a target whose health is unchanged. The shorter
-	// warningEvery applies if the verdict has changed to or from LeaksClient or an inconclusive one.
+	// warningEvery applies if a warning has appeared, changed or cleared. A warning is the verdict LeaksClient, or
+	// any inconclusive verdict.
 	detailEvery  = time.Minute
 	warningEvery = 10 * time.Second
 	// Each report costs about five Temporal actions, so reports without a change of health are also

@@ -98,7 +98,9 @@ func (e *Engine) unreserveProxy(p *proxy, now instant) {
 // because p is in cooldown for its target. Another batch may then take them, if it can finish at once. overtake
 // reports whether it finished a batch.
 func (e *Engine) overtake(p *proxy, now instant) bool {
-	for _, c := range slices.Clone(p.classes) { // the loop may create and evict classes
+	// p.classes has an entry for each selector in use that matches p. Iterate over a copy, because the calls below
+	// may add and remove entries.
+	for _, c := range slices.Clone(p.classes) {
 		if c.perTarget || c.waiting.reserving == nil {
 			continue
 		}

@@ -23,9 +23,9 @@ type Journal interface {
 	// Commit applies changes atomically and in order. They are durable when it returns nil. After an error the
 	// outcome is unknown, and the Journal can only be closed.
 	Commit(ctx context.Context, changes []Change) error
-	// Held returns an error once another process may have committed since this one's last Commit, which would
-	// make the in-memory state stale. It must be safe to call concurrently, including during Commit and during
-	// or after Close.
+	// Held checks that this process is still the journal's only writer. It returns an error if another process
+	// may have committed changes, because the Engine's in-memory state would then be stale. Held must be safe to
+	// call concurrently, including during Commit and during or after Close.
 	Held() error
 	// Close releases the journal to the next leader.
 	Close() error

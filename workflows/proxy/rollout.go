@@ -30,9 +30,9 @@ func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	return why.unresponsive || h != nil && h.Healthy
 }
 
-// decideTurn returns the decision to request a turn to replace the instance r, which stays in service meanwhile.
-// The first request does not wait for a turn. After a denial the step is Quiet, which makes the activity retry
-// until the turn is granted.
+// decideTurn returns a decision that requests a turn: permission, under the provider's maxUnavailable, to replace
+// the instance r. The instance stays in service meanwhile. The first request is granted or denied at once. After a
+// denial, the request is repeated with Step.Quiet set, which makes the activity retry until the turn is granted.
 func decideTurn(s State, r *Record, why cause) decision {
 	c := condition(s.Stored.Conditions, wire.ConditionProvisioned)
 	denied := s.Turn == turn{s.Stored.Sequence, false} || c != nil && c.Reason == wire.ReasonReplacementPending
@@ -73,9 +73,9 @@ func (s *State) trackDead(now time.Time) {
 
 // unresponsive reports whether replacement.unhealthyAfter has expired for cur.
 //
-// It returns false while the instance's state still has to be read from the provider, unless the replacement has
-// already started. The provider may report that the instance's host is down. Such an instance is restarted when
-// the host returns, and must not count against maxUnavailable in the meantime.
+// Before a replacement starts, the instance's state must be read from the provider, and unresponsive returns false
+// until then. That read may show that the probes fail because the instance's host is down. Such an instance is
+// restarted when the host returns, and must not count against maxUnavailable in the meantime.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
 	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing

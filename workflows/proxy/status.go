@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// buildStatus builds the status for v. It does not increment Sequence, because an unchanged status is not
-// published.
+// buildStatus builds the Proxy's status for the decision v. It copies Sequence from the stored status. The caller
+// increments Sequence only if the status has changed and must be published.
 func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.ProxyStatus {
 	status := wire.ProxyStatus{
 		Sequence:           s.Stored.Sequence,
@@ -188,7 +188,8 @@ func equal(a, b wire.ProxyStatus) bool {
 }
 
 // withoutWording returns a copy of the conditions of s. If MessageHash is set, it clears the messages of
-// Provisioned and Ready, so that equal compares the hash instead.
+// Provisioned and Ready, so that the function `equal` compares the hash instead of the text. The hash identifies a
+// message regardless of its wording, so a reworded message does not count as a status change.
 func withoutWording(s wire.ProxyStatus) []wire.Condition {
 	conditions := slices.Clone(s.Conditions)
 	for i := range conditions {

@@ -15,8 +15,9 @@ const oldestVersion = 4
 
 func (s *State) planAtMost4() bool { return s.Version <= oldestVersion }
 
-// planAtLeast6 reports whether the run follows plan version 6 or later. Such a run stops replacing instances that never
-// worked, and gives up a banned static address.
+// planAtLeast6 reports whether the run follows plan version 6 or later. Such a run stops replacing a Proxy's
+// instance if successive instances have never passed a probe. When it replaces a banned instance, it also releases
+// the static address instead of retaining it for the new instance.
 func (s *State) planAtLeast6() bool { return s.Version >= 6 }
 
 // upgrade moves a run to the current plan version when the run wakes from idle. A run may have been idle since

@@ -52,8 +52,9 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
-	// A render that has no Unpatched relies on its Set to recover the chart's raw output. That does not work for
-	// out.Set, which includes the adopted values. So recover the raw output from k, and store it in out.Unpatched.
+	// The Unpatched field stores the chart's raw output. It is left nil if that output can be recovered from the Set
+	// field. The output cannot be recovered from out.Set, which includes the adopted values. So recover it from
+	// k.Set, and store it in out.Unpatched.
 	if k.Unpatched == nil && r != nil && r.unmodified(k) {
 		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		out.Unpatched, err = manifest.Encode(output)
@@ -159,8 +160,8 @@ func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields [
 }
 
 // follow updates k with those of the given live fields that `helm upgrade` would leave unchanged. Normally that
-// means that the upgrade renders the same value. If the parameter applied is true, a field also qualifies if the
-// upgrade renders its object but omits the field.
+// means that the upgrade renders the same value. A field that the upgrade omits from a rendered object also
+// qualifies, but only if `applied` is true, meaning that k has already been applied to the cluster.
 func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
 	// Leave out the fields that were removed from the live objects, so that lookups still find their values from
 	// k. A chart that found them missing would generate a new value or fail.

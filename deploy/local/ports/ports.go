@@ -150,7 +150,7 @@ func (r *Reservation) Release() {
 // abstract unix socket, which is released when its process exits and leaves no file.
 func lockPort(port int) (int, error) {
 	// Block forks, so that no child inherits the socket before CloseOnExec marks it. SOCK_CLOEXEC would make
-	// the lock unnecessary, but is not portable.
+	// ForkLock unnecessary, but is not portable.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0)
