@@ -228,8 +228,10 @@ func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 
 // syncOverrides passes probe results to Fairlead's HTTP API without going through Temporal. If a Proxy's status
 // contradicts its latest result, syncOverrides writes the result to an annotation, which overrides the status. It
-// removes the annotation once the status agrees. It also stores the results of Proxies from long proxy lists (see
-// writeVerdicts). A failed write is retried with the next list of Proxies.
+// removes the annotation once the status agrees.
+//
+// It also calls writeVerdicts, which stores the first results of Proxies that were imported in bulk. It runs each
+// time prober.targets lists the Proxies, so a failed write is retried after the next listing.
 func (p *prober) syncOverrides(ctx context.Context) {
 	for {
 		select {
@@ -263,8 +265,8 @@ func (p *prober) override(item probedProxy) (want *probestate.Result, changed bo
 	inEffect := item.target.Published.Overridden
 	t, ok := p.engine.Latest(*item.target)
 	if !ok {
-		// This replica has not probed the Proxy yet. Keep an annotation that the previously elected replica wrote
-		// while it still overrides the status, and remove it otherwise.
+		// This replica has not probed the Proxy yet. The previously elected replica may have left an
+		// annotation. Keep that annotation if it still overrides the status, and remove it otherwise.
 		return nil, annotated && !inEffect
 	}
 	r := probestate.Result{

@@ -61,8 +61,9 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 		} else {
 			pass = scan{previous: pass.configs}
 		}
-		// Scan again later, even without a change: a workflow may still publish a status based on the old file,
-		// and a backend may be unreachable for a long time.
+		// Scan again later, even if the file does not change, because this scan may have missed some Proxies. A
+		// workflow may still publish a status based on the old file. Also, the check in placeWithdrawn can fail
+		// while a provider's backend is unreachable, which may last a long time.
 		select {
 		case <-ctx.Done():
 			return
@@ -116,7 +117,8 @@ func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 //   - its provider was added or removed,
 //   - its provider rejected it and has since been reconfigured,
 //   - its provider no longer offers the place (zone or host) of its instance, or
-//   - its status reports the wrong cluster, and this worker may have the right cluster ID.
+//   - it is suspended because its instances are tagged with a different cluster ID than a worker had
+//     (WrongCluster), and this worker's ID may match.
 func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bool {
 	c := p.Status.Condition(crawl.ConditionProvisioned)
 	switch {

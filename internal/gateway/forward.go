@@ -191,7 +191,7 @@ func (x *exchange) failRequest(ctx context.Context, r *response, err error) (ret
 	return x.fail(ctx, r.attempt, err)
 }
 
-// finish frees the connection and the slot of r, which may be nil.
+// finish frees the connection of r and its slot (the lease on the proxy). It does nothing if r is nil.
 func (x *exchange) finish(r *response) {
 	if r == nil || r.finished {
 		return

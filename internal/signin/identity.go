@@ -88,8 +88,8 @@ func (c *Client) verify(ctx context.Context, provider *oidc.Provider, token *oau
 	return found, nil
 }
 
-// admit returns ErrNoAccess unless who is in a group that is mapped to a scope. It removes the unmapped groups
-// from who, because the full list might not fit in the session cookie.
+// admit returns ErrNoAccess unless the person is in a group that is mapped to a scope. It removes the unmapped
+// groups from who.Groups, because the full list might not fit in the session cookie.
 func (c *Client) admit(who *person) error {
 	total := len(who.Groups)
 	who.Groups = slices.DeleteFunc(who.Groups, func(group string) bool { return len(c.config.Groups[group]) == 0 })

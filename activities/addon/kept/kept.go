@@ -66,7 +66,8 @@ type Own struct {
 	APIs map[string]bool `json:"apis,omitempty"`
 }
 
-// OwnLookup holds the add-on's own objects in the result of a lookup.
+// OwnLookup records one call to Helm's lookup function. Of the objects that the call returned, it holds only
+// those that belong to the add-on.
 type OwnLookup struct {
 	Question render.Question              `json:"question"`
 	Objects  []*unstructured.Unstructured `json:"objects,omitempty"`

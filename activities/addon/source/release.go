@@ -93,7 +93,9 @@ func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 // them.
 func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	out, err := r.renderOnce(ctx, r.release(1, false), kept.Render{})
-	if err != nil || r.addon.Status.Sync != nil { // a failed install is retried as an install
+	// Status.Sync is set while a sync is unfinished, as after a failed install. That install may have created the
+	// Secrets itself, so skip the check for them and retry it as an install.
+	if err != nil || r.addon.Status.Sync != nil {
 		return out, err
 	}
 	secrets := slices.DeleteFunc(slices.Clone(out.Set.Objects), func(o manifest.Object) bool { return !isSecret(o) })
@@ -142,7 +144,8 @@ func (r *rendering) deployedBy(last *release.Release) bool {
 	if err != nil || last.Chart == nil || last.Chart.Metadata == nil || last.Chart.Metadata.Version != version {
 		return false
 	}
-	theirs, _ := json.Marshal(render.Merge(nil, last.Config)) // both were decoded from JSON
+	// Marshal cannot fail, because both sets of values were decoded from JSON.
+	theirs, _ := json.Marshal(render.Merge(nil, last.Config))
 	ours, _ := json.Marshal(r.req.Values)
 	return bytes.Equal(theirs, ours)
 }

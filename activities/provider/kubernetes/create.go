@@ -94,8 +94,8 @@ func (p *Provider) ensureUsers(ctx context.Context, req provider.Request, pod *c
 }
 
 // deleteStaleUsers deletes the Secret that a previous pod left behind. The garbage collector may be deleting it
-// too, so a missing Secret is not an error. If pod itself owns the Secret, the Secret is retained and current
-// is true.
+// too, so a missing Secret is not an error. If the Secret already belongs to the given pod, deleteStaleUsers
+// retains it and returns true.
 func (p *Provider) deleteStaleUsers(ctx context.Context, req provider.Request, pod *corev1.Pod) (current bool, err error) {
 	var stored corev1.Secret
 	err = p.client.Get(ctx, key(req.ID), &stored)

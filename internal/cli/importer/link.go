@@ -29,8 +29,9 @@ func label(text string) string {
 	return name
 }
 
-// assignNames names each add-on of a cluster after its app, adding the namespace and a number where necessary
-// to make the name unique. Names do not depend on which apps are selected.
+// assignNames names the add-ons of one cluster. Each is named after the app that it replaces, which is a unit that
+// Argo CD, Flux or Helm deploys. The namespace and a number are added where necessary to make the name unique.
+// Names do not depend on which apps are selected for import.
 func assignNames(apps []*app) {
 	type owned struct {
 		*addon
@@ -88,7 +89,7 @@ func link(apps []*app) {
 	breakCycles(apps)
 }
 
-// dependencies returns the apps that a or one of its ancestors waits for.
+// dependencies returns the apps that this app waits for, including those that its ancestors wait for.
 func (a *app) dependencies(apps []*app) (all []*app) {
 	for at := a; at != nil; at = at.parent {
 		for _, need := range at.dependsOn {
@@ -103,7 +104,7 @@ func (a *app) dependencies(apps []*app) (all []*app) {
 	return slices.DeleteFunc(all, func(other *app) bool { return slices.Contains(other.tree(), a) })
 }
 
-// previousWave returns the siblings in the Argo CD sync wave before a's.
+// previousWave returns the sibling apps in the Argo CD sync wave that immediately precedes this app's wave.
 func (a *app) previousWave() (all []*app) {
 	if a.parent == nil || a.parent.kind != kindApplication {
 		return nil

@@ -15,9 +15,9 @@ const (
 	checkEvery = time.Second
 	// forgetAfter is how long an account without slots outlives its last request.
 	forgetAfter = 30 * time.Second
-	// maxOutage is how long a tunnel may continue while its slot cannot be renewed. If Options.TTL is longer, it
-	// is the limit instead. A slot can still be valid after its TTL, because a lease does not age while the API is
-	// down.
+	// maxOutage is how long a tunnel may continue while its slot (its lease on the proxy) cannot be renewed. The
+	// actual limit is the longer of maxOutage and the lease's TTL, Options.TTL. Continuing past the TTL is allowed
+	// because a lease does not age while the API is down, so it may still be valid.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
 )

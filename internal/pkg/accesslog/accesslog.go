@@ -25,7 +25,8 @@ const (
 
 // Entry is one line.
 type Entry struct {
-	// Event is request or tunnel for a gateway, and acquire, renew, release or report for a lease.
+	// Event is "request" or "tunnel" for gateway traffic. For a lease, it is "acquire", "renew", "release" or
+	// "report".
 	Event string `json:"event"`
 	// Start and End are when the use began and ended. For acquire and renew, End is when the lease will expire.
 	Start Time `json:"start"`
