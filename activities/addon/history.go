@@ -78,9 +78,9 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
 }
 
-// saveHistory stores the release history if the new status changes it or ends the Syncing phase. It stores
-// nothing in the phases Syncing and Uninstalling. If the Addon is deleted during a sync, the Release activity
-// saves the history.
+// saveHistory stores the release history if the new status changes it or ends the Syncing phase. It stores nothing
+// in the phases Syncing and Uninstalling. If the Addon is deleted during a sync, Activities.Release saves the
+// history instead, before it removes the finalizer.
 func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) error {
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil

@@ -44,8 +44,8 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	if !isRetry(old, now, in.Ended) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
-	// Detect a new warning by its text, because a warning has no ID. Comparing revisions would miss a warning that
-	// a later reconcile of the same content adds.
+	// Detect a new warning by its text, because a warning has no ID. Comparing source revisions would not work: a
+	// later reconcile of the same revision can add a warning.
 	if now.Warning != "" && now.Warning != old.Warning {
 		out = append(out, events.Warning(eventWarning, now.Warning))
 	}
@@ -113,8 +113,8 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 // isRetry reports whether the new status only reflects a retry, which needs no phase Event. There are two cases:
 // an uninstall resumes after an error, or a sync fails again in the same way.
 //
-// The workflow sends the result of a failed sync (the parameter end) only if the failure differs from the previous
-// one. A repeated failure therefore has a nil end.
+// The parameter `end` is the result of the sync that has just ended. It is nil for a repeated failure, because the
+// workflow sends the result of a failed sync only if the failure differs from the previous one.
 func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:

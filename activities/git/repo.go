@@ -135,8 +135,8 @@ func (r *Repo) references(ctx context.Context) (names map[string]string, head pl
 	return names, head, nil
 }
 
-// tree returns the files of a commit. The result's store also holds the given number of generations of
-// ancestors.
+// tree returns the files of a commit. `ancestors` is how many generations of parent commits to fetch with it.
+// Those commits can be read from the result's git object store.
 func (r *Repo) tree(ctx context.Context, commit string, ancestors int) (*tree, error) {
 	at := r.location
 	if !commitForm.MatchString(commit) {

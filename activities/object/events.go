@@ -43,7 +43,9 @@ var eventStates = []struct {
 }{
 	{corev1.EventTypeNormal, eventDraining, "waiting for active leases to end", func(phase crawl.Phase, _ string) bool { return phase == crawl.PhaseDraining }},
 	{corev1.EventTypeNormal, eventReplacing, "replacing the instance", func(phase crawl.Phase, reason string) bool {
-		return phase == crawl.PhaseReplacing && reason == wire.ReasonReplacing // Other reasons in this phase, such as a provider error, are not the cause of the replacement.
+		// Check the reason too, because the Event's message must say why the instance is replaced. With another
+		// reason, the status message describes something else, such as a provider error during the replacement.
+		return phase == crawl.PhaseReplacing && reason == wire.ReasonReplacing
 	}},
 	{corev1.EventTypeNormal, wire.ReasonReplacementPending, "replacement is queued", reasonIs(wire.ReasonReplacementPending)},
 	{corev1.EventTypeWarning, eventBanned, "ban limit reached", reasonIs(wire.ReasonBanned)},

@@ -79,9 +79,9 @@ func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.P
 	s, err := a.gather(ctx, req.Pool, func(ctx context.Context, pool *crawl.ProxyPool, _ []crawl.Proxy) source {
 		return a.reload(ctx, pool, req.Revision)
 	})
-	// errSuperseded means that the downloaded proxy list is in another worker's memory. If maxHandovers attempts
-	// have not reached that worker, assume that it has stopped. Return an empty result, so that the workflow plans
-	// again.
+	// errSuperseded means that the downloaded proxy list is in another worker's memory. Normally this attempt then
+	// fails, so that Temporal's retry may run on that worker. After maxHandovers attempts, assume that the worker
+	// has stopped. Return an empty result, so that the workflow plans again.
 	if errors.Is(err, errSuperseded) && activity.IsActivity(ctx) && activity.GetInfo(ctx).Attempt > maxHandovers {
 		return wire.PoolStepResult{}, nil
 	}

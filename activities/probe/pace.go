@@ -15,8 +15,8 @@ const (
 	urgentProbes = 4
 	// maxGap limits the gap that the pacer enforces between two probes of a host, before any slowdown.
 	maxGap = time.Second
-	// A 429 doubles the gap between probes, up to maxSlowdown times the normal gap. Each result that is not a
-	// 429 multiplies the slowdown by speedup, until the gap is normal again.
+	// A 429 doubles the gap between probes, up to maxSlowdown times the normal gap. Every other result shrinks the
+	// gap by the factor `speedup`, until the gap is normal again.
 	maxSlowdown = 16
 	speedup     = 0.98
 )
@@ -26,7 +26,7 @@ const (
 // holds the engine's lock.
 type pacer struct {
 	members, running int
-	// urgent and routine hold the due targets in the order of their probes.
+	// urgent and routine are the queues of proxies that are due for a probe. Each is served from the front.
 	urgent, routine []*state
 	// nextAt is when the pace allows the next probe.
 	nextAt time.Time

@@ -99,8 +99,8 @@ func (s *managerSettings) kinds() []client.Object {
 	return kinds
 }
 
-// electionID names the Lease with which starters elect a leader. The name of the stored alert state is derived
-// from it.
+// electionID names the Lease with which starters elect a leader. It is also the prefix of the name of the
+// ConfigMap that stores the active alerts.
 func (s *managerSettings) electionID() string {
 	if s.managesProxies() {
 		return s.scopedName("fairlead-starter")
@@ -205,7 +205,7 @@ func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live cl
 // podNamespaceFile is mounted with the service account token.
 const podNamespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
-// findElectionNamespace returns the namespace for election Leases. If the given parameter is empty, it uses the
+// findElectionNamespace returns the namespace for election Leases. That is `given` if it is set, and otherwise the
 // pod's namespace, or "default" outside a pod. It checks that the namespace exists, because an election in a
 // missing namespace retries forever.
 func findElectionNamespace(ctx context.Context, given, podFile string, live client.Reader) (string, error) {

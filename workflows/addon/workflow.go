@@ -68,8 +68,9 @@ type run struct {
 	// the sync may have made the preview outdated, for example by changing CRDs (see Work.Defined). A run schedules
 	// at most one, to avoid a loop.
 	replanned bool
-	// superseded is true if an activity has failed with wire.FailureSuperseded or wire.FailureLost since the
-	// last published status.
+	// superseded is true if, since the status was last published, an activity has failed because its input was
+	// outdated (wire.FailureSuperseded) or referred to missing data (wire.FailureLost). Only the first such
+	// failure is retried without a delay.
 	superseded bool
 	// neverClaimed is true until the workflow has read the Addon for the first time.
 	neverClaimed bool

@@ -131,9 +131,12 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
 
 // withChecksums updates the checksum annotations in `carried`, which is the new output with the stored random
-// values copied in. A checksum of random data counts as random, so `carried` has the stored checksums too. If any
-// Secret or ConfigMap differs from the stored output, withChecksums replaces them with the checksums of the new
-// render, so that pods restart as they would after `helm upgrade`.
+// values copied in.
+//
+// A checksum of random data differs in every render. It therefore counts as a random value, and `carried` has its
+// old, stored value. That is correct only while the Secrets and ConfigMaps are unchanged. If any of them differs
+// from the stored output, withChecksums takes the checksums from the new render instead, so that pods restart as
+// they would after `helm upgrade`.
 func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) manifest.Set {
 	if reflect.DeepEqual(configData(c.stored), configData(carried)) {
 		return carried

@@ -20,8 +20,9 @@ var (
 
 const (
 	ownRow = ` epoch = $1 AND holder = $2`
-	// renewRow extends the leader lease. It also locks the leader row until the statement ends, so no other
-	// replica can take over before the statement's other writes are committed.
+	// renewRow extends the leader lease. It is also embedded in the statement that commits changes. It locks the
+	// leader row until that whole statement ends, so no other replica can take over before the changes are
+	// committed.
 	renewRow   = `UPDATE leader SET expires_at = clock_timestamp() + $3 WHERE` + ownRow + ` AND expires_at > clock_timestamp() RETURNING epoch`
 	releaseRow = `UPDATE leader SET expires_at = 'epoch' WHERE` + ownRow
 )

@@ -64,8 +64,9 @@ func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*S
 	return nil, nil, true
 }
 
-// freeCapacity releases idle slots so that an order can succeed: one on p if p is full, and one of the
-// account's if the account is at its quota. p may be nil. If p is full, it must have an idle slot.
+// freeCapacity releases idle slots, so that the API can grant a new slot. If p is full, it releases an idle slot
+// on p; the caller must ensure that there is one. If the account is at its quota, it releases one of the account's
+// idle slots. p may be nil.
 func (b *Broker) freeCapacity(a *account, p *proxy) {
 	if p != nil && !p.hasCapacity() {
 		b.release(p.idle[0])
@@ -83,7 +84,7 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 }
 
 // isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could
-// serve it, even as a last resort.
+// serve it. A proxy that the gateway merely avoids after a recent failure still counts as able to serve w.
 func (b *Broker) isOutOfProxies(w *waiter) bool {
 	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
 }

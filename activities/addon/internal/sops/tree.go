@@ -73,8 +73,8 @@ func (d *decoder) document(document *yaml.Node) error {
 	root, meta := document.Content[0], metadata{}
 	if i, section := find(root, "sops"); section != nil {
 		meta.add("", section)
-		// The parser attaches a comment at the end of the content to the sops key, which is removed below. Move
-		// the comment to the preceding key.
+		// If the content ends with a comment, the parser attaches that comment to the sops key that follows it.
+		// The sops key is removed below, so move the comment to the preceding key.
 		if i > 0 {
 			root.Content[i-2].FootComment += root.Content[i].HeadComment
 		}
