@@ -183,9 +183,9 @@ func deploys(parent, child *app) bool {
 // hideSecretVariables keeps secret values out of the add-on definitions that the import writes for an app.
 //
 // When Flux deployed the app, it may have replaced ${NAME} in the app's manifest with a value from the parent's
-// Secrets. An add-on does not substitute variables in the fields listed below, so ${NAME} cannot be put back there.
-// Instead, each secret value is replaced with the marker `unresolved`. If the marker ends up in a definition,
-// app.format refuses the app.
+// Secrets. For a HelmRelease, restoreVariables puts ${NAME} back. The add-on for any other kind of app does not get
+// the parent's variables, so each secret value in the fields below is replaced with the marker `unresolved`. If the
+// marker ends up in a definition, app.format refuses the app.
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return
