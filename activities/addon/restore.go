@@ -99,7 +99,9 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 			return err
 		}
 	}
-	switch now := time.Now(); { // not a.Now: the API server set the creation time
+	// Use the real clock instead of a.Now, because the wait is measured from creation timestamps that the API
+	// server set.
+	switch now := time.Now(); {
 	case origin.MayWait(o, now) && origin.MayWait(restored, now):
 		message := fmt.Sprintf("restored from a backup, and waiting for %s; %s", missing, origin.WaitRemedy(restored))
 		if err := a.writePending(ctx, o, o.Status, message); err != nil {
@@ -130,8 +132,9 @@ func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons
 
 func (a *Activities) missingObject(ctx context.Context, inventory kept.Inventory) (string, error) {
 	for _, owned := range inventory {
-		// An object need not exist if it was never written (New), is about to be pruned (Retired), or is a Job
-		// that may have finished (Content).
+		// Skip the objects that need not exist. New marks an object that was never written, and Retired one that
+		// is about to be pruned. Content is set only for a Job with a TTL, which the cluster deletes after it
+		// finishes.
 		if owned.New || owned.Retired || owned.Content != "" {
 			continue
 		}

@@ -182,8 +182,8 @@ func newRollout(provider string, health *crawl.ProviderHealth, proxies []crawl.P
 	return r
 }
 
-// turnEnded reports whether a turn granted at sequence has ended. A stale cache can
-// only make a turn last longer.
+// turnEnded reports whether p's turn has ended. `sequence` is the status.sequence that p had when the turn was
+// granted. If p comes from a stale cache, the turn may appear to last longer, but never to end early.
 func turnEnded(p *crawl.Proxy, sequence int64) bool {
 	return p.Paused() || p.Spec.Mode == crawl.ModeExternal || p.Status.Sequence > sequence && p.Status.Phase == crawl.PhaseReady
 }

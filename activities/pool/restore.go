@@ -43,9 +43,11 @@ func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return origin.Set(pool, pool.UID, "") })
 }
 
-// expectsMembers reports whether missing members may still appear without being created by the pool. That is the
-// case during a restore. It is also the case while the garbage collector is deleting a restored member whose
-// owner reference has the pool's old UID, because that member's workflow recreates it.
+// expectsMembers reports whether missing members may still appear without being created by the pool. There are two
+// cases:
+//   - A restore is in progress.
+//   - The garbage collector is deleting a restored member, because its owner reference has the pool's old UID. The
+//     member's own workflow then recreates the member.
 func (s *snapshot) expectsMembers() bool {
 	return s.restoring || slices.ContainsFunc(s.members, func(m crawl.Proxy) bool {
 		owner := metav1.GetControllerOfNoCopy(&m)

@@ -150,8 +150,9 @@ func (o *observer) scanProcesses() error {
 	return nil
 }
 
-// confirmDuplicate rereads the processes before it reports a duplicate. A read of /proc/locks is not atomic,
-// but processes that appear in both reads ran at the same time.
+// confirmDuplicate rereads the processes before it reports a duplicate. They are read from /proc/locks, which is
+// not atomic, so one read can list both a process that has just exited and its successor. If two processes appear
+// in both reads, they did run at the same time.
 func (o *observer) confirmDuplicate(name string, before []proxyProcess) error {
 	again, err := readProcesses(o.owner)
 	if err != nil {

@@ -23,7 +23,7 @@ const (
 	Apply StepKind = "Apply"
 	// Hook runs one hook.
 	Hook StepKind = "Hook"
-	// Tidy cleans up after the hooks of an event.
+	// Tidy deletes the hook objects of one event, such as pre-install, according to their delete policies.
 	Tidy StepKind = "Tidy"
 	// Verify waits for an upgrade to become healthy, at most until Step.Until.
 	Verify StepKind = "Verify"
@@ -60,8 +60,8 @@ type Step struct {
 	// replace objects.
 	Plan, Part string
 	Approved   bool
-	// Hook is the hook to run. Number is its index among the hooks of the same event, such as pre-install. Run
-	// identifies this attempt of the hook. An empty Run skips a hook that has already succeeded.
+	// Hook is the hook to run. Number is its index among the hooks of the same event, such as pre-install. Run is
+	// the ID of this attempt of the hook. Run is empty if the hook has already succeeded and must be skipped.
 	//
 	// A Tidy step uses these fields differently: Hook.Event is the event to clean up after, and Number is how many
 	// hooks that event has. Number is not set for the cleanup after a failed hook.

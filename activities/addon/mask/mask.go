@@ -30,7 +30,7 @@ type Mask struct {
 	long  *strings.Replacer
 	short []string // secrets that are masked only as whole words, longest first
 	// names are the texts by which messages refer to the add-on's objects, such as "Secret shop/db", longest
-	// first. Only the replacer in the private field masks secrets inside these texts.
+	// first. To keep these texts readable, `long` and `short` are not applied inside them; only `private` is.
 	names []string
 	// private masks long secrets everywhere, even inside an object's name, because a template may put a real
 	// secret there. It skips a secret that equals a public name, such as the release name, so that object names

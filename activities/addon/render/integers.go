@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// maxTrials limits the search in mostExact, which finds the integers in a chart's values that can stay integers
-// instead of becoming floats as in Helm. Trying one integer costs one render. Integers beyond the limit become
-// floats.
+// maxTrials is the most integers that mostExact tests. Helm turns every number in a chart's values into a float,
+// and mostExact tests one integer at a time to see whether it can safely stay an integer. Each test costs one
+// render. Untested integers become floats, as in Helm.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.

@@ -193,7 +193,9 @@ func withStringData(stored, shape manifest.Set) manifest.Set {
 // which reports any error.
 func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render, bool, error) {
 	out := base
-	if len(r.folder.Objects) > 0 { // the folder's objects come from the current commit, so report that revision
+	// Objects from a folder of manifests come from the current commit, so report the current revision instead of
+	// the stored one. If the chart is in git too, r.chart.revision is that commit.
+	if len(r.folder.Objects) > 0 {
 		out.Revision, out.Version, out.Digest = r.chart.revision, r.chart.version, r.chart.digest
 	}
 	output, exact, err := r.outputOf(base)

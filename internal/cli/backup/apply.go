@@ -177,10 +177,12 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
-	// A worker may have written a Proxy's status first, without the saved instances. The saved status is then
-	// still needed, unless the worker has already looked up the instance at its provider. If the worker found the
-	// instance, it has set status.instanceUID. If the instance no longer exists, the worker has written the Proxy's
-	// own UID to the origin annotation, so origin.IsCopy is false.
+	// A worker may have written a Proxy's status before the restore did, without the saved instances. The saved
+	// status is then still needed, unless the worker has already looked up the instance at its provider. The last
+	// two conditions rule out the two results of that lookup:
+	//   - The instance no longer exists. The worker has written the Proxy's own UID to the origin annotation, so
+	//     origin.IsCopy is false.
+	//   - The instance exists. The worker has set status.instanceUID.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 
