@@ -90,8 +90,8 @@ func (r *Record) observe(i wire.Instance) {
 	}
 }
 
-// providerMissing reports whether r's provider is missing from the providers file. It always returns
-// false unless the Proxy is being deleted, because want.Unserved is set only during a deletion.
+// providerMissing reports whether r's provider is missing from the providers file. want.Unserved lists the missing
+// providers, but only while the Proxy is being deleted. At any other time, the result is false.
 func (s *State) providerMissing(r *Record, want wire.Claim) bool {
 	return slices.Contains(want.Unserved, r.Provider)
 }

@@ -65,11 +65,12 @@ type run struct {
 	// of the original run, so claimedBy holds the original run's ID until the next claim. That is how a reset is
 	// detected.
 	claimedBy string
-	// superseded is true if an activity has failed with wire.FailureSuperseded since the last published status.
+	// superseded is true if an activity has failed because the workflow acted on outdated state
+	// (wire.FailureSuperseded). A successful status write clears it.
 	superseded bool
 	// upgradable is true if the run may still switch to the newest version of the workflow logic (see run.upgrade).
-	// That is allowed only before the run's first reconcile, and only if the run started idle with an input version
-	// of at least oldestVersion.
+	// Only a run that started idle may switch, and only before its first reconcile. A run whose Input.Version is
+	// below oldestVersion never switches.
 	upgradable bool
 }
 

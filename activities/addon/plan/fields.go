@@ -63,8 +63,8 @@ func abandonedFields(live *unstructured.Unstructured, desired map[string]any) []
 	return out
 }
 
-// exclusiveFields returns the paths in a for which b has neither the path itself nor anything below it. Parents
-// come before their children.
+// exclusiveFields returns the paths that are in set `a` but not in set `b`. It also omits a path if `b` contains
+// a field below that path. In the result, parents come before their children.
 func exclusiveFields(a, b *fieldpath.Set) []fieldpath.Path {
 	var out []fieldpath.Path
 	for path := range a.All() {

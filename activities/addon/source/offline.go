@@ -137,7 +137,8 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	return out, err
 }
 
-// printsVerbatim reports whether nothing is added to, changed in or masked in the chart's output.
+// printsVerbatim reports whether the chart's output can be printed exactly as Helm rendered it. That is the case
+// if there are no objects to add, no changes to apply and no secrets to mask.
 func (p *pipeline) printsVerbatim() bool {
 	return len(p.folder.Objects)+len(p.spec.Patches)+len(p.spec.Images)+len(p.sensitive)+len(p.in.secrets) == 0 && p.spec.NamespaceMetadata == nil
 }
@@ -236,8 +237,8 @@ func builtInScope(k schema.GroupVersionKind) (namespaced, known bool) {
 // values. An offline render is not stored, so it needs no key.
 func unkeyedHash(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
-// inProcess is a Renderer that runs a chart's templates in this process. It returns the rendered objects, but no
-// lookup answers and no digest.
+// inProcess is a Renderer that runs a chart's templates in this process. It returns only the rendered objects. Its
+// other results, the record of Helm `lookup` calls and the digest of the inputs, are always empty.
 type inProcess struct{}
 
 func (inProcess) Chart(ctx context.Context, archive []byte, req render.Request) (set manifest.Set, _ []render.Answer, _ render.Digest, err error) {

@@ -109,8 +109,8 @@ func (h *handover) pauses() (commands []string) {
 }
 
 // hasUnseenParent reports whether app a is part of this hand-over and is presumably deployed by Flux's bootstrap
-// Kustomization, although the import did not find that Kustomization. This happens with -f, because the bootstrap
-// Kustomization is often not in the repository.
+// Kustomization, although the import did not find that Kustomization. This happens when the import reads files
+// (--filename) instead of the cluster, because the bootstrap Kustomization is often not in the repository.
 func (h *handover) hasUnseenParent(a *app) bool {
 	return len(h.files) > 0 && a.parent == nil && a.kind == kindKustomization && a.namespace == fluxSystem && h.affects(a) &&
 		!slices.ContainsFunc(h.apps, func(other *app) bool { return other.ref == bootstrap })

@@ -22,7 +22,7 @@ type Store struct {
 	pools   table[string]
 	proxies table[string]
 	sites   table[string]
-	// pairs has entries only for the hosts in sites.
+	// pairs holds the traffic of each combination of host and proxy. It covers only the hosts in the sites table.
 	pairs    table[Key]
 	batches  recent.Map[string, struct{}]
 	lastAged time.Time
@@ -38,7 +38,8 @@ func NewStore(now time.Time, poolOf func(proxy string) (pool string, known bool)
 	}
 }
 
-// AddBatch counts the samples of a batch as traffic at now, unless it has seen the ID.
+// AddBatch counts the samples of a batch as traffic that occurred at time `now`. It ignores the batch if one with
+// the same ID was added recently, so that a retry is not counted twice.
 func (s *Store) AddBatch(id string, b Batch, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
