@@ -42,8 +42,8 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 }
 
 // dropHistory deletes the release history of o and its sets (the stored renders, plans and inventories). It first
-// removes the uninstall and eject annotations. Otherwise a reconcile that ran before the finalizer is removed
-// would repeat the uninstall or eject, and would need the deleted render.
+// removes the uninstall and eject annotations, because another reconcile may run before the finalizer is removed.
+// If that reconcile saw the annotations, it would repeat the uninstall or eject, and would need the deleted render.
 func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 	if o.Uninstalls() || o.Ejects() {
 		err := a.patch(ctx, o, "finish the removal of", func() {

@@ -41,7 +41,8 @@ func byPair(cooldowns []*cooldown, clearances []*clearance) map[pair]*pairHistor
 	return pairs
 }
 
-// certainCooldowns returns the cooldowns of a proxy that certainly existed throughout a span.
+// certainCooldowns returns the cooldowns that the API must list for a proxy. `within` is the time span of the
+// request that reads the list. A cooldown is included only if it certainly existed for that whole span.
 func (l *ledger) certainCooldowns(proxy string, within span) (all []*cooldown) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -50,7 +51,7 @@ func (l *ledger) certainCooldowns(proxy string, within span) (all []*cooldown) {
 			continue
 		}
 		for _, r := range p.cooldowns {
-			active := r.ban || within.got < r.sent+r.duration // a ban stays listed after it expires
+			active := r.ban || within.got < r.sent+r.duration // the API still lists a ban after it expires
 			if active && r.before(within) && p.certain(r) && !p.mayBeCleared(r.span, within.got) {
 				all = append(all, r)
 			}

@@ -121,9 +121,9 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 	return future.Get(ctx, out)
 }
 
-// claimOutdated reads the Addon again. It reports whether the Addon differs from the earlier snapshot in the
-// parameter claim: the spec was edited, a rollback was requested, or the deletion, uninstall, eject or suspension
-// state changed. A change to the contents of the source or of referenced values does not count.
+// claimOutdated reads the Addon again and compares it with `claim`, an earlier snapshot of the Addon. It returns
+// true if the spec was edited, a rollback was requested, or the deletion, uninstall, eject or suspension state
+// changed. A change to the contents of the source or of referenced values does not count.
 func (r *run) claimOutdated(ctx workflow.Context, claim wire.AddonClaim) bool {
 	var latest wire.AddonClaim
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "check "+r.addon.String()+" for changes"), wire.ActivityAddonClaim, r.addon).Get(ctx, &latest)

@@ -178,9 +178,9 @@ func (s *State) takeOver(c wire.Claim, now time.Time) {
 		s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: p.Message, Config: c.ProviderConfig}
 	}
 	for _, e := range stored.Ledger {
-		// Shorten the time for which a Create attempt is assumed to be running. The status was written by a
-		// terminated workflow, or by this run before a reset. That writer starts no more attempts, so the last one
-		// ends no later than an attempt that starts now.
+		// AttemptUntil is the latest time at which a Create attempt may still be running. The status was written
+		// by a terminated workflow, or by this workflow before it was reset in Temporal. That writer starts no
+		// more attempts, so cap AttemptUntil at the time by which an attempt that has already begun must end.
 		e.AttemptUntil = earlier(e.AttemptUntil, lostAttemptEnds(now))
 		s.mergeEntry(e)
 	}

@@ -207,7 +207,9 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	missing := map[renderKey]*addons.Addon{}
 	for _, b := range all {
 		key := renderKeyOf(b)
-		if _, known := v.rendered[key]; !known && missing[key] == nil { // the live copy comes first, and has the latest edits
+		// An Addon may be listed twice (see view.all). Use the first copy, which was read from the API server and
+		// has the latest edits.
+		if _, known := v.rendered[key]; !known && missing[key] == nil {
 			missing[key] = b
 		}
 	}

@@ -12,8 +12,9 @@ import (
 	"unicode/utf8"
 )
 
-// MaxSamples is the maximum number of renders of one input that are compared to tell random characters from
-// fixed ones. The chance that a random digit is the same in all of them is one in a billion.
+// MaxSamples is the maximum number of samples, which are repeated renders of the same input. Comparing samples
+// shows which characters of the output are random and which are fixed. With this many samples, the chance that a
+// random digit is the same in all of them is one in a billion.
 const MaxSamples = 10
 
 var (

@@ -25,7 +25,8 @@ var (
 	unresolvedVariable = regexp.MustCompile(`(?i)` + unresolved + `(\w*)`)
 )
 
-// variables resolves a Kustomization's postBuild variables as far as the input allows.
+// variables resolves the postBuild variables of a Flux Kustomization. Some values may remain unknown, because the
+// files or cluster being imported may lack the ConfigMap or Secret that defines them.
 type variables struct {
 	im    *importer
 	owner *app
