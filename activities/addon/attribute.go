@@ -23,10 +23,9 @@ type commitDescriber interface {
 	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
 }
 
-// attributeSync records what caused the sync that has just ended. The parameter now is the new status, and the
-// cause is written to its last history entry. For an uninstall, a rollback or a drift correction (a heal), it
-// sets the entry's Purpose. Otherwise it sets the commit that caused the sync, if there is one, with the commit's
-// author and subject.
+// attributeSync records what caused the sync that has just ended. It writes the cause to the last history entry of
+// the new status, `now`. For an uninstall, a rollback or a drift correction (a heal), it sets the entry's Purpose.
+// Otherwise it sets the commit that caused the sync, if there is one, with the commit's author and subject.
 func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {

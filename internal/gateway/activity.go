@@ -64,8 +64,9 @@ type activity struct {
 	// hello is true if the server's latest record of type handshake is large enough to be a ServerHello. If
 	// applicationData follows such a record, the connection uses TLS 1.3 (see maxFinished12).
 	hello bool
-	// previousSize is the size of the server's previous encrypted handshake record or possible session ticket,
-	// or 0.
+	// previousSize is used to recognize TLS 1.3 session tickets. During the handshake, it is the size of the
+	// server's previous encrypted record. The client's Finished message resets it to 0. After that, it is the size
+	// of the first record that may be a ticket (see possibleTicket).
 	previousSize int
 }
 
@@ -211,7 +212,8 @@ func (a *activity) isControl(size int) bool {
 // recordScanner finds the record headers in one direction of a TLS stream.
 type recordScanner struct {
 	header [recordHeader]byte
-	// filled counts the bytes of header received so far, and left the bytes of the record still to come.
+	// filled is how many bytes of the header have been received. `left` is how many bytes of the current record
+	// are still to come.
 	filled, left int
 }
 

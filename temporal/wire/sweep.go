@@ -34,8 +34,8 @@ const (
 	suspectOverhead = 80
 )
 
-// BoundSuspects returns the longest prefix of all that is within the limits. Callers should use the same order
-// in each sweep, so that the same suspects are retained.
+// BoundSuspects returns the longest prefix of the list that is within the limits. Callers should use the same
+// order in each sweep, so that the same suspects are retained.
 func BoundSuspects(all []Suspect) []Suspect {
 	size := 0
 	for i, s := range all {

@@ -121,9 +121,10 @@ func (s *session) dryWrite(ctx context.Context, t *target) (*unstructured.Unstru
 	for s.tolerate(t, err) {
 		result, err = s.dryApply(ctx, t)
 	}
-	// If the apply is rejected as invalid, retry with the merge that Helm uses. A merge cannot change immutable
-	// fields either, so skip it for such an error. The exception is a manifest with duplicate list entries:
-	// dryApply removed the duplicates, and that removal may be what changed an immutable list.
+	// If the apply is rejected as invalid, retry with a strategic merge, as Helm uses. Do not retry if the error
+	// is about immutable fields, because a merge cannot change them either. The exception is a manifest with
+	// duplicate list entries. dryApply removes duplicates, and that alone may have changed an immutable list. The
+	// merge preserves the duplicates, so it may succeed.
 	if t.live != nil && apierrors.IsInvalid(err) && (len(immutableFields(err)) == 0 || len(t.duplicates()) > 0) {
 		return s.mergeLikeHelm(ctx, t, err)
 	}

@@ -68,8 +68,8 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 //
 // The boolean result reports whether the field at p should be preserved. It is false in two cases:
 //   - The entry is missing from the live list, so there is no live value to preserve.
-//   - The index is past the end of the rendered list, and the live entry at that index is one that the render
-//     has at another index.
+//   - The index is past the end of the rendered list, so it should select an entry that only the live list has,
+//     such as an injected sidecar. But the live list has another order, and the index selects a rendered entry.
 //
 // The first case has an exception. If this render was already applied (s.Applied), someone has deleted the entry
 // since. If p also points at the whole entry, not at a field in it, the result is true so that it stays deleted.

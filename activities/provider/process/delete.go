@@ -27,8 +27,8 @@ func (p *Provider) DeleteAll(ctx context.Context) error {
 		return nil
 	}
 	stateID, err := readDirIdentity(p.stateDir)
-	// p.remove checks the ID in the state directory's identity file. If that file is missing, create it with a new
-	// random ID, which is as good as the original here.
+	// If the state directory's identity file is missing, create it with a new random ID, because p.remove fails
+	// without it. Any ID works here: p.remove only checks that the file matches the stateID passed to it below.
 	if errors.Is(err, os.ErrNotExist) {
 		if err = p.createStateDir(); err == nil {
 			stateID, err = readDirIdentity(p.stateDir)

@@ -25,7 +25,7 @@ var (
 
 // classifier separates secret chart values from public ones. When in doubt, it treats a value as secret.
 type classifier struct {
-	// secrets holds the data of the release's Secrets, and public the text of its other objects.
+	// secrets holds the data of the release's Secrets. `public` holds the text of the release's other objects.
 	secrets []string
 	public  string
 	// substitutes is true if the add-on substitutes ${VARIABLE} references in its values. A value with such a

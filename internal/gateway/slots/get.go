@@ -204,9 +204,9 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	}
 }
 
-// acceptsAnySlot reports whether w accepts any suitable slot. It is false for up to slowOrder while w has an order
-// in flight that the API should answer promptly. Taking another slot then would skip a proxy in the round-robin
-// rotation.
+// acceptsAnySlot reports whether w accepts any suitable slot. After w has ordered a slot from the API, it waits for
+// that slot for up to slowOrder, because taking another would skip a proxy in the round-robin rotation. This does
+// not apply to an order that queues at the API until there is capacity.
 func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }
