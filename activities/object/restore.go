@@ -32,8 +32,9 @@ type restoration struct {
 	problem *wire.Problem
 }
 
-// record sets the origin annotation of dst, in memory, to the instance UID of p and to r.cluster. It does
-// nothing if the cluster is unknown or foreign, or if the instance could not be verified.
+// record sets the origin annotation of dst, in memory. The annotation lets Fairlead recognize a copy of the Proxy
+// after a restore. It holds r.cluster and the UID after which p's instances are named. record does nothing if the
+// cluster is unknown or foreign, or if the instance lookup failed.
 func (r restoration) record(dst, p *crawl.Proxy) (changed bool) {
 	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(dst, types.UID(p.InstanceUID()), r.cluster)
 }
@@ -51,8 +52,8 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 		return r
 	}
 	// The instance belongs to this cluster if p has just inherited it, or if it has yet to be created. Otherwise
-	// r.cluster keeps the value from p's origin annotation. If the instance is older than that annotation, the
-	// value is empty until a periodic sweep lists the instance and sets the annotation.
+	// r.cluster keeps the value from p's origin annotation. A Proxy can have an instance but no such annotation, for
+	// example after a Fairlead upgrade. r.cluster is then empty until a periodic sweep adds the annotation.
 	if inherit(p, candidates, clusterID) || len(p.Status.Instances) == 0 && p.Spec.Mode == crawl.ModeManaged {
 		r.cluster = clusterID
 	}

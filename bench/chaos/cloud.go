@@ -113,7 +113,9 @@ func (o *observer) instancesOf(prov string) ([]instance, error) {
 	var all []instance
 	for _, vm := range cloud.VMs() {
 		incarnation, err := strconv.ParseInt(vm.Labels["fairlead-incarnation"], 10, 64)
-		if err != nil { // Fairlead removes its labels from a VM that skip-cleanup leaves behind.
+		if err != nil {
+			// Ignore a VM without Fairlead's labels. Deleting a Proxy that has the skip-cleanup annotation removes
+			// the labels and leaves the VM behind.
 			continue
 		}
 		all = append(all, instance{

@@ -161,9 +161,9 @@ func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned
 		v.msg = s.message(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
-		// A message's key decides whether the message has changed, and is normally a hash of its ID and arguments.
-		// Use the ID alone here, to match the first case, where later reconciles have only the published text and
-		// not the arguments. With different keys, the same message would be published again.
+		// A message is published again whenever its key changes. The key is normally a hash of the message's ID and
+		// arguments. Later reconciles take the first case of this switch, which no longer has the arguments and
+		// uses the ID alone as the key. Use the same key here, so that the message is published only once.
 		v.msg.key = string(msgExternalBanned)
 	default:
 		v.step = Step{Kind: Count}

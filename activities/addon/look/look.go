@@ -20,7 +20,8 @@ import (
 
 // Sources renders add-ons.
 type Sources interface {
-	// Render renders the add-on's source. It reuses one of known if the inputs are unchanged.
+	// Render renders the add-on's source. `known` holds earlier renders. If one of them has the same inputs, Render
+	// reuses it.
 	Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error)
 	// Secrets returns the add-on's secret values, for masking. Missing ones are skipped.
 	Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error)
@@ -44,7 +45,7 @@ type Look struct {
 	RenderDigest setstore.Digest
 
 	Plan *plan.Plan
-	// PlanDigest identifies an equal plan in the set store. It is empty if there is none.
+	// PlanDigest is the digest of the previously stored plan, if Plan is equal to that plan. Otherwise it is empty.
 	PlanDigest setstore.Digest
 	// Made is when the plan was computed.
 	Made time.Time

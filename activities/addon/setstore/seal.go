@@ -44,8 +44,8 @@ func (s *Store) seal(data, packed []byte) ([]byte, error) {
 	return aead.Seal(append([]byte(sealedPrefix), nonce...), nonce, packed, nil), nil
 }
 
-// unseal reverses seal. If the key in memory cannot decrypt the set, unseal tries the key in the Secret, which may
-// have been restored from a backup since the store loaded its key.
+// unseal reverses seal. If the key in memory cannot decrypt the set, unseal rereads the key from its Secret
+// (KeySecret) and tries again. That Secret may have been restored from a backup after the store loaded the key.
 func (s *Store) unseal(ctx context.Context, d Digest, stored []byte) ([]byte, error) {
 	sealed, ok := bytes.CutPrefix(stored, []byte(sealedPrefix))
 	if !ok || len(sealed) < nonceBytes {

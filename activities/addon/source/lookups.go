@@ -15,15 +15,16 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// view serves the lookup calls of one render. Objects that do not belong to the add-on are read from the
-// cluster. The add-on's own objects appear as the release's first render saw them, so that applying a render
-// does not change the next one.
+// view answers a chart's calls to Helm's lookup function during one render. Objects that do not belong to the
+// add-on are read from the cluster. The add-on's own objects appear as the release's first render saw them, so
+// that applying a render does not change the next one.
 type view struct {
 	*rendering
 	base    kept.Render
 	own     map[manifest.ID]bool
 	results map[render.Question]map[string]any
-	// assumed, if set, simulates the add-on's objects: lookups see them merged over their live state.
+	// assumed, if set, lists objects to treat as if they had already been applied. A lookup returns each of them
+	// merged over the live object.
 	assumed []manifest.Object
 }
 

@@ -32,9 +32,9 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	return r.upgrade(ctx, next)
 }
 
-// lastKnown returns the latest state of the release's Secrets and ConfigMaps that the given stored renders record.
-// The renders are ordered newest first: a pending render precedes the applied one. Each object is taken from the
-// first render that has it.
+// lastKnown collects the release's Secrets and ConfigMaps from the given stored renders. Each object is taken from
+// the first render that has it. The renders are ordered newest first, so a pending render (one that has not been
+// applied yet) precedes the applied one.
 //
 // The output of a pending render never reached the cluster, so it is ignored. Such a render contributes only the
 // live objects that its lookups returned.

@@ -190,8 +190,8 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 			return errNoListSecret
 		}
 		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.Scheme), pool.Spec.List.Scheme)
-		// Always overwrite the format, unlike the other settings: it describes this list, which was parsed with
-		// it.
+		// Unlike the other settings, the format is overwritten even by an empty value. Read parsed the new list with
+		// i.Format, and the pool must parse the list in the same way.
 		pool.Spec.List.Format = i.Format
 		t := &pool.Spec.Template.Spec
 		t.MaxLeases, t.Attributes = cmp.Or(i.MaxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.Attributes)
