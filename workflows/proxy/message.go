@@ -90,8 +90,9 @@ var wording = map[messageID]string{
 
 // message formats a message. The arguments are hashed into the key, so they must be the same on replay.
 //
-// Do not pass the text of another message as an argument, because rewording that message would change the key. It
-// is safe only if the text was read from the workflow history, or if the caller overrides the key.
+// Do not pass the text of another message as an argument, because rewording that message would change this
+// message's key. There are two exceptions: the text was read from the workflow history, or the caller overrides
+// the key.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
 	if s.planAtMost4() {

@@ -139,16 +139,18 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	}
 }
 
-// removalStep returns the next step to remove an instance: Delete, and then Vanish once the provider has
-// accepted the deletion. An Unused entry has no instance, so its only step is Forget.
+// removalStep returns the next step to remove an instance. The first step is Delete. Once the provider has
+// accepted the deletion, the step is Vanish, which waits until the instance is gone. If no instance was ever
+// created for the record (r.Unused), the only step is Forget, which drops the record.
 func removalStep(s State, r *Record) Step {
 	if r.Unused {
 		return step(s, Forget, r)
 	}
 	if r.Fresh {
-		// A deletion is not confirmed before AttemptUntil, because a Create may be running until then. Here the next
-		// Create is due but has not been sent. So wait only until LostUntil, the deadline of earlier attempts whose
-		// result never arrived.
+		// The Vanish step does not confirm a deletion before AttemptUntil, because a Create may be running until
+		// then. Here AttemptUntil covers a Create that is due but has not been sent (r.Fresh), so there is no need
+		// to wait for that call. Wait only until LostUntil, the deadline of earlier Create calls whose result
+		// never arrived.
 		unsent := *r
 		unsent.AttemptUntil = r.LostUntil
 		r = &unsent

@@ -85,8 +85,9 @@ func (r *run) onHealth(h wire.Health) {
 	}
 }
 
-// onLease handles a lease signal from the API. It triggers a reconcile only during a drain, when the last lease
-// may have ended, or if the proxy's address needs a new check for bans.
+// onLease handles a lease signal from the API. During a drain, the signal always triggers a reconcile, because the
+// last lease may have ended. At other times, it triggers a reconcile only if the proxy's address needs a new check
+// for bans.
 func (r *run) onLease() {
 	if r.state.recordLeaseSignal() {
 		r.dirty = true

@@ -22,7 +22,8 @@ const (
 	Publish StepKind = "Publish"
 	// Prepare runs the provider's slow work before Create, such as an image upload.
 	Prepare StepKind = "Prepare"
-	// AwaitTurn requests permission to start a voluntary replacement.
+	// AwaitTurn requests permission to start replacing an instance that is still in service. The provider's
+	// maxUnavailable limits how many such replacements run at once.
 	AwaitTurn StepKind = "AwaitTurn"
 	// Create creates the instance of a ledger entry. The entry must already have been written to the status.
 	Create StepKind = "Create"
@@ -58,11 +59,13 @@ type Step struct {
 	Entry wire.Entry
 	// Until is when Drain, Rest and (if set) Settle end at the latest.
 	Until time.Time
-	// Deadline means that the Proxy must be read again when Until is reached. Whether its instance is then
-	// replaced depends on the current health of the other pool members (see wire.Claim.PoolUnproven).
+	// Deadline means that Until is the time at which the instance will have been unresponsive, or without an
+	// address, for too long. The workflow must then read the Proxy again, because the decision to replace the
+	// instance depends on the current health of the other pool members (see wire.Claim.PoolUnproven).
 	Deadline bool
-	// Quiet is set when a step is repeated after the status has reported its failure (for AwaitTurn, its denial).
-	// A Quiet step keeps retrying within one activity, so it adds no history events. A signal can interrupt it.
+	// Quiet marks the repetition of a step that failed, or of an AwaitTurn that was denied. The status already
+	// reports that failure or denial. A Quiet step keeps retrying within one activity, so it adds no history
+	// events. A signal can interrupt it.
 	Quiet bool
 	// Value is the replace annotation that Condemn writes.
 	Value string
@@ -74,7 +77,7 @@ type Step struct {
 	// Retain makes Delete keep resources such as a static address, because the instance will be recreated in
 	// the same place.
 	Retain bool
-	// Unresponsive means that the instance is deleted for being unresponsive, which counts against the creation
-	// budget (see maxRecreations).
+	// Unresponsive means that the instance is deleted for being unresponsive. Such a deletion counts as a lost
+	// instance, and too many losses delay the creation of the next instance (see maxRecreations).
 	Unresponsive bool
 }

@@ -17,9 +17,10 @@ type follower interface {
 	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
 }
 
-// Rotated reports whether one of the selected objects has a new live value, such as a changed password, that the
-// chart reads back with Helm's lookup function. It renders the chart only if such an object differs from the
-// stored render. Call it only if Settled(a) is true.
+// Rotated reports whether a value that the chart reads from the cluster, such as a password, has changed in one of
+// the selected objects. A chart reads such values with Helm's lookup function. Rotated renders the chart only if a
+// looked-up object differs from the stored render. Call it only if Settled(a) is true, which means that the add-on
+// is idle and has a stored render.
 func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
 	sources, ok := l.Sources.(follower)
 	if !ok {
@@ -39,8 +40,9 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 	return updated, err
 }
 
-// follow checks whether p would revert live values that `helm upgrade` preserves. If so, it updates
-// rendered.Render with those values and returns true, and the caller must plan again.
+// follow checks whether the plan p would revert live values that `helm upgrade` would preserve, such as a password
+// that the chart reads back from its Secret. If so, it copies those values into rendered.Render and returns true.
+// The caller must then plan again.
 func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
 	var changed []manifest.ID
 	for _, item := range p.Items {

@@ -53,7 +53,8 @@ type cachedSummary struct {
 type setSummary struct {
 	// owns holds the objects that the add-on owns once the set is applied.
 	owns map[manifest.ID]bool
-	// shares are the objects that only have to exist, and that any add-on may own.
+	// shares holds the objects that the add-on needs to exist but does not need to own, such as a chart's CRD. Any
+	// add-on may own them.
 	shares map[manifest.ID]bool
 	// uids are the UIDs in an inventory.
 	uids map[manifest.ID]types.UID
@@ -123,7 +124,8 @@ func (d *Directory) get(ctx context.Context, name string) (*addons.Addon, error)
 	return a, nil
 }
 
-// planned summarizes the pending plan of a. ok is false if there is none or it is lost.
+// planned summarizes the add-on's pending plan. ok is false if no plan is pending, or if the stored plan is
+// missing or damaged.
 func (d *Directory) planned(ctx context.Context, a *addons.Addon) (summary setSummary, ok bool, err error) {
 	if !hasPendingPlan(a) {
 		return setSummary{}, false, nil

@@ -39,7 +39,9 @@ func (im *importer) deployedBy(a *app) func(*app) bool {
 			listed[im.substituted(raw).appRef()] = true
 		}
 	}
-	return func(b *app) bool { // another cluster may have an app of the same name
+	return func(b *app) bool {
+		// A matching name is not enough, because another cluster may have an app of the same name. The root apps
+		// of a and b must also come from the same file or target the same cluster.
 		return listed[b.ref] && (a.root().object.file == b.root().object.file || a.root().cluster == b.root().cluster)
 	}
 }

@@ -47,9 +47,9 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	b.unbind(s.binding)
 }
 
-// applyLocally applies a report to the broker's own state, and reports whether it should also be sent to the
-// API. A ban or rate limit on a rotating proxy is sent only for a session's slot, because other requests get a
-// new exit address anyway.
+// applyLocally applies a report to the broker's own state, and returns true if the report should also be sent to
+// the API. A ban or rate limit on a rotating proxy is sent only if the request belongs to a session. Requests
+// without a session get a new exit address from such a proxy anyway.
 func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
