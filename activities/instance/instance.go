@@ -148,10 +148,12 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 	return req, nil
 }
 
-// isOwnInstance reports whether in.Entry names an instance of this Proxy, so that editing a status cannot give
-// access to another Proxy's instance. The name must derive from the Proxy's UID, or from the UID that it had
-// before a restore. In the second case, an existing instance must also record this Proxy's namespace and name
-// as its owner.
+// isOwnInstance reports whether in.Entry names an instance of this Proxy. The entry can come from the Proxy's
+// status, so without this check, someone who edits the status could gain access to another Proxy's instance.
+//
+// The instance name must derive from the Proxy's UID, or from the UID that the Proxy had before it was restored
+// from a backup. In the second case, an existing instance must also record this Proxy's namespace and name as its
+// owner.
 func (a *Activities) isOwnInstance(ctx context.Context, in wire.InstanceInput) (bool, error) {
 	// A provider that was built for another cluster would wrongly report the instance as not found.
 	if a.ClusterID != "" && in.ClusterID != a.ClusterID {

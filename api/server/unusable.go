@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/internal/pkg/selector"
 )
 
-// skipDuration is how long a proxy with unusable credentials is excluded from leasing. A fixed Secret takes
-// effect after at most this long.
+// skipDuration is how long a proxy with unusable credentials is excluded from leasing. Once its Secret is
+// corrected, the proxy can be leased again after at most this long.
 const skipDuration = 5 * time.Second
 
 // credentialsError means that a proxy cannot be leased because its credentials are unavailable.
@@ -72,8 +72,8 @@ type skippedProxy struct {
 	until time.Time
 }
 
-// add records err for skipDuration. The list stays short, because readCredentials skips all proxies that share
-// a Secret at once and adds only one of them.
+// add records that p is skipped because of err. The entry expires after skipDuration. The list stays short even
+// if many proxies share a broken Secret: readCredentials excludes them all together, but calls add for only one.
 func (s *skippedProxies) add(p *crawl.Proxy, err *credentialsError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -28,9 +28,9 @@ type rejection struct {
 	RetryAt time.Time `json:"retryAt"`
 }
 
-// recordRejection examines a failed Prepare or Create. An activity retry cannot fix some failures, because the
-// next attempt needs another place or a new insert operation. For such a failure, recordRejection records a
-// rejection for decideRejected and returns true. For any other failure, it returns false.
+// recordRejection examines a failed Prepare or Create. After some failures, the next attempt needs another place
+// or a new insert operation, so retrying the same activity would not help. For such a failure, recordRejection
+// records a rejection for decideRejected and returns true. For any other failure, it returns false.
 //
 // After a failed insert operation, recordRejection always increments InsertNumber and removes FailureInsertPrefix
 // from t.Type.
@@ -73,8 +73,9 @@ func (s *State) bestPlace(want wire.Claim) string {
 	})
 }
 
-// movable reports whether cur may be created elsewhere. An instance that already exists cannot move, even if a
-// Create is due to restart it after a halt.
+// movable reports whether the instance `cur` may be created in another place. That requires a pending Create
+// (cur.Fresh) for an instance that the provider has never reported. A halted instance can have a pending Create
+// too, which restarts it. That instance already exists, so it cannot move.
 func (s *State) movable(want wire.Claim, cur *Record) bool {
 	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }

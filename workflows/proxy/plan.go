@@ -161,8 +161,8 @@ func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	return decideEndpoint(s, want, now)
 }
 
-// withAttemptDeadline returns e with AttemptUntil, the time after which no Create may run, set far enough ahead
-// for one more Create and its retries.
+// withAttemptDeadline returns a copy of e with a new AttemptUntil. No Create may run after that time, so it is set
+// far enough ahead for one more Create and its retries.
 func withAttemptDeadline(e wire.Entry, quiet bool, now time.Time) wire.Entry {
 	e.AttemptUntil = now.Add(window(quiet) + wire.AttemptSlack).Truncate(time.Second)
 	return e

@@ -160,9 +160,9 @@ func (p *plan) expendable(live *object) bool {
 // checkLive records a conflict for each live object that the restore would harm, or whose presence suggests that
 // this is the wrong cluster.
 //
-// An object that is not in the backup is allowed in two cases. The first is a new member of a saved pool. The
-// second is when the resumed parameter is true: an earlier run restored some objects, so workers may have added
-// more.
+// A live object that is not in the backup is a conflict, with two exceptions. A new member of a saved pool is
+// allowed. Any such object is allowed if `resumed` is true, which means that an earlier run restored objects from
+// this backup. Fairlead's workers may have created more objects since that run.
 func (p *plan) checkLive(inBackup map[id]bool, resumed bool) {
 	for _, live := range p.own {
 		switch cluster := origin.Of(live).Cluster; {

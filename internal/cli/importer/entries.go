@@ -126,7 +126,8 @@ func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 }
 
 // includeUnbuilt is the fallback for a kustomization that does not build. It adds the kustomization's apps, as
-// written in their files, to the placeholder app from readEntry. It uses only the files that -f names.
+// written in their files, to the placeholder app from readEntry. It uses only the files that the user named
+// directly with the -f (--filename) flag.
 func (im *importer) includeUnbuilt(holder *app) {
 	file := holder.object.file
 	holder.notes = nil
