@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// writeVerdicts stores the probe results of bulk members (Proxies from a long proxy list) whose status has no
-// result yet, in one Secret per pool. It deletes the Secrets that are no longer needed.
+// writeVerdicts stores probe results in one Secret per pool, and deletes the Secrets that are no longer needed. It
+// covers only bulk members (Proxies from a long proxy list), and only until their own status has a probe result.
 func (p *prober) writeVerdicts(ctx context.Context, listed []probedProxy) error {
 	ctx, cancel := context.WithTimeout(ctx, probeWriteTimeout)
 	defer cancel()

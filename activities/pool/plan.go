@@ -101,9 +101,9 @@ func (s *snapshot) planReplicas(p *plan) {
 	p.retire = slices.Concat(p.current[:excess], replaceable(outdated, p.current[excess:], p.desired, unavailable))
 }
 
-// planUpdate plans an in-place update of m in two cases. If the parameter edited is true, the template has
-// changed in a way that needs no new instance, and m gets the new spec. If the pool does not own m, which is then
-// an orphaned or restored member, the update adopts it.
+// planUpdate plans an in-place update of m in two cases:
+//   - The template has changed in a way that needs no new instance (`edited` is true). m gets the new spec.
+//   - The pool does not own m, because m was orphaned or restored from a backup. The pool adopts m.
 func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
 	if leaving(m) || !edited && s.owns(m) {
 		return

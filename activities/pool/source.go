@@ -20,9 +20,9 @@ const (
 	retryInterval  = time.Minute
 	// A downloaded list is cached only in the memory of the worker that downloaded it. A worker that lacks the
 	// current download fails the activity attempt, so that the retry may reach the worker that has it. This is
-	// called a handover. After maxHandovers of them in a row, the worker downloads the list itself. It does not
-	// do so at once, because some vendors return a different list each time, and the workers would keep undoing
-	// each other's changes.
+	// called a handover. After maxHandovers of them in a row, the worker downloads the list itself. Handovers
+	// are tried first because some vendors return a different list each time. If each worker used its own
+	// download, the workers would keep undoing each other's changes.
 	maxHandovers  = 20
 	handoverDelay = 250 * time.Millisecond
 	// handoverGap is the pause after which handovers no longer count as consecutive.

@@ -20,8 +20,9 @@ import (
 type call struct {
 	At       time.Time `json:"at"`
 	Instance string    `json:"instance"`
-	// Who identifies the instance's Proxy by its script ID, which has the form LIFECYCLE.OBJECT: "12.1" is the
-	// first Proxy that lifecycle 12 creates. For a List call, both Who and Instance hold the provider's name.
+	// Who identifies the instance's Proxy by its script ID, which has the form LIFECYCLE.OBJECT. A lifecycle is one
+	// test case, so "12.1" is the first Proxy that test case 12 creates. For a List call, both Who and Instance
+	// hold the provider's name.
 	Who    string `json:"who,omitempty"`
 	Method method `json:"method"`
 	N      int    `json:"n"`

@@ -49,8 +49,8 @@ const (
 // PoolPlanRequest asks for a pool's next steps.
 type PoolPlanRequest struct {
 	Pool PoolRef `json:"pool"`
-	// Known, if set, is the PoolPlan.State of the last plan. If the pool needs polling (see PoolPlan.Poll), the
-	// activity then retries until a step is due or the state changes.
+	// Known is the PoolPlan.State of the last plan. If Known is set and the pool needs polling (see PoolPlan.Poll),
+	// the activity is retried until a step is due or the state differs from Known.
 	Known string `json:"known,omitempty"`
 	// Failure is the error from the previous plan's steps, which the activity writes to the status.
 	Failure string `json:"failure,omitempty"`

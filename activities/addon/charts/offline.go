@@ -63,7 +63,7 @@ func (f *Fetcher) record(r Resolved) {
 	}
 }
 
-// recall resolves an exact version offline, from the file that the method record wrote. It succeeds only if the
+// recall resolves an exact version offline, from the file that Fetcher.record wrote. It succeeds only if the
 // archive is still cached.
 //
 // The file's name depends on src.Pin, the digest that the chart is required to have. If there is a pin, recall

@@ -130,7 +130,9 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	for _, h := range r.Set.Hooks {
 		r.Set.Skipped = append(r.Set.Skipped, h.ID())
 	}
-	if lifecycle == Rollback { // change the hash, so that an approval of the source's plan does not approve a rollback
+	if lifecycle == Rollback {
+		// r.After is part of the plan hash. Change it, so that an approval of a normal sync does not also approve
+		// a rollback.
 		r.After += fmt.Sprintf(" rollback to %d", out.Rollback.Revision)
 	}
 	out.Plan, err = p.Planner().Plan(ctx, r)

@@ -57,7 +57,7 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 	return out, err
 }
 
-// update brings a render of the wanted release up to date.
+// update brings an earlier render of the wanted release (see sameRelease) up to date.
 func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchanged bool) (kept.Render, error) {
 	if clusterUnchanged {
 		base.Uncertain = ""
@@ -86,9 +86,10 @@ func (r *rendering) applied(k kept.Render) bool {
 	return k.Content != "" && (s.AppliedHash == k.Content || s.Sync != nil && s.Sync.Hash == k.Content)
 }
 
-// sameRelease reports whether k is a render of the wanted release. Before the add-on's first completed sync
-// (status.adopted), someone may still upgrade the release with Helm. During that time, an unapplied render counts
-// only if Helm's revision has not changed since the render was created.
+// sameRelease reports whether k is a render of the wanted release: the chart, values and other inputs that
+// r.inputDigest covers are the same. Before the add-on's first completed sync (status.adopted), someone may still
+// upgrade the release with Helm. During that time, an unapplied render counts only if Helm's revision has not
+// changed since the render was created.
 func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
 	return k.Input.Content == r.inputDigest && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }

@@ -1,8 +1,8 @@
 // Package kvm runs proxies as libvirt domains. It reaches each host's libvirt socket through SSH and needs no
 // shell or file access on the host.
 //
-// A domain is defined before its volumes are created and undefined after they are deleted. An interrupted
-// call therefore never leaves a domain's volumes without the domain, whose metadata identifies their owner.
+// A domain's metadata identifies the owner of its volumes. The domain is therefore defined before its volumes are
+// created, and undefined after they are deleted, so that an interrupted call never leaves volumes with no owner.
 package kvm
 
 import (

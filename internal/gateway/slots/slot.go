@@ -30,7 +30,7 @@ const (
 // the caller can still use them after Put, to report a request's result to the API.
 type Slot struct {
 	reservation.Grant
-	// Client is the name of the token.
+	// Client is the name of the API token that the slot was leased with.
 	Client string
 
 	account *account
@@ -135,8 +135,9 @@ func (s *Slot) maxAge() time.Duration {
 	return maxAge
 }
 
-// release drops s and releases its lease in the background. The API treats a lease that the gateway releases as
-// expired, so it still accepts reports on that lease.
+// release drops s and releases its lease in the background. Request results can still be reported for the lease
+// afterwards: the API records a release by the gateway as an expiry, and accepts reports on recently expired
+// leases.
 func (b *Broker) release(s *Slot) {
 	if !b.drop(s) {
 		return

@@ -57,7 +57,7 @@ func findColumn(names, aliases []string) int {
 }
 
 // A kind classifies a column, and determines whether its values may become attributes of the proxy. The address,
-// scheme and login columns never become attributes, so their kind is the constant ignored.
+// scheme and login columns never become attributes, so their kind is `ignored`.
 type kind int
 
 const (
