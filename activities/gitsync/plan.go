@@ -40,9 +40,9 @@ type plan struct {
 	removals []removal
 	pending  *addons.PendingRemoval
 	invalid  []addons.InvalidFile
-	// retained and unread both list definition files that are in the repository but that the sync does not read,
-	// such as those in an excluded folder. A file is in the retained list if its Addon already exists; the file
-	// then prevents the removal of that Addon.
+	// These two lists hold definition files that are in the repository but that the sync does not read, such as
+	// those in an excluded folder. `retained` has the files that prevent the removal of an existing Addon.
+	// `unread` has the others, which are only reported in the status.
 	retained, unread []addons.InvalidFile
 	// deleting names the definitions that cannot be applied yet, because an Addon of the same name is still being
 	// deleted.

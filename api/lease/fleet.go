@@ -65,12 +65,12 @@ type proxy struct {
 	cooldowns map[string]*cooldown
 	// bans holds the times of the latest reported bans, at most Bans.Count.
 	bans []instant
-	// rejections are the latest bans and rate limits reported on a rotating proxy. Feed updates share the
-	// slice, so it is replaced and never modified in place.
+	// rejections are the latest bans and rate limits reported on a rotating proxy. Never modify the slice in place,
+	// because the updates that are sent to gateways (see feed.go) refer to it. Assign a new slice instead.
 	rejections []reservation.Rejection
 	// classes lists the selector indexes (see class) that the proxy belongs to.
 	classes []*class
-	// waiting queues the requests of sessions bound to the proxy.
+	// waiting holds the lease requests that wait for this particular proxy because their session is bound to it.
 	waiting waitQueue
 }
 

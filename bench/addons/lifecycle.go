@@ -45,8 +45,8 @@ func (s *slot) runLifecycle(ctx context.Context, number int, point killPoint) er
 	err := l.runSteps(ctx)
 	t := s.gate.stats()
 	s.count(point, t)
-	// If the whole run was stopped, err may be the violation of another lifecycle that caused the stop. Return
-	// early, so that it is not recorded against this lifecycle too.
+	// Another lifecycle may have stopped the whole run by violating an invariant. In that case err may be that
+	// same violation, so return early instead of recording it against this lifecycle too.
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -95,8 +95,8 @@ func createDatabaseFile(file string, cfg *config.SQL) error {
 	return nil
 }
 
-// closeDatabase checkpoints the write-ahead log, so that the database file is self-contained. The server never
-// closes its own connection pool.
+// closeDatabase checkpoints the write-ahead log, so that the database file is self-contained. SQLite would do this
+// itself when the last connection closes, but the Temporal server never closes its connection pool.
 func closeDatabase(cfg *config.SQL) error {
 	db, err := sql.NewSQLAdminDB(sqlplugin.DbKindUnknown, cfg, resolver.NewNoopResolver(), log.NewNoopLogger(), metrics.NoopMetricsHandler)
 	if err != nil {

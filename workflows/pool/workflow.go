@@ -55,7 +55,8 @@ func Workflow(ctx workflow.Context, in Input) error {
 	}
 	r := &run{changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known}}
 	plan, settled := r.reconcile(ctx)
-	// Nothing may yield after this drain, or a signal would be lost with the run.
+	// Do not block between this drain and the return. A signal that arrived while the workflow was blocked would
+	// stay unread, and unread signals are lost when the run ends.
 	signaled := drain(changed)
 	if plan.Gone || ctx.Err() != nil {
 		return ctx.Err()

@@ -95,8 +95,8 @@ func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]
 }
 
-// releaseAddresses removes from a Service the node ports and cluster IPs that holder has
-// allocated, and reports whether there were any.
+// releaseAddresses compares the node ports and cluster IPs of two Services. It removes from the first Service
+// those that are already allocated to the second, and reports whether there were any.
 func releaseAddresses(service, holder *unstructured.Unstructured) (shared bool) {
 	if service.GroupVersionKind().GroupKind() != serviceKind {
 		return false

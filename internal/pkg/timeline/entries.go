@@ -17,8 +17,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// directUser is the Who of a change made directly through Kubernetes instead of Fairlead's API. Only the
-// cluster's audit log has the user's name.
+// directUser is shown in place of a user's name when a change was made directly through Kubernetes instead of
+// Fairlead's API. Only the cluster's audit log has the real name.
 const directUser = "Kubernetes API"
 
 // Syncs returns the entries for an Addon's status.history, oldest first.
