@@ -224,8 +224,8 @@ func (s *Stack) startEcho(ctx context.Context) error {
 	if err := s.writeExamples(); err != nil {
 		return fmt.Errorf("write the examples: %w", err)
 	}
-	// Write must run after writeExamples, because it replaces two of those files: the Addon examples, which it
-	// points at the sample repositories.
+	// This must follow writeExamples, because it overwrites the two example Addons with versions that refer to
+	// the sample repositories.
 	return examples.Write()
 }
 

@@ -114,7 +114,7 @@ func logout(r *request) error {
 }
 
 func (r *request) setCookie(token string, maxAge int) {
-	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- Secure would lock out plain HTTP, as in a port-forward
+	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- Secure is set only over TLS, so that a port-forward with plain HTTP works
 		Name: cookieName, Value: url.QueryEscape(token), Path: "/", MaxAge: maxAge,
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
 		Secure: r.overTLS(),

@@ -23,8 +23,8 @@ type AddonPreview struct {
 	// Plan is empty if there is nothing to do.
 	Render string `json:"render"`
 	Plan   string `json:"plan,omitempty"`
-	// Inventory is the digest of the list of objects that may exist once the sync starts. It is set if there is
-	// something to do, or if that list differs from the add-on's previous inventory.
+	// Inventory is the digest of a list of the objects that the add-on owns, plus those that the sync will create.
+	// It is set if there is something to do, or if that list differs from the add-on's previous inventory.
 	Inventory string      `json:"inventory,omitempty"`
 	PlanHash  string      `json:"planHash,omitempty"`
 	Counts    AddonCounts `json:"counts"`
@@ -250,7 +250,7 @@ const MaxDrifted = 50
 const AllObjects = "*"
 
 // AddonDrift is the input of ActivityAddonHeal. It is also an optional payload of SignalChanged, where Addon is
-// left empty. A run that follows version 2 of the workflow logic ignores the payload and reconciles in full.
+// left empty. A workflow that still runs the old plan version 2 ignores the payload and reconciles in full.
 type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".

@@ -28,7 +28,8 @@ type helmRelease struct {
 	extra kept.Inventory
 }
 
-// unsynced reports whether a has no release history, not even an unfinished sync.
+// unsynced reports whether Fairlead has never started a sync of a. Status.Adopted is set by the first completed
+// sync, and Status.Sync describes an unfinished one.
 func unsynced(a *addons.Addon) bool { return !a.Status.Adopted && a.Status.Sync == nil }
 
 // helmRelease reads the records of the Helm release that a first sync adopts. It reads from the newest revision
@@ -124,7 +125,8 @@ func runsWithoutHistory(a *addons.Addon, l *Look) bool {
 	return unsynced(a) && running(l, labelled)
 }
 
-// labelled reports whether the object exists and has the add-on's label.
+// labelled reports whether the object exists and already belongs to this add-on. That is the case if it is not
+// shared, is not being adopted, and is not being handed over by another add-on.
 func labelled(item plan.Item) bool {
 	return item.UID != "" && !item.Shared && !item.Adopts && !plan.IsAddon(item.Owner)
 }
