@@ -47,7 +47,8 @@ func newController[O object](mgr manager.Manager, k kind[O], r reconcile.TypedRe
 	return controller.NewTyped(strings.ToLower(k.name), mgr, controller.TypedOptions[key]{
 		Reconciler:              r,
 		MaxConcurrentReconciles: cmp.Or(k.workers, workers),
-		// The default backoff grows to 16 minutes, which would prolong a Temporal outage.
+		// Cap the retry delay at 15 s. The default grows to 16 minutes, so after a Temporal outage, signals could
+		// stay unsent for that long.
 		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[key](50*time.Millisecond, 15*time.Second),
 	})
 }

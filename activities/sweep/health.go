@@ -29,13 +29,15 @@ const (
 	maxDetail  = 128
 )
 
-// Only a ProviderHealth with this label is ever deleted.
+// The key and value of the label that marks a ProviderHealth as managed by Fairlead. A sweep never deletes a
+// ProviderHealth that lacks this label.
 const (
 	labelManagedBy = providerhealth.LabelManagedBy
 	managedBy      = providerhealth.ManagedBy
 )
 
-// uniqueTargets returns one status per target, sorted by name. Among duplicates, one that is not ready wins.
+// uniqueTargets returns one status per target (a part of the provider's backend, such as a host), sorted by name.
+// If a name occurs more than once, it prefers a status that is not ready.
 func uniqueTargets(targets []provider.TargetStatus) []provider.TargetStatus {
 	sorted := slices.SortedStableFunc(slices.Values(targets), func(a, b provider.TargetStatus) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), boolOrder(a.Ready, b.Ready))

@@ -19,7 +19,7 @@ type Mode string
 
 // The values of --orphans.
 const (
-	// Delete deletes confirmed orphans, within the budget.
+	// Delete deletes the orphans that two consecutive sweeps have found, up to Orphans.KillBudget per sweep.
 	Delete Mode = "delete"
 	// Report logs orphans and deletes nothing.
 	Report Mode = "report"
@@ -29,7 +29,7 @@ const (
 
 var modes = []Mode{Delete, Report, Off}
 
-// MaxKillBudget keeps the result of a sweep small, and its run short.
+// MaxKillBudget is the largest allowed Orphans.KillBudget. The limit keeps a sweep short and its result small.
 const MaxKillBudget = 50
 
 // Orphans configures the handling of instances whose Proxy no longer exists.
@@ -98,8 +98,8 @@ func (v view) unowned(o Orphans) []wire.Suspect {
 	return all
 }
 
-// inherits reports whether p was restored from a backup of the Proxy that owned inst. The caller looks p up by
-// that owner's namespace and name; p may be nil.
+// inherits reports whether p was restored from a backup of the Proxy that owned inst. Pass the Proxy that has the
+// same namespace and name as that owner, or nil if there is none.
 func inherits(p *crawl.Proxy, inst provider.Instance) bool {
 	return p != nil && inst.Name == provider.InstanceName(inst.Owner.UID) && (p.Status.InstanceUID == inst.Owner.UID ||
 		slices.ContainsFunc(p.Status.Instances, func(r crawl.InstanceRecord) bool { return r.Name == inst.Name && r.Place == inst.Place }))

@@ -73,7 +73,8 @@ func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
 
 // refresh reconciles the add-on, or returns why its status may be out of date.
 func refresh(ctx context.Context, api *client.Client, a client.AddonDetails) error {
-	// Refreshing a failed add-on would retry its sync, which a diff must not do.
+	// Refresh only in the three phases below. In particular, refreshing a failed add-on would retry its sync,
+	// which a diff must not do.
 	if a.Deleting || a.Phase != phaseSynced && a.Phase != phaseOutOfSync && a.Phase != phaseBlocked {
 		return errors.New("the add-on is " + describePhase(a.Addon))
 	}

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// AddonRelease is one revision in an add-on's release history.
+// AddonRelease is one numbered entry in an add-on's release history.
 type AddonRelease struct {
 	Number int `json:"number"`
 	// Revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a git commit.
 	Revision string `json:"revision"`
-	// Description is what created the revision, such as "upgrade" or "rollback to 2".
+	// Description names the operation that created the release, such as "upgrade" or "rollback to 2".
 	Description string    `json:"description"`
 	Outcome     string    `json:"outcome"`
 	Healthy     bool      `json:"healthy"`
@@ -30,8 +30,8 @@ type AddonRollback struct {
 	Reason    string `json:"reason"`
 }
 
-// PlanRollback requests a plan that restores a stored revision. Approve the plan with Sync. If current is
-// false, the plan is not ready yet; repeat the call.
+// PlanRollback requests a plan that restores the release whose AddonRelease.Number is `revision`. Approve the plan
+// with Sync. If the result `current` is false, the plan is not ready yet; repeat the call.
 func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (current bool, err error) {
 	var reply struct {
 		Current bool `json:"current"`

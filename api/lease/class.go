@@ -18,10 +18,11 @@ const (
 	// waiting requests, and maxWaitedClasses to those with waiting requests.
 	maxClasses       = 256
 	maxWaitedClasses = 1024
-	// If many proxies are in cooldown for a target, the target gets its own class, which leaves those proxies out
-	// (see class.perTarget). Each class slows down changes to its proxies, so the engine creates this one only in
-	// two cases: a selection has skipped maxSkips proxies that are in cooldown, or counting the proxies in cooldown
-	// for an error message would scan more than maxScan entries.
+	// If many proxies are in cooldown for a target (a site that is crawled), the target gets its own class, which
+	// leaves those proxies out (see class.perTarget). Each class slows down changes to its proxies, so the engine
+	// creates a per-target class only in two cases. One is that a selection has skipped maxSkips proxies that are
+	// in cooldown. The other is that counting the proxies in cooldown for an error message would scan more than
+	// maxScan entries.
 	maxSkips = 128
 	maxScan  = 2048
 )
@@ -37,14 +38,15 @@ type class struct {
 	used      uint64
 
 	members, unhealthy, draining, unusable, full, cooling int
-	// suspended counts the members that are unavailable only because of a cooldown for AllTargets.
+	// suspended counts the members that are unavailable only because of a cooldown that applies to every target
+	// (AllTargets).
 	suspended int
 	// free holds the available proxies with spare capacity. Unless perTarget is set, they may still be in
 	// cooldown for a request's target.
 	free *btree.BTreeG[slot]
-	// byTurn and byName hold the same proxies as the free field, in other orders. byTurn puts the least recently
-	// leased proxy first, for StrategyRotate. byName sorts by name, for Request.From and for a target's rotation.
-	// Each is nil until first used.
+	// byTurn and byName hold the same proxies as the free field, in other orders. Each is nil until first used.
+	// byTurn puts the least recently leased proxy first, for StrategyRotate. byName sorts by name, for a scan that
+	// starts at a given proxy: the one in Request.From, or the next one in a target's rotation.
 	byTurn, byName *btree.BTreeG[slot]
 	// waiting queues the requests with this selector. It is nil in a per-target class.
 	waiting *waitQueue
@@ -129,8 +131,8 @@ func (e *Engine) class(selector map[string]string, perTarget bool, target string
 		c.used = f.uses
 		return c
 	}
-	// The count can exceed maxClasses when many classes lose their waiters at once. Evicting up to two classes for
-	// each new one brings it back down.
+	// The number of classes without waiters can exceed maxClasses when many classes lose their waiters at once.
+	// Evicting up to two classes for each new one brings the number back down.
 	for n := 0; n < 2 && len(f.classes)-f.classesWithWaiters >= maxClasses; n++ {
 		f.evictClass()
 	}
@@ -202,8 +204,8 @@ func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	noMatch := &NoMatchError{
 		Considered: c.members, Unhealthy: c.unhealthy, Draining: c.draining, Unusable: c.unusable,
 		InCooldown: cooling + sidelined + c.suspended,
-		// The other free proxies count as at capacity: they have too few slots for this exclusive or batch
-		// request.
+		// Free proxies that are not in cooldown also count as at capacity: they have too little spare capacity for
+		// this exclusive or batch request.
 		AtCapacity: c.full + c.free.Len() - cooling - sidelined,
 	}
 	var ends []time.Duration

@@ -65,8 +65,8 @@ func (c *caller) send(ctx context.Context, q request) reply {
 	return r
 }
 
-// retry sends a request until it is answered, ctx is done or retryTimeout passes. The reply's span runs from
-// the first attempt to the last response.
+// retry repeats a request until it gets a definite response (a success or a 4xx), ctx is done or retryTimeout
+// passes. The reply records when the first attempt was sent and when the last response arrived.
 func (c *caller) retry(ctx context.Context, q request) reply {
 	r := c.send(ctx, q)
 	for until := c.now() + retryTimeout; !r.known() && ctx.Err() == nil && c.now() < until; {

@@ -19,8 +19,9 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// Leader election timings for the prober. They are shorter than the usual 15 s, 10 s and 2 s because nothing is
-// probed during a failover, and losing the Lease only restarts the prober, not the process.
+// Leader election timings for the prober. They are shorter than the usual 15 s, 10 s and 2 s to speed up a
+// failover, during which nothing is probed. Short timings make it easier to lose the Lease by accident, but that
+// restarts only the prober, not the process.
 const (
 	proberLeaseDuration = 10 * time.Second
 	proberRenewDeadline = 7 * time.Second
@@ -63,7 +64,7 @@ func (r *runner) proberLock(ctx context.Context) (resourcelock.Interface, error)
 	if err != nil {
 		return nil, fmt.Errorf("create the client for the prober's Lease: %w", err)
 	}
-	host, _ := os.Hostname() // informational; the suffix makes the identity unique
+	host, _ := os.Hostname() // an error is harmless: the random suffix below makes the identity unique
 	return &resourcelock.LeaseLock{
 		LeaseMeta:  metav1.ObjectMeta{Namespace: namespace, Name: r.manager.scopedName("fairlead-prober")},
 		Client:     leases,
@@ -71,7 +72,8 @@ func (r *runner) proberLock(ctx context.Context) (resourcelock.Interface, error)
 	}, nil
 }
 
-// whileLeading acquires lock, then calls run until the lock is lost or ctx is canceled.
+// whileLeading acquires lock, then calls `run` once. The context that it passes is canceled when the lock is lost
+// or ctx is canceled.
 func whileLeading(ctx context.Context, lock resourcelock.Interface, run func(context.Context)) error {
 	leading, ended := make(chan context.Context, 1), make(chan struct{})
 	elector, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{

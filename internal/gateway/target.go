@@ -23,7 +23,8 @@ type target struct {
 	header string
 }
 
-// parseTarget reads the target of a request, which may be inside an intercepted tunnel.
+// parseTarget reads the target of a request. If the request arrived inside an intercepted CONNECT tunnel, `tunnel`
+// is that tunnel's target; otherwise it is nil.
 func parseTarget(h *http1.Head, tunnel *target) (target, error) {
 	if h.Method == http.MethodConnect {
 		if tunnel != nil {

@@ -18,8 +18,9 @@ const (
 	FailureNotYet = "NotYet"
 	// FailureProviderUnavailable means that this worker does not serve the provider.
 	FailureProviderUnavailable = "ProviderUnavailable"
-	// FailureInsertPrefix is prepended to one of the types above when a cloud provider's insert operation,
-	// which creates the instance, has failed. Retrying requires a new Entry.InsertNumber.
+	// FailureInsertPrefix is prepended to one of the types above when a cloud provider's insert operation, which
+	// creates the instance, has failed. The workflow must increment Entry.InsertNumber before it retries, so that
+	// the provider starts a new operation.
 	FailureInsertPrefix = "Insert"
 )
 

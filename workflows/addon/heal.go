@@ -11,8 +11,8 @@ import (
 // hasWork reports whether a signal is waiting to be acted on.
 func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 }
 
-// receiveChange receives one SignalChanged. A signal that names drifted objects schedules a heal of those
-// objects. Any other schedules a full reconcile.
+// receiveChange receives one SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
+// that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
 func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	var drift wire.AddonDrift
 	if r.state.Version >= 3 {
@@ -26,8 +26,9 @@ func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	}
 }
 
-// heal restores the drifted objects from the stored render and records that in the sync history. The phase does
-// not change, so an add-on whose source is down heals and remains in Error.
+// heal restores the drifted objects from the stored render and records that in the sync history. It does not
+// change the phase. For example, if the add-on's source is unavailable, its objects are still restored, but its
+// phase remains Error.
 func (r *run) heal(ctx workflow.Context) error {
 	if len(r.drifted) == 0 || r.neverClaimed {
 		return nil

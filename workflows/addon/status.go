@@ -78,8 +78,9 @@ func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory str
 	return status
 }
 
-// syncedMessage returns the message of the Synced phase. Runs that follow version 2 of the workflow logic (see
-// Version) keep their original text, because a different text would cause an extra status write and break replay.
+// syncedMessage returns the message of the Synced phase. Workflow runs that follow the old version 2 of the logic
+// (see Version) keep their original text, because a different text would cause an extra status write and break
+// replay.
 func (s *State) syncedMessage(objects int32) string {
 	switch {
 	case s.Version < 3:

@@ -39,7 +39,7 @@ const (
 	End StepKind = "End"
 )
 
-// Step is one action that Next chose, with its arguments.
+// Step is one action of the workflow, with its arguments. The function Next chooses it.
 type Step struct {
 	Kind StepKind
 	// Until is the deadline of Park or Verify; zero for none.
@@ -56,8 +56,8 @@ type Step struct {
 	Replan bool
 	// Sync is the sync to begin.
 	Sync *wire.AddonSync
-	// Plan is the digest of the plan to apply, and Part selects a part of it. Approved allows the plan to
-	// replace objects.
+	// Plan is the digest of the plan to apply. Part selects which of the plan's objects to apply: wire.PartEarly
+	// (those that hooks need), wire.PartRest or wire.PartAll. Approved allows the plan to replace objects.
 	Plan, Part string
 	Approved   bool
 	// Hook is the hook to run. Number is its index among the hooks of the same event, such as pre-install. Run is
@@ -68,6 +68,6 @@ type Step struct {
 	Hook   wire.AddonHook
 	Number int
 	Run    string
-	// Message is the failure that Stumble records.
+	// Message is the failure that a Stumble step records.
 	Message string
 }

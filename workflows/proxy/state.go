@@ -7,10 +7,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the plan version of new runs: the version of the workflow logic that they follow. A run replays with
-// the version that it started with, so a change to the steps, or to when a status is published, must check
-// State.Version. Rewording a status message needs no such check, because the workflow compares messages by key
-// instead of by text (see the type `message`).
+// Version is the version of the workflow logic that new runs follow, which this package calls the plan version. A
+// run replays with the version that it started with. So any change to the steps, or to when a status is published,
+// must be conditional on State.Version. Rewording a status message needs no such condition, because the workflow
+// compares messages by key instead of by text (see the type `message`).
 const Version = 6
 
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
@@ -34,11 +34,12 @@ type State struct {
 	Stored wire.ProxyStatus `json:"stored"`
 	// Ledger holds every instance that exists or may exist.
 	Ledger []Record `json:"ledger,omitempty"`
-	// ReplaceSeen is the value that the replace annotation had when the newest instance entered the ledger.
+	// ReplaceSeen is the value that the Proxy's replace annotation had when the newest instance was added to
+	// Ledger. A different value requests a new instance.
 	ReplaceSeen string       `json:"replaceSeen,omitempty"`
 	Health      *wire.Health `json:"health,omitempty"`
 	Trouble     *Trouble     `json:"trouble,omitempty"`
-	// Drain is the wait for the last lease of an instance that is to be replaced.
+	// Drain is set when an instance is to be replaced, and tracks the wait for its last lease to end.
 	Drain *DrainWait `json:"drain,omitempty"`
 	// Recreations holds the most recent times at which an instance was lost unexpectedly.
 	Recreations []time.Time `json:"recreations,omitempty"`
@@ -49,7 +50,7 @@ type State struct {
 	Refused *wire.ProxyStatus `json:"refused,omitempty"`
 	// Bans is the Proxy's limit on ban reports, as last read from the object, or nil.
 	Bans *wire.BanLimit `json:"bans,omitempty"`
-	// Suspicion is a possible ban of the address, or nil.
+	// Suspicion tracks an unconfirmed ban of the proxy's IP address. It is nil if there is none.
 	Suspicion *Suspicion `json:"suspicion,omitempty"`
 	// Look means that the instance's state must be read from the provider with a Get, because a signal
 	// suggested that it has changed.
@@ -61,11 +62,11 @@ type State struct {
 	// Unproven counts the consecutive instances that have not passed a probe.
 	Unproven int32 `json:"unproven,omitempty"`
 	// Turn records whether the provider's maxUnavailable allows this Proxy to replace its instance. It is not
-	// carried between runs, because the request can safely be repeated.
+	// carried between runs, because the next run can safely request that permission again.
 	Turn turn `json:"-"`
 }
 
-// DrainWait is the wait for the last lease of an instance.
+// DrainWait tracks the wait for an instance's last lease to end.
 type DrainWait struct {
 	Incarnation int64     `json:"incarnation"`
 	Since       time.Time `json:"since,omitzero"`
@@ -102,7 +103,8 @@ func (t *Trouble) explain(v decision) decision {
 	return v
 }
 
-// healthMayBeExternal reports whether the probe result is absent or belongs to an External proxy.
+// healthMayBeExternal reports whether the probe result is absent or belongs to an External proxy. Incarnation
+// numbers the instances that Fairlead creates, so it is 0 for an External proxy, which has none.
 func (s *State) healthMayBeExternal() bool {
 	return s.Health == nil || s.Health.Incarnation == 0
 }
@@ -123,7 +125,8 @@ func (s *State) merge(c wire.Claim, now time.Time) {
 		return
 	}
 	s.confirmSent(c.Stored)
-	// The status was written by another workflow, or restored from a backup.
+	// If the Proxy's status differs from the last known one, another workflow wrote it, or it was restored from a
+	// backup.
 	if c.Stored.Sequence != s.Stored.Sequence || !equal(c.Stored, s.Stored) {
 		s.takeOver(c, now)
 	}
@@ -238,8 +241,9 @@ func (s *State) healthOf(incarnation int64) *wire.Health {
 	return s.Health
 }
 
-// recordHealth stores a probe result, and requests a Get if the probe failed conclusively. If the result is not
-// for the newest instance, recordHealth ignores it and returns false.
+// recordHealth stores a probe result. If the probe failed conclusively, it sets s.Look, so that the instance's
+// state is read from the provider. If the result is not for the newest instance, recordHealth ignores it and
+// returns false.
 func (s *State) recordHealth(h wire.Health) bool {
 	var incarnation int64
 	if n := newest(s.entries()); n != nil {

@@ -16,7 +16,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// setInventory sets the next inventory in out, with its digest and the health of the applied objects.
+// setInventory sets out.Inventory, the list of the add-on's objects that is to be stored next. It also sets that
+// list's digest, and the health of the objects that are already applied.
 func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
@@ -26,7 +27,8 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 		applied = out.Inventory
 	}
 	var err error
-	// An add-on with only hooks needs an inventory too, because an uninstall starts from it.
+	// An empty digest means that the add-on has no inventory. An add-on with only hooks gets a digest for its
+	// empty list, because an uninstall starts from the inventory.
 	if len(out.Inventory) > 0 || len(out.Hooks) > 0 || out.Previous != "" {
 		if out.InventoryDigest, err = l.Store.InventoryDigest(a.Name, out.Inventory); err != nil {
 			return err

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// items plans each rendered object. CRDs come first, because a change to a CRD makes the dry runs of its custom
-// resources unreliable.
+// items plans each rendered object. It plans the CRDs first, to find out which of them change. The dry run of a
+// custom resource is unreliable if the same plan changes its CRD.
 func (s *session) items(ctx context.Context) ([]Item, error) {
 	items := make([]Item, len(s.targets))
 	changed := map[manifest.ID]bool{}
@@ -116,7 +116,7 @@ func actionOn(f forecast, changes []change) Action {
 	return Update
 }
 
-// hooks returns the hooks that the sync would run, in the order of Request.Set.Hooks.
+// hooks returns the hooks that the sync would run, in execution order.
 func (s *session) hooks() []Hook {
 	var out []Hook
 	for _, h := range s.Set.Hooks {

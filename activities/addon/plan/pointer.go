@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// pointer is a parsed JSON pointer. A list segment is an index or a key such as [name="web"].
+// pointer is a JSON pointer, split into segments. A segment that selects a list entry is either an index or a key
+// such as [name="web"].
 type pointer []string
 
 func parsePointer(text string) pointer {
@@ -45,8 +46,8 @@ func (p pointer) get(tree any) (any, bool) {
 	return nil, false
 }
 
-// remove deletes the value at p, and any map that becomes empty. It returns the tree, which is a
-// new slice if a list entry was deleted.
+// remove deletes the value at p, and any map that becomes empty. It modifies tree in place and returns it. If tree
+// is itself a list, use the returned slice, which may be shorter.
 func (p pointer) remove(tree any) any {
 	if len(p) == 0 {
 		return nil

@@ -23,16 +23,17 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ErrNoNetwork means that a render needs a download, and has no Fetcher or Reader for it.
+// ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.
 var ErrNoNetwork = errors.New("downloads are disabled")
 
 // Offline renders add-ons without a cluster, with the worker's pipeline. Templates run in this
 // process.
 type Offline struct {
-	// Charts downloads charts. Git fetches remote bases. Either may be nil.
+	// Charts downloads charts, and Git fetches the remote bases of kustomizations. Either may be nil.
 	Charts *charts.Fetcher
 	Git    *git.Reader
-	// RemoteHosts is like Sources.RemoteHosts.
+	// RemoteHosts are the hosts from which kustomizations may fetch bases and files. See Sources.RemoteHosts for
+	// the syntax.
 	RemoteHosts []string
 	// Capabilities default to Helm's.
 	Capabilities render.Capabilities
@@ -50,8 +51,8 @@ type Offline struct {
 	Lenient bool
 }
 
-// Output is an offline render. Its objects have no ownership labels or annotations, and a folder's hooks are in
-// Set.Objects rather than Set.Hooks.
+// Output is the result of an offline render. Its objects have no ownership labels or annotations. Hooks that come
+// from a manifest folder, not from a chart, are in Set.Objects rather than Set.Hooks.
 type Output struct {
 	Set      manifest.Set
 	Warnings []string

@@ -9,7 +9,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// instanceVolume matches diskName and seedName, and captures the domain name.
+// instanceVolume matches the names of an instance's two volumes, DOMAIN-N.qcow2 (the disk) and DOMAIN-N-seed.iso
+// (the cloud-init seed). It captures DOMAIN.
 var instanceVolume = regexp.MustCompile(`^(.+)-\d+(?:\.qcow2|-seed\.iso)$`)
 
 // Delete removes the domain, its NVRAM and its volumes.

@@ -24,8 +24,8 @@ import (
 const (
 	pageSize = 500
 	parallel = 8
-	// storeType is the Secret type of the add-ons' release histories, their stored sets (renders, plans and
-	// inventories), and the key that verifies those sets.
+	// storeType is the type of the Secrets in which Fairlead stores add-on data: release histories, renders, plans
+	// and inventories, and the key that verifies the last three.
 	storeType = "rendimiento.ai/addon-set"
 )
 
@@ -110,8 +110,9 @@ func listData(ctx context.Context, c client.Reader, ids []id) (map[id]*object, e
 	return found, nil
 }
 
-// references returns the Secrets and ConfigMaps that the specs of objects refer to. It matches any field whose
-// name ends in SecretRef or ConfigMapRef, so that a reference added to a CRD needs no change here.
+// references returns the Secrets and ConfigMaps that the specs of the given objects refer to. It matches any field
+// whose name ends in SecretRef or ConfigMapRef, so that a reference added to a CRD needs no change here. `system`
+// is Fairlead's namespace, which is the default for references from cluster-scoped objects.
 func references(objects []*object, system string) map[id]bool {
 	found := map[id]bool{}
 	for _, o := range objects {

@@ -75,8 +75,9 @@ func (c *sourceConverter) helm(r repository) {
 }
 
 // valueFiles converts the source's values files to spec.valuesFiles. An add-on can read from only one git
-// repository and revision. If a file is in a different one, its values are copied into the definition instead.
-// Inline values override values files, so all later files are copied too, to preserve their precedence.
+// repository and revision. If a file is in a different one, its values are copied into the definition's inline
+// values instead. All later files are then copied too. They must override the copied file, and an entry in
+// spec.valuesFiles cannot override inline values.
 func (c *sourceConverter) valueFiles(chart repository) {
 	d := c.addon
 	var copied map[string]any

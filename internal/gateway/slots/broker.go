@@ -68,7 +68,8 @@ type Broker struct {
 	tunnels map[*Slot]struct{}
 	// parked holds the open tunnels that gave up their slot while idle (see Hold), by proxy UID.
 	parked map[string]map[*Hold]struct{}
-	// slotsToFree is how many slots the broker should release for the requests that are waiting at the API.
+	// slotsToFree is how many slots the broker should release, so that the lease requests that are queued at the
+	// API can be granted.
 	slotsToFree int
 	outageUntil time.Time
 }
@@ -83,8 +84,8 @@ func New(o Options) (*Broker, error) {
 	}, err
 }
 
-// Start starts the broker's background tasks. The returned function stops them and releases every slot; call it
-// after the last Put.
+// Start starts the broker's background tasks. The returned function stops them and releases every slot. Call it
+// after all requests have returned their slots with Put.
 func (b *Broker) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.ctx = ctx

@@ -22,7 +22,7 @@ var (
 	requiredLines = []*regexp.Regexp{nameLine, regexp.MustCompile(`(?m)^namespace:`), regexp.MustCompile(`(?m)^(helm|git):`)}
 )
 
-// Unread is a definition that a sync does not read.
+// Unread is an add-on definition file that is in the repository, but that the GitSync does not read.
 type Unread struct {
 	Path, Name string
 	// Reason explains why the file is not read, and how to fix that.

@@ -21,7 +21,7 @@ import (
 // Fairlead's API. Only the cluster's audit log has the real name.
 const directUser = "Kubernetes API"
 
-// Syncs returns the entries for an Addon's status.history, oldest first.
+// Syncs converts an Addon's status.history to timeline entries, oldest first.
 func Syncs(a *addons.Addon) []api.Activity {
 	actions := map[addons.SyncPurpose]string{addons.PurposeHeal: api.ActionHeal, addons.PurposeRollback: api.ActionRollback, addons.PurposeUninstall: api.ActionRemoval}
 	entries := make([]api.Activity, len(a.Status.History))
@@ -91,9 +91,9 @@ func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
 	return entries
 }
 
-// addonRemoval returns the entry for the deletion of an Addon. Pass the Addon as it was when the deletion began.
-// Its annotations show whether an uninstall or an eject (a handover to Helm) was requested, and they are removed
-// before the deletion completes.
+// addonRemoval returns the entry for the deletion of an Addon. Annotations show whether an uninstall or an eject
+// (a handover to Helm) was requested. They are removed before the deletion completes, so pass the Addon as it was
+// when the deletion began.
 func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], directUser)}
 	switch {
@@ -112,8 +112,8 @@ func evictedSyncs(old, a *addons.Addon) []api.Activity {
 	return slices.DeleteFunc(Syncs(old), func(e api.Activity) bool { return slices.Contains(current, e) })
 }
 
-// failureWithoutSync reports an Addon that enters Error or Blocked without a history entry, as it does when its
-// source cannot be rendered.
+// failureWithoutSync returns a timeline entry for an Addon that enters Error or Blocked without adding a failure
+// to its status.history. That happens, for example, when its source cannot be rendered.
 func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := old.Status.Phase, a.Status.Phase
 	if is == was || is != addons.PhaseError && is != addons.PhaseBlocked || a.DeletionTimestamp != nil {

@@ -45,7 +45,7 @@ type Counter interface{ Add(float64) }
 
 // Monitor is called from the goroutines of both directions.
 type Monitor interface {
-	// Writing and Written enclose each write.
+	// Writing is called before each write, and Written after it.
 	Writing(toTarget bool, data []byte)
 	Written()
 	// Abort is called when a direction fails or times out, before that direction closes the tunnel. It is not

@@ -61,8 +61,9 @@ func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 
 // result decodes the child's reply into the rendered objects and the lookup results that they depend on.
 //
-// e.answers may hold more lookups than that. If the chart's values contain large integers, the child renders the
-// chart several times and returns only one of the renders. Lookups that only the discarded renders made are omitted.
+// e.answers may also hold lookups that the objects do not depend on, and result omits those. They occur if the
+// chart's values contain large integers: the child then renders the chart several times and returns only one of
+// the renders.
 func (e *exchange) result() (manifest.Set, []render.Answer, error) {
 	if e.reply.Error != "" {
 		return manifest.Set{}, nil, errorOf(e.reply)

@@ -21,7 +21,8 @@ type Options struct {
 	DialFrom string
 	// AuthFile holds "username:password" in one line; empty disables authentication.
 	AuthFile string
-	// LockFile, if set, is an existing file that the process locks until it exits; see package life.
+	// LockFile, if set, is an existing file that the process locks until it exits. The lock shows other processes
+	// that the proxy is still running; see package life.
 	LockFile string
 	// StopGrace is how long requests and tunnels may continue during shutdown.
 	StopGrace time.Duration
