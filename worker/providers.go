@@ -51,8 +51,8 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 		o.After = time.After
 	}
 	changed := o.Providers.Changed()
-	// The status does not record a provider's previous settings, so assume that they did not change while the
-	// worker was down. Otherwise every restart would signal every Proxy that its provider has rejected.
+	// A Proxy's status does not record its provider's settings, so assume that they did not change while the worker
+	// was down. Assuming a change would make every restart signal every Proxy that its provider has rejected.
 	pass := scan{previous: o.configs(), first: true}
 	for pause := minScanInterval; ; pause = min(2*pause, maxScanInterval) {
 		pass.configs = o.configs()
@@ -62,8 +62,8 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 			pass = scan{previous: pass.configs}
 		}
 		// Scan again later, even if the file does not change, because this scan may have missed some Proxies. A
-		// workflow may still publish a status based on the old file. Also, the check in placeWithdrawn can fail
-		// while a provider's backend is unreachable, which may last a long time.
+		// workflow may still publish a status based on the old file. Also, placeWithdrawn cannot list a provider's
+		// zones or hosts while the provider's backend is unreachable, which may last a long time.
 		select {
 		case <-ctx.Done():
 			return
@@ -106,8 +106,8 @@ func (o WakeOptions) wake(ctx context.Context, pass scan) error {
 	return errors.Join(errs...)
 }
 
-// lacksLoginCopy reports whether the Secret secrets.LoginCopy(p) is missing. That Secret stores the credentials
-// of p's instance. It is missing after an upgrade from release 0.1.0, and a reconcile creates it.
+// lacksLoginCopy reports whether the Secret secrets.LoginCopy(p) is missing. That Secret stores the credentials of
+// p's instance. It is missing after an upgrade from Fairlead 0.1.0, and a reconcile creates it.
 func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 	login := secrets.LoginCopy(p)
 	return p.Status.CredentialsVersion != "" && apierrors.IsNotFound(o.Cache.Get(ctx, client.ObjectKeyFromObject(login), login))
@@ -117,8 +117,8 @@ func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 //   - its provider was added or removed,
 //   - its provider rejected it and has since been reconfigured,
 //   - its provider no longer offers the place (zone or host) of its instance, or
-//   - it is suspended because its instances are tagged with a different cluster ID than a worker had
-//     (WrongCluster), and this worker's ID may match.
+//   - it is suspended because a worker found its instances tagged with another cluster's ID (WrongCluster),
+//     and that ID may be the one that this worker has.
 func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bool {
 	c := p.Status.Condition(crawl.ConditionProvisioned)
 	switch {

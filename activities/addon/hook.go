@@ -28,7 +28,8 @@ const maxHookText = 1 << 10
 // deleteEvents are the hook events of an uninstall.
 var deleteEvents = []manifest.Event{manifest.PreDelete, manifest.PostDelete}
 
-// RunHook runs one hook. A retry resumes the run in progress, with the time that remains of its timeout.
+// RunHook runs one hook. If the activity is retried, it waits for the hook that the earlier attempt started, and
+// the hook's timeout does not restart.
 func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.AddonHookResult, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -40,8 +41,9 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
-	// Run the hook only if its sync is in progress; a run ID starts with the ID of its sync. A workflow that was
-	// reset to an earlier step in Temporal may request a hook of a finished sync.
+	// Run the hook only if its sync is in progress. in.Run identifies this execution of the hook, and has the form
+	// "<sync ID>/...". A workflow that was reset to an earlier step in Temporal may request a hook of a finished
+	// sync.
 	if sync, _, _ := strings.Cut(in.Run, "/"); o.Status.Sync == nil || o.Status.Sync.ID != sync {
 		return wire.AddonHookResult{}, fmt.Errorf("%w: sync %s of Addon %s is not in progress", outcome.ErrSuperseded, sync, in.Addon)
 	}
@@ -76,7 +78,7 @@ func scheduledTime(ctx context.Context) time.Time {
 	return activity.GetInfo(ctx).ScheduledTime
 }
 
-// TidyHooks deletes the hook objects of one event according to their delete policies.
+// TidyHooks deletes the hook objects of one hook event, such as pre-install, according to their delete policies.
 func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) error {
 	_, stop := startHeartbeat(ctx)
 	defer stop()

@@ -1,6 +1,6 @@
 // Package object holds the activities on Proxy objects: reading the desired state, writing status and Events,
-// granting replacement turns and removing the finalizer. A turn is the permission to replace an instance, which
-// limits how many proxies of a provider are replaced at once.
+// granting replacement turns and removing the finalizer. A turn is the permission to replace an instance. Turns
+// limit how many proxies of a provider are replaced at once.
 package object
 
 import (
@@ -76,8 +76,8 @@ func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
 	if p.DeletionTimestamp.IsZero() {
 		return fmt.Errorf("%w: Proxy %s is not being deleted", outcome.ErrSuperseded, ref)
 	}
-	// Delete the copy of the instance's credentials that saveLogin wrote. An error is harmless: the Proxy owns that
-	// Secret, so Kubernetes garbage-collects it too.
+	// Delete the Secret that holds a copy of the instance's credentials (see saveLogin). An error is harmless: the
+	// Proxy owns that Secret, so Kubernetes garbage-collects it anyway.
 	_ = a.Client.Delete(ctx, secrets.LoginCopy(p))
 	before := p.DeepCopy()
 	p.Finalizers = rest

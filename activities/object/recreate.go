@@ -27,8 +27,8 @@ const recreateTimeout = 2 * time.Minute
 
 var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, Factor: 2}
 
-// spareInstance lets the deletion of a restored Proxy finish without deleting its instance, and reports whether
-// it did so. There are two cases:
+// spareInstance handles a Proxy that was restored from a backup and is being deleted. In two cases, it lets the
+// deletion finish without deleting the instance, and returns true:
 //   - p is a pool member, and the garbage collector deleted it because its owner reference has the pool's UID
 //     from before the restore. spareInstance recreates p, unless p has the skip-cleanup annotation.
 //   - p is a copy of another cluster's Proxy. spareInstance only removes the finalizer.
@@ -87,8 +87,8 @@ func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration
 	if len(p.Status.Instances) > 0 {
 		next.Status = p.Status
 		next.Status.ObservedInputs = ""
-		// The error is ignored. If the copy has no status, its instance is still found through the origin
-		// annotation, which r.record sets above to the UID that the instance is named after.
+		// The error is ignored. If the copy has no status, its instance is still found through the origin annotation
+		// that r.record set above. That annotation holds the UID in the instance's name.
 		_ = a.Client.Status().Update(ctx, next, kube.FieldOwner)
 	}
 	return nil

@@ -30,8 +30,8 @@ const (
 	maxReplacingFraction = 0.1
 )
 
-// expired returns the Proxies whose instance is past maxAge, most overdue first, limited to the replacement
-// budget.
+// expired returns the Proxies whose instance is past maxAge, most overdue first. It returns only as many as may
+// start a replacement now (the replacement budget).
 func (v view) expired() []*crawl.Proxy {
 	type due struct {
 		proxy *crawl.Proxy

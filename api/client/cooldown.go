@@ -11,10 +11,10 @@ import (
 // maxCooldown is the longest cooldown that the API starts on request.
 const maxCooldown = 24 * time.Hour
 
-// StartCooldown starts or extends the cooldown of a proxy for cooldown.Target. The cooldown lasts until
-// cooldown.Until, but at least one second and at most 24 hours. If cooldown.Strikes is positive, the cooldown is
-// recorded as a ban, and the first lease after it is a trial that tests whether the ban is over. StartCooldown
-// requires the operator scope.
+// StartCooldown starts or extends a cooldown, during which the proxy is not leased for cooldown.Target. The
+// cooldown lasts until cooldown.Until, but at least one second and at most 24 hours. If cooldown.Strikes is
+// positive, the cooldown is recorded as a ban, and the first lease after it is a trial that tests whether the ban
+// is over. StartCooldown requires the operator scope.
 func (c *Client) StartCooldown(ctx context.Context, namespace, name string, cooldown Cooldown) error {
 	body := struct {
 		Target  string `json:"target"`

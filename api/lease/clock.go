@@ -27,8 +27,8 @@ const (
 	heldCheckInterval = time.Second
 )
 
-// now returns the engine time. It stands still until the first Sync supplies the proxies, because no lease can be
-// granted before then.
+// now returns the engine time. It stands still until the first call of Engine.Sync supplies the list of proxies,
+// because no lease can be granted before then.
 func (e *Engine) now() instant {
 	if !e.synced {
 		return e.base
@@ -47,7 +47,7 @@ func (e *Engine) loadTime(value []byte) error {
 	if len(value) != 8 {
 		return fmt.Errorf("engine time has %d bytes, not 8", len(value))
 	}
-	e.base = instant(binary.BigEndian.Uint64(value)) // #nosec G115 -- encoded from this type
+	e.base = instant(binary.BigEndian.Uint64(value)) // #nosec G115 -- timeChange encoded it from an instant
 	if e.base < 0 || e.base > -never {
 		return fmt.Errorf("engine time %d is out of range", e.base)
 	}

@@ -98,7 +98,8 @@ func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
 		return nil, err
 	}
 	a.ref.UID = string(p.UID)
-	// Wait until the observer knows the object, so that no log line about it is dropped.
+	// Wait until the observer has seen the object. The observer keeps a log per object, and drops the lines for an
+	// object that it has not seen.
 	return a, r.observer.await(ctx, a.ref.UID, func(*subject) bool { return true })
 }
 
@@ -178,9 +179,11 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 	return a.readHistories(ctx)
 }
 
-// converge waits until the proxy is Ready and up to date. Meanwhile, it requests a replacement whenever
-// needsOperator is true. If untilIdle is set, it then waits until run.checkIdle has passed. That check runs once,
-// when every script has either finished or is waiting here.
+// converge waits until the proxy is Ready and up to date. Meanwhile, it requests a replacement whenever the proxy
+// cannot recover by itself (see needsOperator).
+//
+// If untilIdle is set, converge then waits on a.idle, which is closed once run.checkIdle has verified that every
+// object has exactly one instance. That check starts when every script has either finished or is waiting here.
 func (a *actor) converge(ctx context.Context, untilIdle bool) error {
 	nudging, stop := context.WithCancel(ctx)
 	var nudges sync.WaitGroup
@@ -203,8 +206,8 @@ func (a *actor) nudge(ctx context.Context) {
 	}
 }
 
-// needsOperator reports whether p hit an injected permanent error or exhausted its creation budget. Fairlead
-// must recover from every other fault without help.
+// needsOperator reports whether p hit an injected permanent error or lost so many instances that Fairlead delays
+// the next one (ReasonBudget). Fairlead must recover from every other fault without help.
 func needsOperator(p *crawl.Proxy) bool {
 	c := provisioned(p)
 	return c.Reason == wire.ReasonBudget || c.Reason == wire.ReasonPermanent && strings.Contains(c.Message, injectedPermanent)

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// audit verifies that the leases that the crawler holds are listed and renewable, unless they may have expired.
-// It also verifies that the crawler's sessions kept their proxies.
+// audit verifies that the API lists and renews every lease that the crawler holds, except those that may have
+// expired. It also verifies that the crawler's sessions kept their proxies.
 func (c *crawler) audit(ctx context.Context) *violation {
 	r := c.retry(ctx, request{method: http.MethodGet, path: "/v1/leases"})
 	if ctx.Err() != nil {
@@ -57,8 +57,9 @@ func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 // checkUnknownLease checks a lease that the API lists. It does nothing if the crawler holds the lease.
 //
 // If the crawler held the lease earlier, the listing is a violation only if the API acknowledged the release
-// before the list was requested. If the crawler never held the lease, an unanswered request must account for it.
-// In that case, the crawler releases the lease.
+// before the list was requested. If the crawler never held the lease, it must have been granted to a request whose
+// response never arrived (c.inDoubt). If there is such a request, the crawler releases the lease. If not, the
+// listing is a violation.
 func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *violation {
 	if c.held[id] != nil {
 		return nil
@@ -79,7 +80,7 @@ func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *vi
 	return nil
 }
 
-// auditSessions verifies that each session gets its proxy again.
+// auditSessions verifies that each session gets the same proxy as before when it acquires another lease.
 func (c *crawler) auditSessions(ctx context.Context) *violation {
 	for _, name := range slices.Sorted(maps.Keys(c.sessions)) {
 		body := acquireBody{Selector: map[string]string{attrPool: poolLoad}, TTLSeconds: c.ttl(), Session: name}

@@ -15,8 +15,9 @@ const (
 	stallThreshold = 100 * time.Millisecond
 )
 
-// stallMonitor detects host stalls by timing small synchronous disk writes. No replica could serve during a
-// stall, so stalls do not count against the recovery limits. It is safe for concurrent use.
+// stallMonitor detects host stalls by timing small synchronous disk writes. No API replica could serve during a
+// stall, so stalled time does not count against the benchmark's limits on recovery time. A stallMonitor is safe
+// for concurrent use.
 type stallMonitor struct {
 	now  func() time.Duration
 	path string

@@ -27,7 +27,8 @@ func run(args []string) error {
 		return errors.New("usage: docgen DIR CRD [CRD ...]")
 	}
 	dir := args[0]
-	// Some flags take their default from the environment, which must not reach the page.
+	// Some flags take their default from an environment variable. Clear the environment, so that this machine's
+	// values do not appear in cli.md.
 	os.Clearenv()
 	if err := write(dir, "cli", cliPage(cli.NewCommand("dev"))); err != nil {
 		return err

@@ -16,7 +16,8 @@ import (
 const maxLoginBytes = 4096
 
 var (
-	// errOptions does not quote the user name, which may be a misplaced token.
+	// errOptions does not include the user name in its message, because the client may have put its token there by
+	// mistake.
 	errOptions = &slots.Refusal{
 		Status: http.StatusBadRequest, Code: "invalid_options",
 		Message: `the user name must be "any" or options such as region=eu,country=de|fr,kind!=mobile,session=cart-1,intercept`,
@@ -32,8 +33,8 @@ type login struct {
 	selection      *slots.Selection
 }
 
-// authenticate sets p.login from the request's Proxy-Authorization header or the client's address.
-// The token is verified when it is first used.
+// authenticate sets p.login from the request's Proxy-Authorization header or the client's address. It does not
+// verify the token; the slot broker does that when the token is first used.
 func (p *peer) authenticate() (err error) {
 	header := p.request.Get("Proxy-Authorization")
 	if p.login != nil && header == p.authorization {
@@ -58,7 +59,7 @@ func (p *peer) loginOf(user, token string) (*login, error) {
 			return l, nil
 		}
 	}
-	// Node.js sends the user name and password of a proxy URL without decoding them.
+	// Node.js sends the user name and password of a proxy URL still percent-encoded, so decode them here.
 	if decoded, err := url.PathUnescape(user); err == nil && !strings.Contains(user, "=") {
 		user = decoded
 	}

@@ -55,7 +55,7 @@ func (g *Gateway) newPeer(tcp *net.TCPConn) *peer {
 	return p
 }
 
-// serve detects the client's protocol from its first byte.
+// serve detects the client's protocol from its first byte, and serves the connection with that protocol.
 func (p *peer) serve(ctx context.Context) {
 	first, ok := p.awaitRequest()
 	if ok && p.options.TLS != nil {
@@ -137,7 +137,8 @@ func (p *peer) startTLS(ctx context.Context, config *tls.Config) error {
 	return secure.HandshakeContext(ctx)
 }
 
-// Gone reports whether the client has disconnected. No other goroutine may be reading.
+// Gone reports whether the client has disconnected. It reads from the connection, so it must not be called while
+// another goroutine is reading.
 func (p *peer) Gone() bool {
 	_, err := p.conn.Await(time.Millisecond)
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)

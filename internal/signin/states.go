@@ -19,8 +19,8 @@ import (
 
 const (
 	leaseName = "fairlead-sign-in"
-	// statePrefix is the key prefix of the annotation that records a used state. The annotation's value is the
-	// time after which it may be removed.
+	// statePrefix is the key prefix of the annotation that records a used OAuth state value. The annotation's value
+	// is the time after which it may be removed.
 	statePrefix = "sign-in.rendimiento.ai/"
 )
 

@@ -64,8 +64,8 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	return s
 }
 
-// onSourceChanged makes the next retry due now. It keeps State.Failure, so that the same failure is not added
-// to the sync history again if it recurs.
+// onSourceChanged requests a reconcile. If the last attempt failed, it also cancels the delay before the retry. It
+// keeps State.Failure itself, so that the same failure is not added to the sync history again if it recurs.
 func (r *run) onSourceChanged() {
 	r.dirty = true
 	if f := r.state.Failure; f != nil {
@@ -83,7 +83,9 @@ const maxPendingRequests = 10
 // this moment. Filling it in later would be unsafe: by the time the request is written to the Addon, the status
 // may show a plan that the requester has not seen.
 //
-// The request is silently dropped if a field is too long, the status has no plan for it, or the queue is full.
+// The request is silently dropped if a field is too long, if neither the request nor the status has a plan hash,
+// or if the queue is full. A missing hash is tolerated while r.neverClaimed is true, because the workflow has not
+// read the Addon's status yet.
 func (r *run) queueSyncRequest(req wire.SyncInput) {
 	r.dirty = true
 	if len(req.Plan) > maxRequestField || len(req.Who) > maxRequestField {
@@ -119,8 +121,8 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 	return nil
 }
 
-// handleSync registers the handler of UpdateSync. The handler writes the request to the Addon, and that change
-// triggers the reconcile.
+// handleSync registers the handler of the Temporal Update wire.UpdateSync, which is a sync request that gets a
+// reply. The handler writes the request to the Addon, and that change triggers the reconcile.
 func (r *run) handleSync(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, req wire.SyncInput) error {
 		req.Addon, req.Plan = r.addon, r.requestedPlan(req)

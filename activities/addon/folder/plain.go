@@ -12,8 +12,9 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// maxIgnored limits how many files and folders ignoredBelow visits in its search for unread manifests. At the
-// limit the search stops, and reports the folder that it has reached as ignored.
+// Manifests in subfolders are not read, but ignoredBelow searches for them so that their folders can be reported
+// as ignored. maxIgnored limits how many files and folders that search visits. At the limit, the search reports
+// the folder that it is in, and stops.
 const maxIgnored = 1_000
 
 // readPlain reads a folder's top-level YAML files. Like kubectl, it includes names that start with . or _.

@@ -10,8 +10,8 @@ import (
 )
 
 // normalizeStatus returns a copy of live in which observedGeneration and the conditions have their conventional
-// types. Values that cannot be converted are removed. kstatus fails on other types, such as the string
-// observedGeneration of Argo Rollouts.
+// types. Values that cannot be converted are removed. The kstatus library, which computes an object's health,
+// fails on other types, such as the string observedGeneration of Argo Rollouts.
 func normalizeStatus(live *unstructured.Unstructured) *unstructured.Unstructured {
 	object := maps.Clone(live.Object)
 	delete(object, "status")

@@ -10,9 +10,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none
-// of the planned objects in it has returned. The objects that hooks created are then gone too,
-// so restoring the add-on is an install and not drift correction.
+// NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none of the planned
+// objects in it has been recreated. The objects that hooks created are then gone too, so restoring the add-on is
+// an install and not drift correction.
 func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory kept.Inventory) (bool, error) {
 	namespace := manifest.ID{Name: a.Spec.Namespace}
 	namespace.Kind = "Namespace"
@@ -28,8 +28,8 @@ func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Pla
 }
 
 // emptied reports whether the add-on has lost all its objects in the namespace. Both of these must hold:
-//   - No planned object exists in the namespace, except the default ServiceAccount and objects that any add-on
-//     may own (Item.Shared).
+//   - No planned object exists in the namespace, except the default ServiceAccount and objects that the add-on
+//     needs but does not have to own (Item.Shared).
 //   - The plan recreates something that was applied before: either the namespace or an object in it.
 func emptied(namespace manifest.ID, p *plan.Plan, inventory kept.Inventory) bool {
 	applied := map[manifest.ID]bool{}

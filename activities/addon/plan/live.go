@@ -40,15 +40,16 @@ type target struct {
 	// that will add the kind.
 	unservedReason string
 	// migrates is set if the plan takes over the fields of tools that managed the object earlier, such as Helm or
-	// kubectl. See Former.
+	// kubectl. The function Former recognizes those tools.
 	migrates bool
-	// flaws are the tolerated mistakes in the manifest. If strict is set, none are tolerated.
+	// flaws are the tolerated mistakes in the manifest, such as unknown fields. If strict is set, none are
+	// tolerated.
 	flaws  []flaw
 	strict bool
 	// rewrite is the whole object to create or update if server-side apply cannot be used.
 	rewrite *unstructured.Unstructured
-	// drops are the fields to remove although other managers own them. It is nil until they have been computed;
-	// see session.fieldsToDrop.
+	// drops holds the fields to remove from the live object although other field managers own them. It is nil until
+	// session.fieldsToDrop has computed it.
 	drops *fieldpath.Set
 	// unread is set if reading the object was skipped because it probably does not exist. Its dry run reveals
 	// whether it does.
@@ -127,7 +128,8 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 	})
 }
 
-// updateMask rebuilds the mask from all secrets known so far, including live values that will be overwritten.
+// updateMask rebuilds s.mask, which hides secret values in diffs and errors. It uses all secrets known so far,
+// including live values that will be overwritten.
 func (s *session) updateMask() {
 	all := slices.Clone(s.Secrets)
 	for _, t := range s.targets {

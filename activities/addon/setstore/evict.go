@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// keepSets and keepBytes bound the number and the compressed size of the sets that Evict retains per
-	// add-on.
+	// keepSets and keepBytes bound the number and the compressed size of the sets that Evict retains per add-on. A
+	// set is a stored render, plan or inventory.
 	keepSets  = 10
 	keepBytes = 4 << 20
 	// gracePeriod is how long a newly stored set is safe from eviction. It protects a set whose Put is in
@@ -25,9 +25,9 @@ const (
 	gracePeriod = 10 * time.Minute
 )
 
-// Evict deletes an add-on's oldest sets until at most 10 sets and 4 MiB remain. A set is a stored render, plan or
-// inventory, split into chunks of one Secret each. Evict also deletes the chunks that an interrupted Put left
-// behind. It never deletes the sets listed in `keep`, or those stored in the last 10 minutes.
+// Evict deletes an add-on's oldest sets until at most 10 sets and 4 MiB remain. Each set is split into chunks, one
+// per Secret. Evict also deletes the chunks that an interrupted Put left behind. It never deletes the sets listed
+// in `keep`, or those stored in the last 10 minutes.
 func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 	sets, err := s.list(ctx, addon)
 	if err != nil {
@@ -67,7 +67,7 @@ func (s *Store) Drop(ctx context.Context, addon string) error {
 // listedSet describes a set by the metadata of its chunks.
 type listedSet struct {
 	digest Digest
-	// chunks are sorted by index. Without chunk 0, the set is incomplete.
+	// chunks are sorted by index. Put writes chunk 0 last, so a set without chunk 0 is incomplete.
 	chunks []metav1.ObjectMeta
 	bytes  int
 	used   time.Time
@@ -144,7 +144,8 @@ func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 	return evicted
 }
 
-// evict deletes the chunks of a set, chunk 0 first. It stops if the set was used since it was listed.
+// evict deletes the chunks of a set, chunk 0 first. It stops if Put has stored the set again since it was listed:
+// that updates a chunk, so the deletion fails with a conflict.
 func (s *Store) evict(ctx context.Context, old *listedSet) error {
 	for i := range old.chunks {
 		err := s.remove(ctx, &old.chunks[i], ifUnchanged(&old.chunks[i]))

@@ -85,8 +85,8 @@ func (s *Store) KeepKey(ctx context.Context) error {
 }
 
 // verify reports whether d is the digest of the given set. If d does not match with the key in memory, verify
-// tries the key in the Secret. A match with that key means that it was restored from a backup, so the store
-// switches to it.
+// tries the key in the Secret. A match then means that the Secret was restored from a backup, so the store
+// switches to the Secret's key.
 func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
 	if s.Digest(addon, kind, data) == d {
 		return true, nil
@@ -125,8 +125,8 @@ func (k *keys) digest(addon string, kind Kind, data []byte) Digest {
 // Hash returns a keyed hash of b, which allows comparing secret values without revealing them.
 func (s *Store) Hash(b []byte) string { return mac(s.keys.Load().value, b) }
 
-// Digest returns the digest that Put would return, without storing the set. It covers the add-on and the kind,
-// so that one set cannot be substituted for another.
+// Digest returns the digest that Put would return, without storing the set. The digest covers the add-on's name
+// and the kind of set as well as the data, so that one set cannot be substituted for another.
 func (s *Store) Digest(addon string, kind Kind, data []byte) Digest {
 	return s.keys.Load().digest(addon, kind, data)
 }

@@ -10,9 +10,12 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// definedAPIs returns the APIs that the CRDs and APIServices in set define, in the format of
-// .Capabilities.APIVersions. An API maps to true if it is in the list of served APIs. An APIService does not name
-// its kinds, so if it is not served, the result also has the key group/version/* to stand for all of them.
+// definedAPIs returns the APIs that are defined by the CRDs and APIServices among the rendered objects. The keys
+// have the format of Helm's .Capabilities.APIVersions: group/version or group/version/Kind. A value is true if the
+// API is listed in `served`.
+//
+// An APIService does not list its kinds. If its API is not served, the result has the extra key group/version/*,
+// which stands for all of those kinds.
 func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	out := map[string]bool{}
 	for _, o := range set.Objects {

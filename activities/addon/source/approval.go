@@ -15,7 +15,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Approvals returns the reasons why p, a plan for r, must wait for approval. Secrets in them are masked.
+// Approvals returns the reasons why the plan p, which applies the render r, must wait for approval. Secrets in the
+// reasons are masked.
 func (r Rendered) Approvals(p *plan.Plan) []string {
 	var reasons []string
 	for _, item := range p.Items {
@@ -39,8 +40,9 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 	return reasons
 }
 
-// unavailableAPIs returns the unavailable APIServices, if API discovery was incomplete (in.partial is set). If all
-// are available, the outage may be over, so it repeats discovery and updates in.capabilities and in.partial.
+// unavailableAPIs returns the APIServices that are unavailable. It checks only if API discovery was incomplete
+// (in.partial is set). If every APIService turns out to be available, the outage that affected discovery may be
+// over. In that case, unavailableAPIs repeats discovery, and updates in.capabilities and in.partial.
 func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error) {
 	if in.partial == "" {
 		return nil, nil
@@ -59,8 +61,8 @@ func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error
 }
 
 // dependsOn reports whether the chart or its values mention the API group of one of the given APIServices. The
-// add-on's own APIServices do not count, because the pending change may be the one that removes a broken
-// APIService.
+// caller passes the unavailable ones. The add-on's own APIServices do not count: otherwise a broken one could hold
+// up the very change that removes it.
 func (r *rendering) dependsOn(services []any) bool {
 	return slices.ContainsFunc(services, func(item any) bool {
 		service, _ := item.(map[string]any)

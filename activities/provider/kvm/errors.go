@@ -30,7 +30,8 @@ type hostError struct {
 func (e *hostError) Error() string { return e.reason + ": " + e.err.Error() }
 func (e *hostError) Unwrap() error { return e.err }
 
-// wrap adds the host and the error class to err, which may be nil.
+// wrap adds the host's name to err. It also adds the error class, such as provider.ErrPermanent, unless err
+// already has it. wrap returns nil if err is nil.
 func (h *host) wrap(err error) error {
 	switch {
 	case err == nil:

@@ -167,14 +167,14 @@ func (p *problems) releaseName(d *Definition) {
 	}
 }
 
-// matches reports a value that is missing, too long or does not match form.
+// matches records a problem if the value is missing, is too long or does not match the pattern `form`.
 func (p *problems) matches(field, value string, limit int, form *regexp.Regexp, remedy string) {
 	if p.required(field, value, limit) && !form.MatchString(value) {
 		p.add(field, "%s is %s: %s", field, quoted(value), remedy)
 	}
 }
 
-// required reports a value that is missing or too long. It returns true if the value is neither.
+// required records a problem if the value is missing or too long. It returns true if the value is neither.
 func (p *problems) required(field, value string, limit int) bool {
 	if value == "" {
 		p.add(field, "%s is missing", field)

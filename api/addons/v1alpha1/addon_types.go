@@ -172,7 +172,7 @@ type AddonSpec struct {
 	// would change. With nothing to take over, the first sync is a normal install.
 	// +optional
 	Adopt bool `json:"adopt,omitempty"`
-	// allowAdoptChanges allows adoption to modify existing objects.
+	// allowAdoptChanges allows taking over existing objects (see adopt) even if that changes them.
 	// +optional
 	AllowAdoptChanges bool `json:"allowAdoptChanges,omitempty"`
 	// prune deletes objects that were removed from the source.
@@ -182,8 +182,8 @@ type AddonSpec struct {
 	// modified.
 	// +optional
 	CreateNamespace bool `json:"createNamespace,omitempty"`
-	// namespaceMetadata sets labels and annotations on spec.namespace, which the add-on then
-	// creates and manages. The namespace is never deleted.
+	// namespaceMetadata sets labels and annotations on the namespace named in spec.namespace. If this field is set,
+	// the add-on creates and manages that namespace, but never deletes it.
 	// +optional
 	NamespaceMetadata *Metadata `json:"namespaceMetadata,omitempty"`
 	// replacePolicy controls changes to immutable fields. With the policy Never, such a change blocks the sync.

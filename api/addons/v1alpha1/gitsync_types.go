@@ -87,7 +87,8 @@ type GitSyncSpec struct {
 
 // GitSyncStatus is the result of the latest sync. Only the GitSync's workflow writes it.
 type GitSyncStatus struct {
-	// observedInputs identifies the generation and refresh request that this status reflects.
+	// observedInputs identifies the metadata.generation and the value of the rendimiento.ai/refresh annotation that
+	// this status reflects.
 	// +optional
 	ObservedInputs string `json:"observedInputs,omitempty"`
 	// sequence increases with every status write, so that an outdated write cannot overwrite a newer status.
@@ -113,7 +114,7 @@ type GitSyncStatus struct {
 	// +listType=atomic
 	// +optional
 	Removed []string `json:"removed,omitempty"`
-	// invalid lists the first 100 files that were skipped. Their Addons are retained.
+	// invalid lists the first 100 definition files that were skipped because of an error. Their Addons are retained.
 	// +listType=atomic
 	// +optional
 	Invalid []InvalidFile `json:"invalid,omitempty"`

@@ -19,7 +19,7 @@ const (
 	addressPoll = 250 * time.Millisecond
 )
 
-// readCooldowns returns the cooldowns of the Proxies in f. On success, the slice is not nil.
+// readCooldowns returns the cooldowns of the Proxies in the backup file f. On success, the slice is not nil.
 func readCooldowns(ctx context.Context, api *client.Client, f *file) ([]proxyCooldowns, error) {
 	proxies, err := api.Proxies(ctx)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 
 const (
 	// firstPoll is how long a request waits for one of the gateway's own slots to become free before it queues at
-	// the API. After that, the request checks again every retryPause.
+	// the API. After that, the request checks again every retryPause. A slot is a proxy lease, used for one request
+	// or tunnel at a time.
 	firstPoll = 50 * time.Millisecond
 	// slowOrder is how long a request waits for the API to grant a slot on the next proxy in round-robin order.
 	// After that, the request accepts a slot on any suitable proxy.
@@ -204,9 +205,9 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	}
 }
 
-// acceptsAnySlot reports whether w accepts any suitable slot. After w has ordered a slot from the API, it waits for
-// that slot for up to slowOrder, because taking another would skip a proxy in the round-robin rotation. This does
-// not apply to an order that queues at the API until there is capacity.
+// acceptsAnySlot reports whether w accepts any suitable slot. After w has ordered a slot from the API, it waits
+// for that slot for up to slowOrder, because taking another would skip a proxy in the round-robin rotation. The
+// exception is an order that queues at the API until there is capacity: w then accepts any suitable slot at once.
 func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }
@@ -215,7 +216,8 @@ func (w *waiter) mayOrder() bool {
 	return w.order == notOrdered && (w.pausedUntil.IsZero() || time.Now().After(w.pausedUntil))
 }
 
-// needsCapacity reports whether a released slot could let a new order of w succeed.
+// needsCapacity reports whether releasing a slot could help w's next order succeed. That is the case if w has no
+// order in flight, and its last order, if any, was refused only for lack of quota or of an available proxy.
 func (w *waiter) needsCapacity() bool {
 	return w.order == notOrdered && (w.refused == nil || w.refused.Code == codeQuota || w.refused.Code == codeNoMatch)
 }

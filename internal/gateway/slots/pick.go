@@ -36,7 +36,8 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 }
 
 // boundProxy returns the proxy that w is tied to, or nil if that proxy is unknown. A request is tied to a proxy if
-// it belongs to a session, or if it resumes a parked tunnel (see Hold).
+// it belongs to a session, or if it needs a slot for an open tunnel that gave up its slot while idle (w.only; see
+// Hold).
 func (b *Broker) boundProxy(w *waiter) *proxy {
 	if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
 		return bound.proxy
@@ -93,9 +94,9 @@ func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
 	return w.allows(p) && !b.fleet.avoids(p, w.Host, now)
 }
 
-// mayReuse reports whether w may reuse a slot on p. It is false in the cases where the API must grant each
-// request: the target has a request budget, p is cooling down for the target, or p is due for a trial request
-// after a ban.
+// mayReuse reports whether w may reuse a slot on p. It is false if the API must grant each request, which is the
+// case if the target has a budget (a rate limit that the API enforces), or if p has an entry in Cooldowns for the
+// target. Such an entry means that p is cooling down, or is due for a trial request after a ban.
 func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
 	return !b.fleet.budgeted[w.Host] && p.Cooldowns[w.Host] == ""
 }

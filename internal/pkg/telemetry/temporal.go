@@ -47,8 +47,8 @@ func InstrumentTemporal(options *client.Options, registry prometheus.Registerer)
 	return nil
 }
 
-// startSpan omits the span for creating a Schedule, which would be stored in the Schedule and
-// become the parent of all its runs.
+// startSpan starts a span, except for the creation of a Temporal Schedule. That span would be stored in the
+// Schedule, and become the parent of every workflow run that the Schedule starts.
 func startSpan(ctx context.Context, tracer trace.Tracer, name string, options ...trace.SpanStartOption) trace.Span {
 	if strings.HasPrefix(name, "CreateSchedule:") {
 		return noop.Span{}
@@ -57,7 +57,7 @@ func startSpan(ctx context.Context, tracer trace.Tracer, name string, options ..
 	return span
 }
 
-// logTracer makes workflow and activity loggers use the same keys as NewLogHandler.
+// logTracer makes workflow and activity loggers log the trace and span IDs under the same keys as NewLogHandler.
 type logTracer struct{ interceptor.Tracer }
 
 func (logTracer) GetLogger(logger log.Logger, ref interceptor.TracerSpanRef) log.Logger {
