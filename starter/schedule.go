@@ -22,7 +22,8 @@ const (
 	// catchUpWindow limits how late a sweep may start after a Temporal outage. A sweep that would start later
 	// is skipped, because the next one does the same work.
 	catchUpWindow = time.Minute
-	// runTimeout stops a hung run, which would otherwise cause all later runs to be skipped.
+	// runTimeout stops a sweep that hangs. A Schedule skips its runs while an earlier one is in progress, so a
+	// hung sweep would block all later ones.
 	runTimeout = 10 * time.Minute
 )
 
@@ -59,8 +60,9 @@ func (s *Schedules) desired() []temporalclient.ScheduleOptions {
 	return all
 }
 
-// manages reports whether this starter manages the Schedule with the given ID. The other Schedules may belong
-// to a starter that runs with a different --only value.
+// manages reports whether this starter manages the Schedule with the given ID. The flag --only can limit a starter
+// to add-ons (s.Providers is nil) or to proxies (s.AddonsEvery is 0). The remaining Schedules may then belong to
+// another starter.
 func (s *Schedules) manages(id string) bool {
 	if id == wire.SweepAddonsID {
 		return s.AddonsEvery > 0
@@ -81,10 +83,10 @@ func schedule(every time.Duration, action temporalclient.ScheduleWorkflowAction)
 	}
 }
 
-// offset spreads the Schedules over the interval by a stable hash of their IDs. Temporal's resolution is one
-// second.
+// offset returns how far into each interval a Schedule fires. It is derived from a stable hash of the ID, so that
+// the Schedules do not all fire at once. It is in whole seconds, which is Temporal's resolution.
 func offset(id string, every time.Duration) time.Duration {
-	seconds := uint64(every / time.Second) // #nosec G115 -- the flag is checked to be at least a second
+	seconds := uint64(every / time.Second) // #nosec G115 -- intervals are validated to be at least a second
 	if seconds == 0 {
 		return 0
 	}

@@ -95,8 +95,8 @@ func (p *instrumented) CreatePending(ctx context.Context, id provider.ID) (bool,
 	return pending, end(err)
 }
 
-// start begins a span and returns the function that ends it. Only an error's class
-// is recorded, because a backend's message may quote the request.
+// start begins a span and returns the function that ends it. Only an error's class is recorded, because a
+// backend's error message may quote the request, which can contain credentials.
 func (p *instrumented) start(ctx context.Context, op string, id provider.ID) (context.Context, func(error) error) {
 	ctx, span := otel.Tracer("example.com/fairlead/worker").Start(ctx, "provider."+op, trace.WithSpanKind(trace.SpanKindClient),
 		trace.WithAttributes(attribute.String("provider", p.name), attribute.String("place", id.Place), attribute.String("instance", id.Name)))

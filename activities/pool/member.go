@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// labelRevision holds a hash of what a member was built from: the template and, in a pool with a list, the
-	// member's entry.
+	// labelRevision holds a hash of what a member was built from: the template and, in a pool that imports a proxy
+	// list, the member's entry in that list.
 	labelRevision         = "crawl.example.com/pool-revision"
 	secretSuffix          = "-login"
 	defaultUnhealthyAfter = 10 * time.Minute
@@ -33,13 +33,13 @@ const (
 	bulkAbove = 32
 )
 
-// member is the desired state of one proxy. secret is nil unless it has its own credentials.
+// member is the desired state of one proxy. The secret field is nil unless the proxy has its own credentials.
 type member struct {
 	proxy  *crawl.Proxy
 	secret *corev1.Secret
 }
 
-// listedMember is a list entry and the revision of its member.
+// listedMember pairs a list entry with the labelRevision value of the member that is built from it.
 type listedMember struct {
 	entry    *proxylist.Entry
 	revision string
@@ -129,8 +129,8 @@ func ownedBy(pool *crawl.ProxyPool) metav1.ObjectMeta {
 	}
 }
 
-// revision returns a 50-bit hash that is valid in names and labels. Changing the function
-// would replace the members of every list.
+// revision returns a 50-bit hash that is valid in names and labels. The names of list members contain this hash,
+// so changing how it is computed would replace the members of every list.
 func revision[T string | crawl.ProxyTemplate | crawl.ProxySpec | []proxylist.Entry](v T) string {
 	data, _ := json.Marshal(v) // cannot fail for these types
 	sum := sha256.Sum256(data)
@@ -148,8 +148,9 @@ func failing(p *crawl.Proxy) bool {
 		slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase))
 }
 
-// inconclusive reports whether the probes of a Managed member neither pass nor fail, as when the
-// probe URL is down. Such a member stays Provisioning, and no deadline replaces it.
+// inconclusive reports whether the probes of a Managed member neither pass nor fail, as when the probe URL is
+// down. Such a member stays in the phase Provisioning, which hides the problem, and no timeout causes its
+// replacement.
 func inconclusive(p *crawl.Proxy) bool {
 	c := p.Status.Condition(crawl.ConditionHealthy)
 	return p.Spec.Mode != crawl.ModeExternal && c != nil && c.Status == metav1.ConditionUnknown && c.Reason != wire.ReasonNotProbed

@@ -14,7 +14,7 @@ const (
 	otherProxies = "other"
 )
 
-// Metrics receives the result of every probe, whereas the status only reflects changes.
+// Metrics receives the result of every probe. A Proxy's status, in contrast, only reflects changes in the results.
 type Metrics interface {
 	// Probed records the result of one probe.
 	Probed(namespace, name string, r Result)

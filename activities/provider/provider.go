@@ -26,10 +26,10 @@ type Provider interface {
 	// may run for up to two hours, should call ReportProgress, and must return quickly if
 	// the work is already done.
 	Prepare(ctx context.Context, req Request) error
-	// Create creates the instance req.ID. If the instance already exists, Create returns it, even if its hash
-	// differs from req.Hash. A Halted instance is started first. Create never deletes an instance, and must stop
-	// by the deadline of ctx. It returns ErrQuotaExceeded if the place has no capacity, and ErrPermanent if
-	// retrying cannot succeed.
+	// Create creates the instance req.ID. If the instance already exists, Create returns it, even if it was
+	// created from a different spec (its Hash differs from req.Hash). If the existing instance is Halted, Create
+	// starts it first. Create never deletes an instance, and must stop by the deadline of ctx. It returns
+	// ErrQuotaExceeded if the place has no capacity, and ErrPermanent if retrying cannot succeed.
 	Create(ctx context.Context, req Request) (Instance, error)
 	// Get returns an instance, or ErrNotFound.
 	Get(ctx context.Context, id ID) (Instance, error)
@@ -67,8 +67,9 @@ type Request struct {
 	Owner Owner
 	// Incarnation increases with each new instance of the Proxy.
 	Incarnation int64
-	// InsertNumber increases each time Create returns ErrInsertFailed. ID, Incarnation and InsertNumber together
-	// identify one insert operation, which is the backend's operation that creates the instance.
+	// InsertNumber counts the failed inserts. An insert is the backend's operation that creates the instance. The
+	// number increases each time Create returns ErrInsertFailed, so ID, Incarnation and InsertNumber together
+	// identify one insert.
 	InsertNumber int64
 	Hash         string
 	Spec         crawl.ProxySpec
@@ -87,9 +88,9 @@ const (
 	Provisioning State = "Provisioning"
 	// Running instances have an address.
 	Running State = "Running"
-	// Stopped instances are deleted and recreated.
+	// Stopped instances are not running, and Fairlead deletes and recreates them.
 	Stopped State = "Stopped"
-	// Halted instances, for example after a host reboot, are restarted by Create.
+	// Halted instances are not running, but Create can start them again. A host reboot is one cause.
 	Halted State = "Halted"
 	// Unknown instances are polled until their state is known.
 	Unknown State = "Unknown"

@@ -40,7 +40,7 @@ type Activity struct {
 	Receiver string `json:"receiver,omitempty"`
 	// Who is the approver, the requester or the commit's author. It is empty if the action has none of these.
 	Who string `json:"who,omitempty"`
-	// Unverified marks an approval that was not made through the API.
+	// Unverified marks an approval that was not made through the API, so the name in Who is not authenticated.
 	Unverified bool   `json:"unverified,omitempty"`
 	Message    string `json:"message,omitempty"`
 	Revision   string `json:"revision,omitempty"`

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// defaultRetryTimeout outlasts a restart of the API.
+	// defaultRetryTimeout is the default of Options.Patience. It is long enough for the API to restart.
 	defaultRetryTimeout = time.Minute
 	// idleConnections is the number of idle connections to the API that are kept open. It is sized for crawlers
 	// that hold many leases.
@@ -30,8 +30,8 @@ type Options struct {
 	// token can be rotated. Set at most one.
 	Token     string
 	TokenFile string
-	// HTTPClient sends the API requests. The default ignores HTTP_PROXY. Its Timeout, if any, must
-	// exceed one minute, the longest time that a lease request waits.
+	// HTTPClient sends the API requests. The default ignores HTTP_PROXY. If HTTPClient.Timeout is set, it must
+	// exceed one minute, because a lease request may wait that long.
 	HTTPClient *http.Client
 	// Patience limits the total backoff between retries while the API is unavailable. The default is
 	// one minute; a negative value disables retries.
@@ -42,7 +42,7 @@ type Options struct {
 	// Classify maps a response received through Lease.Transport to the result to report, or to ""
 	// for none. It must not read the body. The default is the function Classify.
 	Classify func(*http.Response) Result
-	// Log receives failed renewals and reports. The default discards them.
+	// Log receives the errors from renewing leases and from reporting results. The default discards them.
 	Log *slog.Logger
 	// Jitter returns a number in [0,1) that randomizes retries and renewals.
 	Jitter func() float64

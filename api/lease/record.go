@@ -11,7 +11,7 @@ const (
 	// reportableFor is how long a lease still accepts reports after it has ended, unless it was released. A
 	// client that is rate limited or timing out often reports only after its lease has expired.
 	reportableFor = 10 * time.Minute
-	// maxTargets limits the targets for which one lease may report a ban or rate limit.
+	// maxTargets limits the number of targets for which one lease may report a ban or rate limit.
 	maxTargets = 64
 )
 
@@ -33,8 +33,8 @@ type record struct {
 	granted   instant
 	grantedAt time.Time
 	expires   instant
-	// ended is the reason the lease ended, or nil while it is active. element is the ended lease's entry in
-	// client.ended.
+	// ended is the reason the lease ended, or nil while it is active. Once the lease has ended, the element field
+	// holds its entry in its client's list of ended leases.
 	ended   error
 	element *list.Element
 	// reported lists the targets for which the lease reported a ban or rate limit.
@@ -51,7 +51,8 @@ type record struct {
 type undoState struct {
 	// bound is the session's previous proxy, or nil if the session was new.
 	bound *proxySnapshot
-	// lastGrant is the time of the previous grant for the same target, which the target's budget tracks.
+	// lastGrant is the time of the previous grant for the same target. The target's budget, which limits its rate
+	// of grants, stores that time.
 	lastGrant instant
 }
 

@@ -9,8 +9,8 @@ import (
 
 const (
 	// reclaimWait is how long a request without Request.Wait is queued if gateways hold the capacity that it
-	// needs. The leases that gateways hold are called reservations, and a gateway releases them when it sees a
-	// waiting request.
+	// needs. Such a request would otherwise fail at once. Queuing it helps because a gateway releases its leases,
+	// which are called reservations, when it sees a waiting request.
 	reclaimWait = 1500 * time.Millisecond
 	// Each update to a gateway includes the number of waiting requests per proxy (see Engine.wanted). These limits
 	// bound the cost of counting them. maxWanted limits the proxies in an update. maxWantedTargets limits the
@@ -19,9 +19,9 @@ const (
 	maxWantedTargets = 32
 )
 
-// SyncReservations applies a gateway's renewals, releases and optional session move. It returns the IDs of the
-// reservations that could not be renewed. A release is handled like Expire rather than Release, so the gateway can
-// still report results for the reservation afterwards.
+// SyncReservations renews and releases a gateway's reservations. If sync.Move is set, it also rebinds a session to
+// another proxy for one target. It returns the IDs of the reservations that could not be renewed. A release is
+// handled like Expire rather than Release, so the gateway can still report results for the reservation afterwards.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
@@ -32,7 +32,7 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 		if _, err := e.renew(id, own, 0, now); err != nil {
 			lost = append(lost, id)
 		} else {
-			e.markReservation(e.leases[id]) // restore the mark after a restart, because it is not journaled
+			e.markReservation(e.leases[id]) // record.reservation is not journaled, so a restart may have cleared it
 		}
 	}
 	if sync.Move != nil {

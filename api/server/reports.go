@@ -17,7 +17,7 @@ type reportRequest struct {
 }
 
 // report records the result of using a lease. The path holds either a lease ID or the value of the gateway's
-// Fairlead-Lease header, which also names the target.
+// Fairlead-Lease header, which has the form "<lease ID>@<target>".
 func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	id, target := reservation.SplitHandle(pathParam(r, "id"))
 	report, err := readReport(r, target)
@@ -57,8 +57,8 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 }
 
 // recordReport adds a report that the lease engine accepted to the access log and to the traffic statistics of
-// l.Target. It leaves the statistics alone if the report comes from a gateway that already includes the request in
-// the traffic it uploads. It also requests a probe if the proxy was unreachable.
+// l.Target. It also requests a probe if the proxy was unreachable. A gateway that uploads its own statistics sets
+// traffic.HeaderCounted. Its reports are left out of the statistics, so that no request is counted twice.
 func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
 	now, counted := s.Clock.Now(), traffic.Result(result)
 	if result == lease.ResultUnreachable {

@@ -30,7 +30,7 @@ func acquireRequest(body acquireBody, key string) request {
 // idempotency key, which makes the retries safe.
 func (c *crawler) retryWithKey(ctx context.Context, q request) reply {
 	r := c.retry(ctx, q)
-	for r.refused("key_in_use") && sleep(ctx, 100*time.Millisecond) == nil { // an earlier attempt is still waiting
+	for r.refused("key_in_use") && sleep(ctx, 100*time.Millisecond) == nil { // an earlier attempt still waits for a proxy
 		sent := r.sent
 		r = c.retry(ctx, q)
 		r.sent, r.earlierInDoubt = sent, true
@@ -67,8 +67,8 @@ func (c *crawler) newRequest() (body acquireBody, key string) {
 	return body, key
 }
 
-// ttl returns a random TTL in seconds: either short enough to expire during the run, or long enough to survive
-// a failover.
+// ttl returns a random TTL in seconds: either short enough to expire during the benchmark, or long enough to
+// survive a failover between API replicas.
 func (c *crawler) ttl() int {
 	if c.dice.Chance(25) {
 		return 2 + c.dice.Below(5)

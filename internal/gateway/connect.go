@@ -26,8 +26,8 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		if err := p.checkInterception(ctx); err != nil {
 			return p.refuse(err, nil)
 		}
-		// Upstream connections are shared only if their CONNECT headers are equal. Drop User-Agent, so that
-		// different clients can share them.
+		// Upstream connections are shared only if their CONNECT headers are equal. Leave out User-Agent as well as
+		// Host, so that clients with different user agents can share a connection.
 		t.header = string(appendFields(nil, &p.request, "Host", "User-Agent"))
 		p.intercept(ctx, t, []byte(established+"\r\n"))
 		return false
@@ -74,8 +74,9 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 }
 
 // relay sends the client the given reply, and then copies bytes in both directions until the tunnel ends. It takes
-// ownership of s and conn. If evictable is true, the broker may take the slot away for another request while the
-// tunnel is idle. The tunnel is then either closed or left open without a slot (see slots.Hold).
+// ownership of s and conn. If evictable is true and the tunnel is idle, the broker, which assigns slots to
+// requests, may take the slot away for another request. The tunnel is then either closed or left open without a
+// slot (see slots.Hold).
 func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
 	p := f.peer
 	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}

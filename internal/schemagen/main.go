@@ -1,4 +1,4 @@
-// Command schemagen derives the JSON Schema of definition files from the Addon CRD.
+// Command schemagen reads the Addon CRD and writes the JSON Schema of the files that define add-ons in git.
 //
 //	schemagen CRD SCHEMA
 package main
@@ -36,7 +36,8 @@ type schema struct {
 	Additional  json.RawMessage    `json:"additionalProperties,omitempty"`
 }
 
-// types is a list of JSON types. A CRD has a single one.
+// types lists the JSON types that a field accepts. A CRD names one type per field. The function adapt adds "null"
+// for optional fields.
 type types []string
 
 func (t *types) UnmarshalJSON(text []byte) error {
@@ -63,7 +64,7 @@ func run(args []string) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", args[0], err)
 	}
-	return os.WriteFile(args[1], text, 0o644) // #nosec G306 G703 -- a source file
+	return os.WriteFile(args[1], text, 0o644) // #nosec G306 G703 -- a generated source file, which is not secret
 }
 
 func generate(text []byte) ([]byte, error) {
@@ -103,8 +104,9 @@ func definition(s *schema) *schema {
 	return s
 }
 
-// adapt rejects unknown fields, accepts null for optional ones, and lets a git source default to
-// the definition's own repository.
+// adapt changes s and its nested schemas to reject unknown fields and to accept null for optional ones. It also
+// makes repo optional in a git source, where it defaults to the definition's own repository. A git source is
+// recognized by having a repo field but no chart field.
 func adapt(s *schema) {
 	if s.Items != nil {
 		adapt(s.Items)

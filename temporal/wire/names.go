@@ -3,8 +3,8 @@
 // histories.
 //
 // Three terms recur. A claim is the snapshot of an object that a workflow reads at the start of a reconcile. To
-// publish is to write the object's status. A plan version is the version of the workflow logic that a run
-// follows and replays with.
+// publish is to write the object's status. A plan version is the version of the workflow logic that a workflow run
+// uses, both when it executes and when its history is replayed.
 package wire
 
 import "go.temporal.io/sdk/temporal"
@@ -41,7 +41,7 @@ const (
 	SignalLease    = "lease"
 )
 
-// UpdateReplace requests a new instance from a Proxy workflow.
+// UpdateReplace names the Temporal Update that requests a new instance from a Proxy workflow.
 const UpdateReplace = "replace"
 
 // Activities, as the Temporal UI lists them.

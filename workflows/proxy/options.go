@@ -20,8 +20,8 @@ func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	})
 }
 
-// withReplaceOptions configures the activity that sets the replace annotation. Its timeouts are short because
-// the caller of UpdateReplace is waiting for it.
+// withReplaceOptions configures the activity that requests a new instance by setting the Proxy's replace
+// annotation. Its timeouts are short because the client that sent wire.UpdateReplace is waiting for the result.
 func withReplaceOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
@@ -31,7 +31,7 @@ func withReplaceOptions(ctx workflow.Context) workflow.Context {
 	})
 }
 
-// withDrainOptions configures the wait for the last lease.
+// withDrainOptions configures the activity that waits until the proxy's last active lease has ended.
 func withDrainOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
@@ -78,7 +78,7 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		o.ScheduleToCloseTimeout = quietWindow
 		o.RetryPolicy = quietRetry()
 	}
-	if s.Kind == Disown { // Best effort, but long enough for a worker to restart.
+	if s.Kind == Disown { // Disown is best effort, so it waits only long enough for a worker to restart.
 		o.ScheduleToStartTimeout = 45 * time.Second
 		o.ScheduleToCloseTimeout = 75 * time.Second
 	} else if s.Quiet {

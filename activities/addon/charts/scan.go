@@ -37,8 +37,9 @@ type mark struct {
 	value byte
 }
 
-// scanner finds the marks of a YAML document in one pass and constant memory. It does not validate:
-// a full parser reads the selected sections afterwards.
+// scanner finds the marks of a YAML document in one pass and constant memory. The marks serve to split a chart
+// repository's index into sections. The scanner does not validate the YAML, because a full parser later reads the
+// sections that are needed.
 type scanner struct {
 	input
 
@@ -89,7 +90,7 @@ func (s *scanner) skipBlank() {
 	}
 }
 
-// token reads one token and reports whether it set m.
+// token reads one token and reports whether it is a mark. If so, the mark is stored in m.
 func (s *scanner) token(m *mark) (bool, error) {
 	if m.column == 0 && s.isDocumentMarker() {
 		m.kind = documentStart

@@ -19,7 +19,7 @@ import (
 )
 
 // Succeeded applies the hook-succeeded delete policy to the given hooks, in reverse order. Call it only after all
-// hooks of the event have run, because a later hook may need the object of an earlier one.
+// hooks of an event, such as pre-install, have run, because a later hook may need the object of an earlier one.
 func (r *Runner) Succeeded(ctx context.Context, ran []Ran) error {
 	var failures []error
 	for _, h := range slices.Backward(ran) {
@@ -38,9 +38,9 @@ func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 	return errors.Join(failures...)
 }
 
-// finish deletes the object that this run of the hook created, if the hook has the given delete policy. Otherwise
-// it restores the Job's original ttlSecondsAfterFinished, if that was raised to minJobTTL when the Job was
-// created. A CRD is never deleted.
+// finish deletes the object that this run of the hook created, if the hook has the given delete policy. A CRD is
+// never deleted. If the object is retained, finish restores its original ttlSecondsAfterFinished. A short TTL is
+// raised to minJobTTL when a hook Job is created, so that the Job still exists when its result is read.
 func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy) error {
 	o, err := h.object()
 	if err != nil {
@@ -58,7 +58,7 @@ func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy
 
 func (r *Runner) restoreTTL(ctx context.Context, live *unstructured.Unstructured) error {
 	ttl, err := strconv.ParseInt(live.GetAnnotations()[addons.AnnotationHookTTL], 10, 64)
-	if err != nil { // the TTL was not extended
+	if err != nil { // no original TTL is recorded, so the TTL was never raised
 		return nil
 	}
 	patch, err := json.Marshal(map[string]any{
@@ -75,7 +75,7 @@ func (r *Runner) restoreTTL(ctx context.Context, live *unstructured.Unstructured
 	return nil
 }
 
-// remove deletes live and waits for the deletion.
+// remove deletes a hook's object and waits until it is gone.
 func (r *Runner) remove(ctx context.Context, live *unstructured.Unstructured) error {
 	id, uid := manifest.IDOf(live), live.GetUID()
 	err := r.Client.Delete(ctx, live, client.Preconditions{UID: &uid}, client.PropagationPolicy(metav1.DeletePropagationBackground))

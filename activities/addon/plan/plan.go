@@ -18,7 +18,8 @@ import (
 // Action is the operation that a plan performs on an object.
 type Action string
 
-// The actions. Keep retains an inventory object that is no longer rendered; Item.Note gives the reason.
+// The actions. Keep retains an object that an earlier sync applied and that is no longer rendered; Item.Note gives
+// the reason.
 const (
 	Create  = Action(addons.ActionCreate)
 	Update  = Action(addons.ActionUpdate)
@@ -31,7 +32,8 @@ const (
 
 // Plan lists the actions of a sync, for storage and review. It contains no secrets.
 type Plan struct {
-	// Hash covers all items and hooks, and Request.After. An approval is bound to it.
+	// Hash covers all items and hooks, and the identity of the last sync (Request.After). An approval is valid
+	// only for the plan with this hash.
 	Hash   string `json:"hash"`
 	Items  []Item `json:"items"`
 	Hooks  []Hook `json:"hooks,omitempty"`
@@ -48,7 +50,7 @@ type Item struct {
 	ResourceVersion string    `json:"resourceVersion,omitempty"`
 	// Hash changes only when the planned change to the object does.
 	Hash string `json:"hash"`
-	// Diff is a unified diff, masked and truncated to MaxDiff.
+	// Diff is a unified diff with secret values masked. It is truncated to MaxDiff bytes.
 	Diff string `json:"diff,omitempty"`
 	// Immutable names the fields that only a replacement can change.
 	Immutable []string `json:"immutable,omitempty"`
@@ -98,8 +100,8 @@ type Item struct {
 	Failed string `json:"failed,omitempty"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
-	// Drops lists the fields that are removed although other managers own them, in the FieldsV1 format of
-	// managedFields.
+	// Drops lists fields that are no longer rendered but that another field manager also owns. Server-side apply
+	// would leave them in place, so the sync removes them explicitly. The format is the FieldsV1 of managedFields.
 	Drops string `json:"drops,omitempty"`
 }
 
@@ -135,7 +137,7 @@ type Counts struct {
 // objects that are written only because they are Unmarked.
 func (c Counts) Changes() int { return c.Create + c.Update + c.Replace + c.Prune }
 
-// Owned is an object of the add-on's inventory.
+// Owned is an entry in the add-on's inventory, which is the list of objects that the add-on manages.
 type Owned struct {
 	ID  manifest.ID `json:"id"`
 	UID types.UID   `json:"uid"`
@@ -152,14 +154,15 @@ type Owned struct {
 // Request is the input for a plan.
 type Request struct {
 	Addon string
-	// Set is the render, with a namespace and the add-on's label on each object. For Plan, its hooks are those
-	// that the sync would run.
+	// Set is the render, with a namespace and the add-on's label on each object. When it is passed to
+	// Planner.Plan, it must contain only the hooks that the sync would run.
 	Set manifest.Set
 	// Chart is true if Set was rendered from a Helm chart.
 	Chart bool
-	// Applied is true if the last completed sync applied this content, so differences are drift.
+	// Applied is true if the last completed sync applied the same content as Set. Any difference from the cluster
+	// is then drift.
 	Applied bool
-	// Before is the render of the last completed sync, if any. Only Plan needs it.
+	// Before is the render of the last completed sync, if any. Only Planner.Plan needs it.
 	Before manifest.Set
 	// Previous is the inventory of the last sync.
 	Previous []Owned
@@ -183,7 +186,7 @@ type Request struct {
 	Secrets [][]byte
 }
 
-// Planner compares sets with a cluster.
+// Planner compares rendered objects with a cluster.
 type Planner struct {
 	// Client impersonates the add-on service account.
 	Client dynamic.Interface
@@ -192,8 +195,8 @@ type Planner struct {
 	Hash func([]byte) string
 }
 
-// Plan compares r with the live cluster. If some objects cannot be planned, it returns an Errors and no plan,
-// because a partial plan must not be approved. Skipped objects are the exception; see Item.Failed.
+// Plan compares r with the live cluster. If some objects cannot be planned, it returns no plan and an error of
+// type Errors, because a partial plan must not be approved. Skipped objects are the exception; see Item.Failed.
 func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 	s, err := p.loadSession(ctx, r)
 	if err != nil {

@@ -29,7 +29,8 @@ type Question struct {
 type Answer struct {
 	Question
 
-	// Digest is the Request.Hash of the object without volatile metadata, or "" if not found.
+	// Digest is a hash of the object, computed with Request.Hash, or "" if the object was not found. It excludes
+	// metadata that changes on every write, such as resourceVersion.
 	Digest string
 }
 

@@ -12,7 +12,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// quotaDenial identifies the 403 of a ResourceQuota, which has no reason code.
+// quotaDenial appears in the message of a 403 caused by an exceeded ResourceQuota. No reason code distinguishes
+// that error from other 403s.
 const quotaDenial = "exceeded quota"
 
 // transientDenial matches the 403s that clear by themselves: a new namespace has

@@ -66,7 +66,7 @@ func (s *session) upload(pool libvirt.StoragePool, name string, content io.Reade
 	if err := s.steps(func() error { return s.StorageVolUpload(volume, content, 0, size, 0) }); err != nil {
 		return fmt.Errorf("upload %s: %w", name, err)
 	}
-	// libvirt reports a short upload as a success.
+	// libvirt reports success even if only part of the content arrived, so check the file's size.
 	_, _, written, err := s.StorageVolGetInfoFlags(volume, uint32(libvirt.StorageVolGetPhysical))
 	if err == nil && written < size {
 		return fmt.Errorf("upload %s: only %d of %d bytes arrived", name, written, size)

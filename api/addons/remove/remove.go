@@ -114,8 +114,8 @@ func (r *removal) attempt(ctx context.Context) error {
 		return err
 	}
 	// The precondition limits the deletion to the resourceVersion that has the intended annotation. Another writer
-	// therefore cannot change whether this deletion uninstalls. Also, a Delete request that is delayed in transit
-	// fails if unmark has removed the annotation by the time the request arrives.
+	// therefore cannot change whether this deletion uninstalls. The precondition also covers a Delete request that
+	// times out but reaches the server later. If r.unmark has removed the annotation by then, the request fails.
 	version := r.addon.ResourceVersion
 	return r.client.Delete(ctx, &r.addon, client.Preconditions{UID: &r.uid, ResourceVersion: &version})
 }

@@ -14,7 +14,7 @@ import (
 // LabelGitSync on an Addon names the GitSync that manages it.
 const LabelGitSync = "rendimiento.ai/gitsync"
 
-// Annotations that describe the commit in an Addon's AnnotationSource.
+// Annotations on an Addon that describe the commit it was last updated from. AnnotationSource names that commit.
 const (
 	AnnotationCommitAuthor  = "rendimiento.ai/commit-author"
 	AnnotationCommitSubject = "rendimiento.ai/commit-subject"
@@ -50,8 +50,8 @@ func (g *GitSync) PollInterval() time.Duration {
 }
 
 // ProblemOf returns the error that may prevent the named Addon from matching git, or "". If the sync did not
-// complete, its error is returned for every Addon. The error of a skipped file or a pending removal is returned
-// only for the Addons that it affects.
+// complete, its error is returned for every Addon. Two other problems are returned only for the Addons that they
+// affect: an invalid definition file, and a removal that awaits approval.
 func (s *GitSyncStatus) ProblemOf(addon string) string {
 	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
 	if ready == nil {

@@ -16,8 +16,8 @@ import (
 type Credentials struct {
 	Username string
 	Password string
-	// Version is the resourceVersion of the source Secret. It is excluded from JSON so that it never affects an
-	// instance's spec hash.
+	// Version is the resourceVersion of the source Secret. It is excluded from JSON, from which an instance's spec
+	// hash is computed. Otherwise any write to the Secret would change the hash and replace the instance.
 	Version string `json:"-"`
 }
 

@@ -122,9 +122,9 @@ type Replacement struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('0s') && duration(self) <= duration('24h')",message="replacement.drainTimeout must be between 0s and 24h and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	DrainTimeout *metav1.Duration `json:"drainTimeout,omitempty"`
-	// unhealthyAfter replaces an instance that has not responded to probes (reason
-	// Dead) for this long, such as 10m. If unset or 0s, an unhealthy instance is not
-	// replaced. Replacement stops if new instances never pass a probe.
+	// unhealthyAfter is how long an instance may fail to respond to probes (reason Dead) before it is replaced,
+	// such as 10m. With 0s, an unhealthy instance is not replaced. Defaults to 10m for the members of a pool, and
+	// otherwise to 0s. Replacement stops if new instances never pass a probe.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('0s')",message="replacement.unhealthyAfter must be at least 0s and use the units h, m, s or ms (days are not supported: write 7d as 168h)"

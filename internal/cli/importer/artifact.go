@@ -25,7 +25,8 @@ type artifactCopy struct {
 	Strategy string   `json:"strategy"`
 }
 
-// artifact resolves an ExternalArtifact that an ArtifactGenerator extracts from one GitRepository.
+// artifact returns the git repository and folder that a folder of a Flux ExternalArtifact is copied from. An
+// ArtifactGenerator must create the artifact as a plain copy from one GitRepository. Otherwise the app is refused.
 func (im *importer) artifact(a *app, artifact ref, folder string) (repository, bool) {
 	for _, o := range im.generators(a, artifact.namespace) {
 		var spec generatorSpec
@@ -51,8 +52,8 @@ func (im *importer) artifact(a *app, artifact ref, folder string) (repository, b
 }
 
 // generators returns the ArtifactGenerators of a namespace, in order of preference. Those in the cluster come
-// first, then those deployed by the root of app a or by any app below that root. Those in the scanned files come
-// last, starting with the one nearest to the root app's file.
+// first. Next come those deployed by the root app, which is the topmost ancestor of `a`, or by any of its
+// descendants. Those in the scanned files come last, starting with the one nearest to the root app's file.
 func (im *importer) generators(a *app, namespace string) []object {
 	var all []object
 	if im.live != nil {
@@ -73,7 +74,7 @@ func (im *importer) generators(a *app, namespace string) []object {
 func commonOrigin(copies []artifactCopy) (origin string) {
 	for _, c := range copies {
 		from, to := strings.TrimSuffix(strings.TrimSuffix(c.From, "**"), "/"), strings.TrimPrefix(c.To, "@artifact")
-		if from == c.From && strings.HasSuffix(to, "/") { // a file or folder is copied under its name
+		if from == c.From && strings.HasSuffix(to, "/") { // the file or folder itself is copied, and keeps its name
 			to += path.Base(from)
 		}
 		top, aligned := strings.CutSuffix(from, strings.TrimSuffix(to, "/"))

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/cluster"
 )
 
-// liveKinds are read from the cluster, in whichever version it prefers.
+// liveKinds are the kinds that an import reads from the cluster, each in the cluster's preferred API version.
 var liveKinds = []schema.GroupKind{
 	{Group: groupArgo, Kind: kindApplicationSet}, {Group: groupArgo, Kind: kindApplication},
 	{Group: groupKustomize, Kind: kindKustomization}, {Group: groupHelm, Kind: kindHelmRelease},
@@ -34,8 +34,9 @@ type live struct {
 	repositories []object
 }
 
-// discoverCluster finds and converts the apps in the cluster. It returns the root apps. An app that is deployed by
-// another app becomes a child of that app instead.
+// discoverCluster finds the apps in the cluster, such as Argo CD Applications and Flux Kustomizations, and
+// converts them to add-ons. An app that is deployed by another app becomes a child of that app. Only the apps
+// without a parent are returned.
 func (im *importer) discoverCluster(ctx context.Context) ([]*app, error) {
 	apps, err := im.live.read(ctx)
 	if err != nil {
@@ -111,7 +112,7 @@ func (l *live) list(ctx context.Context, kind schema.GroupKind, options ...clien
 	return all, nil
 }
 
-// readVariables reads the sources of a Kustomization's variables.
+// readVariables adds to l.objects the ConfigMaps and Secrets that hold a Flux Kustomization's variables.
 func (l *live) readVariables(ctx context.Context, a *app) error {
 	var spec kustomizationSpec
 	(&app{}).decode(a.object, &spec)
@@ -151,7 +152,7 @@ func inventory(o object) (contents []object) {
 		add(r.Namespace, r.Name, r.Group, r.Kind)
 	}
 	for _, entry := range status.Inventory.Entries {
-		if id := strings.Split(entry.ID, "_"); len(id) >= 4 { // the name may contain underscores
+		if id := strings.Split(entry.ID, "_"); len(id) >= 4 { // namespace_name_group_kind; the name may contain "_"
 			add(id[0], strings.Join(id[1:len(id)-2], "_"), id[len(id)-2], id[len(id)-1])
 		}
 	}
@@ -183,9 +184,10 @@ func deploys(parent, child *app) bool {
 // hideSecretVariables keeps secret values out of the add-on definitions that the import writes for an app.
 //
 // When Flux deployed the app, it may have replaced ${NAME} in the app's manifest with a value from the parent's
-// Secrets. For a HelmRelease, restoreVariables puts ${NAME} back. The add-on for any other kind of app does not get
-// the parent's variables, so each secret value in the fields below is replaced with the marker `unresolved`. If the
-// marker ends up in a definition, app.format refuses the app.
+// Secrets. For a HelmRelease, restoreVariables puts ${NAME} back. The add-on for any other kind of app does not
+// get the parent's variables, and so could not resolve ${NAME}. For such an app, each secret value in the fields
+// below is replaced with the marker `unresolved`. If the marker ends up in a definition, app.format refuses the
+// app.
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return

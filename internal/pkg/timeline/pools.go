@@ -20,8 +20,8 @@ func ScaledBy(p *crawl.ProxyPool, replicas int32, who string) string {
 	return fmt.Sprintf("%d %d %s", p.Generation+1, replicas, who)
 }
 
-// poolChanges returns the entry for a pool that was scaled or had its list replaced. It ignores autoscaling and
-// downloads of list.url, because no user requested them.
+// poolChanges returns the timeline entry for a pool that was scaled or had its proxy list replaced. It ignores
+// autoscaling and downloads of list.url, because no user requested them.
 func poolChanges(old, p *crawl.ProxyPool, now time.Time) []api.Activity {
 	e := api.Activity{Time: now, Kind: "ProxyPool", Namespace: p.Namespace, Name: p.Name, Who: directUser}
 	var who string
@@ -44,7 +44,8 @@ func poolChanges(old, p *crawl.ProxyPool, now time.Time) []api.Activity {
 	return []api.Activity{e}
 }
 
-// listRevision returns the applied revision of a list that is read from a Secret, or "".
+// listRevision returns the revision of the proxy list that the pool last applied. It returns "" if the pool does
+// not read its list from a Secret, or has not applied one yet.
 func listRevision(p *crawl.ProxyPool) string {
 	if p.ListSecretName() == "" || p.Status.List == nil {
 		return ""
