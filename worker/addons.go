@@ -47,16 +47,17 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
 	register(waits, wire.ActivityAddonTidy, acts.TidyHooks)
 	register(waits, wire.ActivityAddonRemove, acts.RemoveObjects)
-	// Heal corrects drift, and must work while a source is unreachable. It runs on this queue, because previews
-	// that hang on such a source can fill every slot of the main queue.
+	// Heal corrects drift, and must work while an add-on's git or chart repository is unreachable. It runs on this
+	// queue, because previews that hang on such a repository can fill every slot of the main queue.
 	register(waits, wire.ActivityAddonHeal, acts.Heal)
 	return map[string]sdkworker.Worker{wire.QueueAddons: w, waiting: waits}
 }
 
-// addonWorkerOptions returns worker options under which every heartbeat is sent. An activity learns of its
-// cancellation only from a heartbeat response, and by default the SDK holds heartbeats back for 80% of the
-// heartbeat timeout. Sending all of them costs little. An idle add-on sends none, and a busy one runs one
-// heartbeating activity at a time, or two if it heals during a preview.
+// addonWorkerOptions returns worker options under which every heartbeat is sent: the SDK's throttle is lowered to
+// addon.PulseEvery, the interval at which the activities heartbeat. An activity learns of its cancellation only
+// from a heartbeat response, and by default the SDK holds heartbeats back for 80% of the heartbeat timeout.
+// Sending all of them costs little. An idle add-on sends none, and a busy add-on runs one heartbeating activity at
+// a time, or two if it corrects drift during a preview.
 func addonWorkerOptions(o Options, name string) sdkworker.Options {
 	options := workerOptions(o, name)
 	options.MaxHeartbeatThrottleInterval = addon.PulseEvery

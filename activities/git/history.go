@@ -18,7 +18,7 @@ const historyDepth = 200
 
 // History is the recent ancestry of a commit. It is not safe for concurrent use.
 type History struct {
-	files   *tree // the cache retains the fetched git objects until Go garbage-collects this tree
+	files   *tree // this reference keeps the cached clone, which holds the commits, from being evicted
 	tip     *object.Commit
 	commits map[plumbing.Hash]*object.Commit
 }
@@ -30,8 +30,8 @@ type Revision struct {
 	// Deleted is true if the commit removed the file. Otherwise Content is the new content.
 	Deleted bool
 	Content []byte
-	// Truncated is true if this commit's parents were not fetched. The file may then have been changed by an
-	// earlier commit, and not by this one.
+	// Truncated is true if this commit's parents were not fetched. The commit is then listed because it is the
+	// oldest one known, and the real change to the file may be older.
 	Truncated bool
 }
 
@@ -47,7 +47,7 @@ type Removal struct {
 	// newest first. Each of them lacks the file and has a parent that contains it.
 	Commits []Revision
 
-	files  *tree // the cache retains the fetched git objects until Go garbage-collects this tree
+	files  *tree // this reference keeps the cached clone, which holds the commits, from being evicted
 	before []*object.Commit
 }
 
@@ -85,7 +85,8 @@ func (r *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, e
 	return false, nil
 }
 
-// IsParent reports whether parent is a direct parent of commit. It needs no history fetch.
+// IsParent reports whether the first commit is a direct parent of the second. It fetches only the second commit,
+// without its ancestors.
 func (r *Repo) IsParent(ctx context.Context, parent, commit string) (bool, error) {
 	h, err := r.history(ctx, commit, 0)
 	return err == nil && slices.Contains(h.tip.ParentHashes, plumbing.NewHash(parent)), err
@@ -143,9 +144,9 @@ func (h *History) Reaches(commit, ancestor string) bool {
 	return false
 }
 
-// Log returns up to limit commits that changed a file, newest first. Like git log, it follows the side of a
-// merge that the content came from. If the file is older than the history, the oldest commit in the history
-// counts as adding it.
+// Log returns up to `limit` commits that changed a file, newest first. At a merge, it follows the parent that the
+// file's content came from, as git log does. If the file is older than every commit in h, the oldest commit counts
+// as adding it.
 func (h *History) Log(file string, limit int) ([]Revision, error) {
 	defer runtime.KeepAlive(h.files)
 	var log []Revision
@@ -225,9 +226,9 @@ func (h *History) partitionParents(c *object.Commit, file string) (with []*objec
 	return with, without, nil
 }
 
-// parentToFollow picks the parent of c at which Log continues. The parameter blob is the file's hash in c. A
-// parent in which the file has the same hash is preferred; otherwise the first parent is used. The result same is
-// true if c did not change the file.
+// parentToFollow picks the parent of c at which Log continues. `blob` is the file's hash in c. A parent in which
+// the file has that hash is preferred; otherwise the first parent is used. `same` is true if c did not change the
+// file.
 func (h *History) parentToFollow(c *object.Commit, file string, blob plumbing.Hash) (parent *object.Commit, same bool, err error) {
 	for _, id := range c.ParentHashes {
 		candidate := h.commits[id]

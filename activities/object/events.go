@@ -36,7 +36,8 @@ const (
 	eventLoginNotSaved = "LoginNotSaved"
 )
 
-// eventStates are the states that cause an Event when they begin, and when their cause changes.
+// eventStates lists the states of a Proxy that are reported with an Event. The Event is sent when the Proxy enters
+// the state, and again if the cause of the state changes.
 var eventStates = []struct {
 	kind, reason, description string
 	in                        func(phase crawl.Phase, reason string) bool
@@ -80,11 +81,12 @@ func statusEvents(old, now *crawl.ProxyStatus) []events.Event {
 }
 
 // sameCause reports whether the Provisioned conditions of two statuses have the same cause. It does not compare
-// their messages, whose text can change with a release or contain per-request details.
+// their messages, whose text can differ between Fairlead versions or contain per-request details.
 //
 // If the workflow composed the message, MessageHash identifies the cause. If the message is an error that the
-// workflow passed on verbatim, there is no hash. The cause is then the same if the reason, the Proxy's inputs,
-// and the instance's provider and place (its zone or host) are all unchanged.
+// workflow passed on verbatim, there is no hash. The cause is then the same if all of these are unchanged: the
+// reason, ObservedInputs (a hash of the Proxy's generation, annotations and Secret versions), and the instance's
+// provider and place (its zone or host).
 func sameCause(old, now *crawl.ProxyStatus) bool {
 	if old.MessageHash != "" || now.MessageHash != "" {
 		return old.MessageHash == now.MessageHash
@@ -132,8 +134,8 @@ func provisioned(s *crawl.ProxyStatus) metav1.Condition {
 	return metav1.Condition{}
 }
 
-// warnings are the reasons of the Healthy condition that cause a Warning Event even if the condition's status
-// is unchanged.
+// warnings lists reasons of the Healthy condition. A change to one of these reasons causes a Warning Event, even
+// if the condition's status is unchanged.
 var warnings = []string{wire.ReasonLeaksClient, crawl.ReasonInvalidHealthCheck}
 
 // healthEvents returns the Event, if any, for a change of the Healthy condition.

@@ -36,7 +36,8 @@ type response struct {
 	fromProxy bool
 	// tunneled is true if the proxy accepted CONNECT.
 	tunneled bool
-	// throttled is true for a 429 outside a tunnel, which the proxy may have sent.
+	// throttled is true for a 429 that the proxy may have sent. That excludes a 429 inside a tunnel, which always
+	// comes from the target.
 	throttled bool
 }
 
@@ -48,7 +49,8 @@ type refusal struct {
 
 func (*refusal) Error() string { return "the proxy refused CONNECT" }
 
-// fetch gets u through the proxy of t, and determines who answered.
+// fetch requests the URL u through t.Proxy, and determines whether the response came from that proxy or from the
+// target, which is the server at u.
 func fetch(ctx context.Context, t Target, u string) response {
 	ctx, cancel := context.WithTimeout(ctx, t.Check.Timeout)
 	defer cancel()
@@ -65,7 +67,7 @@ func fetch(ctx context.Context, t Target, u string) response {
 		resp = getThrough(ctx, t, parsed.String())
 		resp.url = u
 	}
-	// Treat every 429 as throttling, because finding out who sent it would take another request.
+	// Treat every 429 as throttling by the proxy, because finding out who sent it would take another request.
 	resp.throttled = resp.status == http.StatusTooManyRequests
 	resp.fromProxy = resp.err == nil && !resp.throttled && generatedByProxy(ctx, t, parsed, resp)
 	return resp

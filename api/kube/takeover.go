@@ -25,8 +25,8 @@ const (
 type Takeover struct {
 	// ClusterID is the other cluster's ID, with which the instances are labeled.
 	ClusterID string `json:"clusterID"`
-	// By is the Identity of the cluster that took over. Any other cluster ignores the annotation, so a copy of it
-	// has no effect there.
+	// By is the Identity (the UID of the kube-system namespace) of the cluster that took over. A cluster with a
+	// different Identity ignores the annotation, so copying the annotation to another cluster has no effect.
 	By string `json:"by"`
 	// Finished is when the restore finished, or zero while it is in progress.
 	Finished time.Time `json:"finished,omitzero"`

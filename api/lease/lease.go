@@ -2,17 +2,17 @@
 // and tracks sessions, cooldowns, quotas and budgets. State is held in memory and journaled before it is
 // acknowledged. The caller supplies the proxies; the package depends on neither HTTP nor Kubernetes.
 //
-// One mutex guards all state. An operation locks it, changes memory, stages journal changes in the open commit
-// group, unlocks, and waits until that group is durable (commit.go). If a commit fails, memory is ahead of the
-// journal, so the engine stops and a new one must be opened. Deadlines use engine time, which advances only
-// while an engine serves (clock.go).
+// One mutex guards all state. An operation locks it, changes memory, adds its journal changes to the next group
+// commit, unlocks, and waits until that commit is durable (commit.go). If a commit fails, memory is ahead of the
+// journal, so the engine stops and a new one must be opened. Deadlines use engine time, a clock that stands still
+// while no engine is serving requests (clock.go).
 //
 // The package uses these terms:
 //   - A target is a host that clients crawl.
 //   - A slot is a proxy's capacity for one lease.
 //   - A batch is a request for several leases.
-//   - A strike is one of the consecutive bans of a proxy by a target.
-//   - A trial is the first lease after a ban's cooldown. Its report decides whether the ban is over.
+//   - A strike is a ban of a proxy by a target. Only consecutive bans are counted.
+//   - A trial is the first lease after a ban's cooldown. The client's report on it decides whether the ban is over.
 //   - A gateway is Fairlead's forward proxy. The leases that it holds are called reservations.
 package lease
 
@@ -51,7 +51,8 @@ type Candidate struct {
 	Bans          BanLimit
 	// Managed proxies are run by Fairlead.
 	Managed bool
-	// Rotating proxies use a different exit address for each connection, so reports cause no cooldown.
+	// Rotating proxies use a different exit address for each connection. A reported ban or rate limit concerns
+	// only one of those addresses, so it causes no cooldown.
 	Rotating bool
 	// Placeholders names the attributes that are filled into the proxy's credentials, such as a country. For these
 	// attributes, the proxy matches whatever value a request asks for.
@@ -91,7 +92,8 @@ type Request struct {
 	// Priority orders waiting requests, highest first. It ranges from 0 to MaxPriority. A request gains one
 	// level for every 10 seconds that it waits.
 	Priority int
-	// Key, if set, makes the request idempotent. Fingerprint detects reuse of the key for a different request.
+	// Key, if set, makes the request idempotent. Fingerprint identifies the request's content, so that the engine
+	// can detect reuse of the key for a different request.
 	Key, Fingerprint string
 	// Strategy orders the matching proxies.
 	Strategy Strategy
@@ -100,8 +102,8 @@ type Request struct {
 	// Reservation marks a lease for a gateway. The gateway reuses the lease for any target, and releases it
 	// when other requests are waiting for the proxy.
 	Reservation bool
-	// From, if set, is the Key of the proxy to try first. The other proxies are then tried in name order,
-	// wrapping around.
+	// From, if set, is the Candidate.Key of the proxy to try first. The other proxies are then tried in name
+	// order, wrapping around.
 	From string
 	// Only, if set, is the UID of the one proxy to consider.
 	Only string
@@ -210,8 +212,8 @@ type Report struct {
 type Cooldown struct {
 	// Target is a host, AllTargets, or empty for leases without a target.
 	Target string
-	// Result is the cause. A ResultBanned cooldown is followed by a trial lease. A cooldown that Engine.Rest
-	// started has ResultRateLimited.
+	// Result is the cause. A ResultBanned cooldown is followed by a trial lease. A cooldown that was started
+	// directly with Engine.Rest, without a report, has ResultRateLimited.
 	Result Result
 	// Until is the end of the cooldown; for a ban, the earliest time of the next trial.
 	Until time.Time

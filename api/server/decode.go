@@ -86,8 +86,8 @@ func bodyTooLarge(err *http.MaxBytesError) *httpError {
 
 const mediaType = "application/json"
 
-// contentTypeOf returns the content type of r. If r has a bearer token, the types that curl, fetch and similar
-// clients send by default count as JSON. Without a token they do not, to prevent cross-site request forgery: a
+// contentTypeOf returns the content type of r. If r has a bearer token, the types that curl, JavaScript's fetch
+// and similar clients send by default count as JSON. Requiring the token prevents cross-site request forgery: a
 // web page can make a browser send those types to another origin, but cannot add an Authorization header.
 func contentTypeOf(r *http.Request) string {
 	contentType := r.Header.Get("Content-Type")

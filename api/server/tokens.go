@@ -64,9 +64,8 @@ type entry struct {
 	hash [sha256.Size]byte
 }
 
-// OpenTokens reads the tokens file at path. It returns nil, which disables authentication, if path
-// is empty or the file lists no tokens. A missing file is an error, so that a typo cannot open the
-// API.
+// OpenTokens reads the tokens file at path. If path is empty or the file lists no tokens, it returns nil, which
+// disables authentication. A missing file is an error, so that a mistyped path cannot leave the API unprotected.
 func OpenTokens(path string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
 	return OpenTokensWithDiscovery(path, "", log, c)
 }
@@ -113,8 +112,9 @@ func WithSessions(t *Tokens, sessions Sessions) *Tokens {
 	return t
 }
 
-// find returns the caller that token identifies. It compares the hashes of API tokens in constant time, and
-// tries console sessions if none matches. An entry in the file overrides the discovery token.
+// find returns the caller that the token identifies. It compares the hashes of API tokens in constant time, and
+// tries console sessions if none matches. If the token equals the discovery token and is also listed in the file,
+// the file's entry is used.
 func (t *Tokens) find(token string) (caller, bool) {
 	hash := sha256.Sum256([]byte(token))
 	var found *entry

@@ -80,13 +80,14 @@ type objectScript struct {
 	ending                      ending
 }
 
-// script describes one lifecycle: a sequence of objects that have the same name.
+// script describes one lifecycle: a sequence of Proxy objects that are created and deleted in turn under the same
+// name.
 type script struct {
 	lifecycle int
 	objects   []objectScript
 }
 
-// newScript draws the script of a lifecycle.
+// newScript generates the random script of a lifecycle from the seed.
 func newScript(seed uint64, lifecycle int) script {
 	d := dice.New(seed, "script", lifecycle)
 	s := script{lifecycle: lifecycle}
@@ -97,8 +98,9 @@ func newScript(seed uint64, lifecycle int) script {
 	for i := range n {
 		s.objects = append(s.objects, newObjectScript(d, i == n-1))
 	}
-	// Each of the first lifecycles has one of forcedFaults injected into its first Create. Wait for Ready, because
-	// an object that is deleted earlier might never get that far.
+	// Each of the first lifecycles has one of forcedFaults injected into its first call to the provider's Create.
+	// Delete the Proxy only once it is Ready. If it were deleted earlier, Create might never be called, and the
+	// fault would not fire.
 	if lifecycle <= len(forcedFaults) {
 		s.objects[0].ending = deletedWhenReady
 	}

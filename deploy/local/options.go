@@ -18,7 +18,8 @@ const (
 	FlagHTTPAddress = "http-address"
 )
 
-// loopback is the only address that the stack listens on, apart from the node's address.
+// loopback is the address that the stack listens on. The only exception is the optional Kubernetes node
+// (Options.Node), which has its own address.
 const loopback = "127.0.0.1"
 
 // Options configures the stack.
@@ -140,7 +141,7 @@ func (o *Options) listeners() []listener {
 func (o *Options) listensOn(value *int) bool {
 	switch value {
 	case &o.Ports.Kubernetes, &o.Ports.Etcd:
-		return o.Kubeconfig == "" && !o.Node // a node has its own network namespace
+		return o.Kubeconfig == "" && !o.Node // with a node, they listen in its network namespace instead
 	case &o.Ports.Temporal, &o.Ports.TemporalUI:
 		return o.TemporalAddress == ""
 	}

@@ -21,15 +21,16 @@ const Path = "/addon-objects"
 
 const (
 	signatureHeader = "Fairlead-Signature"
-	// signatureLifetime allows for clock skew between nodes.
+	// signatureLifetime is how long a signed request is valid. It is long enough to allow for clock skew between
+	// nodes.
 	signatureLifetime = 5 * time.Minute
 )
 
-// Remote is the API's client for the Inspector that runs in a worker. With it, the API needs no Kubernetes
-// permissions on the add-ons' objects. Requests are signed with the key of the store that holds the add-ons'
-// rendered manifests. The API and the worker can both read that key.
+// Remote is the client with which Fairlead's HTTP API calls the Inspector in a worker. The worker reads the
+// add-ons' objects, so the API needs no Kubernetes permissions on them. Requests are signed with a key that the
+// API and the worker can both read: the key of the store that holds the add-ons' rendered manifests.
 type Remote struct {
-	// URL is the worker's metrics address.
+	// URL is the address of the worker's metrics server, which also serves Path.
 	URL    string
 	Client *http.Client
 	Signer func(context.Context) (func([]byte) string, error)

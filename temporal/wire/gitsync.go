@@ -8,7 +8,8 @@ import (
 // WorkflowGitSync reconciles one GitSync.
 const WorkflowGitSync = "GitSync"
 
-// QueueGitSync is separate from QueueAddons, so that a backlog of add-on work does not delay a push.
+// QueueGitSync is the task queue of GitSyncs. It is separate from QueueAddons, so that a backlog of add-on work
+// does not delay the sync of a git push.
 const QueueGitSync = "fairlead-gitsync"
 
 // Activities of a GitSync.
@@ -37,8 +38,8 @@ type GitSyncResult struct {
 	PollAfter time.Duration `json:"pollAfter,omitempty"`
 }
 
-// Activities that sync a GitSync in two steps. Both return a GitSyncReport. A workflow run whose logic is older than
-// version 1 (see workflow.GetVersion) calls ActivityGitSync instead, which does both steps.
+// Activities that sync a GitSync in two steps. Both return a GitSyncReport. A workflow run that an older Fairlead
+// version started (see workflow.GetVersion) calls ActivityGitSync instead, which does both steps.
 const (
 	ActivityGitFetch = "FetchDefinitions"
 	ActivityGitApply = "ApplyDefinitions"

@@ -7,13 +7,14 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// remediates reports whether a sync is rolled back automatically if it fails. The parameter lifecycle is the kind
-// of sync, such as install or upgrade.
+// remediates reports whether a sync is rolled back automatically if it fails. That requires automatic rollback to
+// be enabled (RollbackAfter), a healthy revision to return to, and an upgrade. `lifecycle` is the kind of sync,
+// such as install or upgrade.
 func remediates(c wire.AddonClaim, lifecycle string) bool {
 	return c.RollbackAfter > 0 && c.LastHealthy > 0 && lifecycle == wire.LifecycleUpgrade
 }
 
-// nextOfFailure starts an automatic rollback, or waits for the next retry.
+// nextOfFailure returns the step that follows a failure: start an automatic rollback, or wait for the next retry.
 func nextOfFailure(s State, c wire.AddonClaim) Step {
 	if s.Work.Preview == nil || s.stage() < stageRunning || !remediates(c, s.Sync.Lifecycle) {
 		return s.parkUntilRetry(c)
@@ -28,8 +29,8 @@ func nextOfFailure(s State, c wire.AddonClaim) Step {
 	return Step{Kind: Publish, Status: status, Render: s.Work.Preview.Render, Replan: true}
 }
 
-// nextToVerify waits for an applied upgrade to become healthy. The deadline is published, so
-// that a restart does not extend it.
+// nextToVerify returns the next step in waiting for an applied upgrade to become healthy. It first sets a deadline
+// and then writes it to the Addon's status, so that a restart of the workflow does not extend the wait.
 func (s *State) nextToVerify(c wire.AddonClaim, now time.Time) Step {
 	if s.Sync.HealthyBy == 0 {
 		next := *s.Sync

@@ -26,8 +26,8 @@ type cachedResponse struct {
 	validated              time.Time
 }
 
-// fetchDocument caches the current content of u and returns its digest. A cached response is used without
-// revalidation for Limits.Fresh, unless expireIfOlder expires it.
+// fetchDocument caches the current content of u and returns its digest. For the duration Limits.Fresh after a
+// response was validated, it sends no request, unless expireIfOlder has expired the response.
 func (f *Fetcher) fetchDocument(ctx context.Context, s *session, u *url.URL, limit int64, encoding string) (string, error) {
 	key := s.key(u)
 	return f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {
@@ -54,8 +54,8 @@ func (f *Fetcher) lastResponse(key request) cachedResponse {
 }
 
 // expireIfOlder expires a cached document that was last validated before the given time, so that the next fetch
-// revalidates it. It reports whether it expired the document. It is called when a lookup in a cached index fails
-// permanently, because the missing chart or version may have been published after the index was cached.
+// revalidates it. It reports whether it expired the document. The caller uses it when a cached index lacks a chart
+// or version, which may have been published after the index was cached.
 func (f *Fetcher) expireIfOlder(key request, before time.Time) bool {
 	last := f.lastResponse(key)
 	if last.digest == "" || !last.validated.Before(before) {

@@ -22,8 +22,8 @@ import (
 // maxReleaseBytes bounds a decompressed Helm release record, in bytes.
 const maxReleaseBytes = 64 << 20
 
-// HelmRelease returns the newest record of a Helm release, or nil if there is none. It reads only records that
-// are stored in Secrets, Helm's default.
+// HelmRelease returns the newest record of a Helm release, or nil if there is none. Helm stores one record per
+// revision. Only records in Secrets, Helm's default storage, are read.
 func (c *Cluster) HelmRelease(ctx context.Context, namespace, name string) (*release.Release, error) {
 	records, err := c.HelmReleases(ctx, namespace, name)
 	if len(records) == 0 {
@@ -64,9 +64,9 @@ func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*
 	return records, nil
 }
 
-// AddHelmRelease stores record as the newest revision of its release, and raises record.Version if necessary.
-// It marks the previously deployed revision as superseded. It does nothing if the release already has a record
-// with the same description.
+// AddHelmRelease stores `record` as the newest revision of its Helm release, and raises record.Version if
+// necessary. It marks the previously deployed revision as superseded. To make retries safe, it does nothing if a
+// stored record has the same Info.Description.
 func (c *Cluster) AddHelmRelease(record *release.Release) error {
 	store := storage.Init(driver.NewSecrets(c.core.Secrets(record.Namespace)))
 	existing, err := store.History(record.Name)

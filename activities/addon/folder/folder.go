@@ -30,8 +30,8 @@ type Result struct {
 	// Text is what `kustomize build` prints. It is nil if kustomize did not run, because the folder has no
 	// kustomization and Options.Kustomize is nil.
 	Text []byte
-	// Ignored lists the files and subfolders that may hold manifests and were skipped for lack of a
-	// kustomization.
+	// Ignored lists the files and subfolders that were skipped although they may hold manifests. By default, a
+	// folder without a kustomization has only its top-level YAML files read.
 	Ignored []string
 	// Warnings name the settings and files that had no effect.
 	Warnings []string
@@ -76,7 +76,8 @@ func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result
 	return result, nil
 }
 
-// ReadFile reads a file with the limits and the confinement of Render.
+// ReadFile reads a file from the repository. It has the same size limits as Render, and also rejects links that
+// leave the repository.
 func ReadFile(ctx context.Context, repository fs.FS, name string) ([]byte, error) {
 	return newTree(ctx, repository).file(path.Clean(name))
 }

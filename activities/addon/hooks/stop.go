@@ -12,8 +12,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Stop deletes the unfinished Jobs and Pods that any run of the hook h has created. It passes each object's run ID
-// to the callback spared, and leaves the object alone if the callback returns true. Stop is idempotent.
+// Stop deletes the unfinished Jobs and Pods that any run (execution) of the hook h has created. It passes each
+// object's run ID to the callback `spared`, and leaves the object alone if the callback returns true. Stop is
+// idempotent.
 func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run string) bool) error {
 	if !runsToCompletion(h.Unstructured) {
 		return nil
@@ -37,7 +38,8 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 	return nil
 }
 
-// createdByAnyRun reports whether any run of h created live.
+// createdByAnyRun reports whether any run of h created the live object. It reads the run ID from the object's
+// annotation, and checks that h would give its object the same name in that run.
 func createdByAnyRun(h manifest.Hook, live *unstructured.Unstructured) bool {
 	o, err := Ran{Hook: h, Run: live.GetAnnotations()[addons.AnnotationHookRun]}.object()
 	return err == nil && o.GetName() == live.GetName()

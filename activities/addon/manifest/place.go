@@ -13,7 +13,7 @@ type Placement struct {
 	Scope     Scope
 }
 
-// Placed is a set with resolved namespaces.
+// Placed is a Set (the objects and hooks of one render) whose namespaces Place has resolved.
 type Placed struct {
 	Set
 
@@ -46,8 +46,8 @@ func Place(set Set, to Placement) Placed {
 	return placed
 }
 
-// Label returns set with a label on its objects and hooks. Pod templates are not labelled,
-// because that would restart adopted workloads.
+// Label returns a copy of `set` with a label added to its objects and hooks. Pod templates are not labelled,
+// because that would restart the pods of existing workloads that the add-on adopts.
 func Label(set Set, name, value string) Set {
 	return set.mapObjects(func(o Object) Object { return o.withMetadata("labels", name, value) })
 }
@@ -74,8 +74,8 @@ func (o Object) withMetadata(field, name, value string) Object {
 	})
 }
 
-// WithNamespace prepends a Namespace object with the given name and Source, unless set already has a Namespace of
-// that name. The object is marked Shared, so it is created if missing and never updated.
+// WithNamespace prepends a Namespace object to `set`, unless the set already has a Namespace of that name. The new
+// object is marked Shared, so it is created if missing and never updated.
 func WithNamespace(set Set, name, source string) Set {
 	namespace := Object{
 		Unstructured: &unstructured.Unstructured{Object: map[string]any{

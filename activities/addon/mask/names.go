@@ -9,10 +9,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ForSet returns a Mask that hides the given secrets, set.Sensitive and the values of the Secret objects in set.
+// ForSet returns a Mask for `set`, the output of one render. The Mask hides the given secrets, set.Sensitive and
+// the values of the rendered Secret objects.
 //
-// The Mask does not hide references to the set's objects, such as "Deployment shop/web". Without this exception, a
-// Secret value that equals the release name, as a user name may, would make the object names unreadable.
+// The Mask does not hide references to the rendered objects, such as "Deployment shop/web". A Secret may hold a
+// user name that equals the Helm release name, and masking that everywhere would make object names unreadable.
 func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {
@@ -37,14 +38,15 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	}
 	slices.SortFunc(names, longestFirst)
 	m.names = slices.Compact(names)
-	// A template may put a real secret into an object's name. A long secret is therefore masked even inside a
-	// reference, unless it equals one of the publicWords.
+	// A template may put a real secret into an object's name, so m.private masks long secrets even inside a
+	// reference. It omits any secret that equals a name returned by publicWords.
 	public := publicWords(objects)
 	m.private = New(slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })).long
 	return m
 }
 
-// publicWords returns the names of the add-on, its release, its charts, its objects and their namespaces.
+// publicWords returns the names of the add-on, its Helm release, its charts, its objects and their namespaces. A
+// chart's name is taken from the label app.kubernetes.io/name.
 func publicWords(objects []manifest.Object) map[string]bool {
 	public := map[string]bool{}
 	for _, o := range objects {

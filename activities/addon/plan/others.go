@@ -24,7 +24,8 @@ type Taking struct {
 	Note string
 	// Doubt is set if the takeover is uncertain, because the other add-on's desired objects are not known yet.
 	Doubt bool
-	// Slow is set if the doubt comes from a render that timed out, so a retry may settle it.
+	// Slow is set if Doubt is set because rendering the other add-on timed out. A retry may then give a definite
+	// answer.
 	Slow bool
 }
 
@@ -34,11 +35,12 @@ type Hold int
 const (
 	// Held means that the add-on owns the object.
 	Held Hold = iota
-	// HandedOver means that the labelled add-on lets another one take the object over. Either the object is in its
-	// inventory but no longer rendered, or the add-on only needs the object to exist (see Item.Shared).
+	// HandedOver means that the add-on named in the label lets another add-on take the object over. Either it no
+	// longer renders the object, which is still in its inventory (the list of objects that it applied), or it only
+	// needs the object to exist (see Item.Shared).
 	HandedOver
-	// Left means that the add-on no longer exists, or that it neither renders the object nor has it in its
-	// inventory.
+	// Left means that only the label remains: the add-on no longer exists, or it neither renders the object nor
+	// has it in its inventory.
 	Left
 )
 
@@ -50,8 +52,8 @@ func OwnerOf(addon string) string { return addonOwnerPrefix + addon }
 // IsAddon reports whether an Item.Owner names an add-on.
 func IsAddon(owner string) bool { return strings.HasPrefix(owner, addonOwnerPrefix) }
 
-// hold asks s.Others whether another add-on still owns t. label is that add-on's name, taken from the live
-// object's add-on label.
+// hold asks s.Others whether another add-on still owns the object t. `label` is that add-on's name, taken from the
+// live object's add-on label.
 func (s *session) hold(ctx context.Context, label string, t *target) (Hold, error) {
 	if s.Others == nil {
 		return Held, nil

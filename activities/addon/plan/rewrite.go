@@ -16,13 +16,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// This file covers changes that server-side apply cannot express. They are planned and written
-// as a whole object, in target.rewrite.
+// This file covers changes that server-side apply cannot express. For such a change, the plan stores the complete
+// object in target.rewrite, and the object is written with a create or update instead of an apply.
 
 // amend corrects the result of a dry-run apply where server-side apply falls short:
 //   - It removes t.drops, the fields that are no longer rendered but that another manager also owns.
-//   - It removes list entries whose key another manager edited (see stray). An apply would leave them next to the
-//     rendered entries.
+//   - It removes strays: list entries whose key, such as a port number, another manager edited. An apply would
+//     leave them next to the rendered entries.
 //   - It restores the manifest's list entries that repeat a key, such as two env variables with the same name.
 //     Server-side apply rejects such duplicates, so they were left out of the apply.
 //
@@ -62,8 +62,8 @@ func (t *target) drop(object *unstructured.Unstructured) (found bool) {
 // fields that are mutually exclusive with a rendered one, such as the defaulted rollingUpdate of a Deployment that
 // switches to Recreate. It also removes fields that the manifest sets to null.
 //
-// The parameter invalid is the error of the rejected apply. That error is returned if the merge fails, or if the
-// API server finds the merged object invalid too.
+// `invalid` is the error of the rejected apply. That error is returned if the merge fails, or if the API server
+// rejects the merged object as invalid too.
 func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (*unstructured.Unstructured, error) {
 	current, desired := t.live.DeepCopy(), s.body(t)
 	fillNullMetadata(desired)
@@ -94,8 +94,8 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 	return result, err
 }
 
-// fillNullMetadata sets labels and annotations whose value is null to the empty string, as Helm does. A merge
-// would delete them.
+// fillNullMetadata replaces null values of labels and annotations with the empty string, as Helm does. A merge
+// would otherwise delete those labels and annotations.
 func fillNullMetadata(o *unstructured.Unstructured) {
 	for _, field := range []string{"labels", "annotations"} {
 		value, _ := pointer{"metadata", field}.get(o.Object)

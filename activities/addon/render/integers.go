@@ -11,9 +11,9 @@ import (
 	"strings"
 )
 
-// maxTrials is the most integers that mostExact tests. Helm turns every number in a chart's values into a float,
-// and mostExact tests one integer at a time to see whether it can safely stay an integer. Each test costs one
-// render. Untested integers become floats, as in Helm.
+// maxTrials limits how many integers from a chart's values are tested. Helm turns every number in the values into
+// a float. The method mostExact tests whether each integer can safely stay an integer, at the cost of one render
+// per test. Untested integers become floats, as in Helm.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.
@@ -53,7 +53,8 @@ func renderExactly(ctx context.Context, source *Source, req Request) (*Result, e
 	return t.mostExact(ctx, integers), nil
 }
 
-// needsFloats reports whether the chart relies on all numbers being floats.
+// needsFloats reports whether a render with integer values shows that the chart relies on floats. Either a
+// template failed to compare an integer with a float, or it printed an integer with a float verb such as %f.
 func needsFloats(result *Result, err error) bool {
 	if err != nil {
 		return strings.Contains(err.Error(), "incompatible types for comparison")
@@ -103,8 +104,9 @@ func (t *trial) mostExact(ctx context.Context, integers []string) *Result {
 	return best
 }
 
-// matchesHelm reports whether result equals Helm's output, ignoring number formats. It renders more samples
-// while random values could explain a difference.
+// matchesHelm reports whether `result` equals Helm's output, ignoring number formats. A difference may be only a
+// random value, so matchesHelm adds samples and compares again. It gives up at MaxSamples, or if the first two
+// samples are identical, which shows that nothing is random.
 func (t *trial) matchesHelm(ctx context.Context, result *Result) bool {
 	for !equalIgnoringNumberFormat(result, t.samples) {
 		n := len(t.samples)

@@ -53,8 +53,9 @@ func (h *host) awaitCheck(ctx context.Context) (map[string]string, error) {
 	return nil, &hostError{"Timeout", errors.New("the host did not respond in time")}
 }
 
-// startCheck starts a check or joins the one in flight. The check ignores the caller's deadline. Otherwise a slow
-// check could be treated as a hung call, which closes the connection that other calls to the host share.
+// startCheck starts a check or joins the one in flight. The check ignores the caller's deadline. When a libvirt
+// call outlasts its deadline by a grace period, the function `call` assumes that it hangs and closes the host's
+// shared connection. A slow check would then break the other calls to that host.
 func (h *host) startCheck(ctx context.Context) *pendingCheck {
 	h.checkMu.Lock()
 	defer h.checkMu.Unlock()

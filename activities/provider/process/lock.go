@@ -27,7 +27,7 @@ const (
 func (p *Provider) lockName(ctx context.Context, name string) (unlock func(), err error) {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(name))                  // Writing to a hash cannot fail.
-	return p.lockByte(ctx, 1+int64(h.Sum64()>>2)) // #nosec G115 -- 62 bits
+	return p.lockByte(ctx, 1+int64(h.Sum64()>>2)) // #nosec G115 -- the shifted hash has 62 bits, so it fits an int64
 }
 
 // lockAddresses serializes address allocation.
@@ -50,7 +50,7 @@ func waitLock(ctx context.Context, f *os.File, at int64) error {
 	tick := time.NewTicker(lockPoll)
 	defer tick.Stop()
 	for {
-		if err := provider.Overdue(ctx); err != nil { // Check first: a free lock must not be taken after the deadline.
+		if err := provider.Overdue(ctx); err != nil { // After the deadline, do not take even a free lock.
 			return fmt.Errorf("timed out waiting for the lock: %w: %w", err, provider.ErrTransient)
 		}
 		err := ofd.TryLock(f, at)

@@ -40,8 +40,9 @@ func (j *journal) Load(ctx context.Context, each func(lease.Change) error) error
 	})
 }
 
-// liveFilter separates live records from those overwritten or deleted later. Values must be added newest first,
-// so that the first occurrence of a key is its current state.
+// liveFilter separates live records from those overwritten or deleted later. Its input is bbolt values, each of
+// which holds several records. They must be added newest first, so that the first occurrence of a record's key is
+// its current state.
 type liveFilter struct {
 	seen          map[string]struct{}
 	entries, live []entry
@@ -77,8 +78,8 @@ func (f *liveFilter) first(e entry) bool {
 	return true
 }
 
-// newestFirst iterates over the bucket in descending key order. If the parameter before is not nil, the iteration
-// starts at the key that precedes it. A missing bucket is treated as empty.
+// newestFirst iterates over the bucket in descending key order. If `before` is not nil, it yields only the keys
+// that sort before that key. A missing bucket is treated as empty.
 func newestFirst(tx *bbolt.Tx, bucket, before []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		b := tx.Bucket(bucket)

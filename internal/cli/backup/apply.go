@@ -102,8 +102,9 @@ func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
 	return restoreStatus(ctx, c, o, live)
 }
 
-// create creates o. If replace is set, it first deletes the existing object, and retries if a worker recreates the
-// object in between. An update would not always work, because the key Secret (setstore.KeySecret) is immutable.
+// create creates o. If `replace` is set, it first deletes the existing object, and retries if a worker recreates
+// the object in between. Updating the object instead would not always work: the Secret that holds the key of the
+// add-ons' manifest store (setstore.KeySecret) is immutable.
 func create(ctx context.Context, c client.Client, o *object, replace bool) error {
 	return retry.OnError(conflictBackoff, func(err error) bool { return replace && apierrors.IsAlreadyExists(err) }, func() error {
 		if replace {
@@ -129,9 +130,10 @@ func (p *plan) prepare(o *object) *object {
 	annotations := map[string]string{}
 	maps.Copy(annotations, o.GetAnnotations())
 	annotations[annotationRestored] = p.id
-	// The origin annotation holds the UID from before the restore. A worker that sees an old UID there waits for
-	// the rest of the backup. That wait is not needed, because restoreOrder creates dependencies first. A Managed
-	// Proxy gets the annotation back below, to identify its instance.
+	// The origin annotation holds the object's UID from before the restore. If that differs from the current UID,
+	// a worker treats the object as a restored copy and waits for the rest of the backup. Remove the annotation to
+	// skip the wait, since restoreOrder creates dependencies first. A Managed Proxy gets the annotation back
+	// below, because the old UID identifies its instance.
 	delete(annotations, origin.Annotation)
 	if o.GroupVersionKind() == kindAddon && annotations[addons.AnnotationPaused] != "true" {
 		annotations[addons.AnnotationPaused], annotations[annotationUnfinished] = "true", "true"
@@ -146,14 +148,14 @@ func (p *plan) prepare(o *object) *object {
 	return out
 }
 
-// restoreStatus copies the status of the saved object o to live. It does nothing if live already has a usable
-// status; see lacksStatus.
+// restoreStatus copies the status of the saved object o to its counterpart in the cluster, `live`. It does nothing
+// if `live` already has a usable status; see lacksStatus.
 func restoreStatus(ctx context.Context, c client.Client, o, live *object) error {
 	status, ok := o.DeepCopy().Object["status"].(map[string]any)
 	if !ok {
 		return nil
 	}
-	// These fields record what the workflow last reconciled. Without them, the starter treats the object as
+	// These fields record what the workflow last reconciled. Remove them, so that the starter treats the object as
 	// changed and signals its workflow.
 	delete(status, "observedInputs")
 	delete(status, "observedGeneration")
@@ -178,8 +180,8 @@ func lacksStatus(live, o *object) bool {
 		return true
 	}
 	// A worker may have written a Proxy's status before the restore did, without the saved instances. The saved
-	// status is then still needed, unless the worker has already looked up the instance at its provider. The last
-	// two conditions rule out the two results of that lookup:
+	// status is then still needed, but only until the worker has looked up the instance at its provider. The last
+	// two conditions check that the lookup has not happened yet. Either of its results makes one of them false:
 	//   - The instance no longer exists. The worker has written the Proxy's own UID to the origin annotation, so
 	//     origin.IsCopy is false.
 	//   - The instance exists. The worker has set status.instanceUID.

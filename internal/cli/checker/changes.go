@@ -37,7 +37,7 @@ func objectsOf(a *addon, output source.Output) objects {
 	return all
 }
 
-// printChanges prints a unified diff for each object that differs between the trees.
+// printChanges prints a unified diff for each rendered object that differs between two versions of the repository.
 func printChanges(ctx context.Context, b *strings.Builder, previous, current *tree) {
 	names := map[string]bool{}
 	for _, a := range slices.Concat(previous.addons, current.addons) {

@@ -64,7 +64,8 @@ func (b *Broker) sendBatches(ctx context.Context, batches []batch) []batch {
 	return nil
 }
 
-// anyToken returns the token of a recent client, or "". The gateway has none of its own.
+// anyToken returns the API token of any client that recently used the gateway, or "" if there is none. The gateway
+// has no token of its own.
 func (b *Broker) anyToken() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -74,8 +74,8 @@ func replacements(text []byte, key string, value bool) (candidates [][]byte) {
 	return candidates
 }
 
-// insertions returns the candidate texts that add a missing key: at the end of the file, on the line before the
-// last key, and at the start of a flow mapping.
+// insertions returns three candidate texts, each of which adds the missing key in a different position: at the end
+// of the file, on the line before the last key, or after the first "{" (for YAML in flow style).
 func insertions(text []byte, key string, value bool) [][]byte {
 	var doc yaml3.Node
 	if yaml3.Unmarshal(text, &doc) != nil {
