@@ -29,14 +29,16 @@ import (
 const (
 	// driftDebounce delays a check, so that one check covers all changes of a kubectl command.
 	driftDebounce = 300 * time.Millisecond
-	// driftPoll is how often the Addon cache is read for new kinds and finished syncs.
+	// driftPoll is how often the cached Addons are read, to find new kinds to watch and to see whether a sync has
+	// finished.
 	driftPoll    = 500 * time.Millisecond
 	driftWorkers = 4
 )
 
-// DriftWatcher watches the objects of all add-ons, and signals an add-on's workflow when its objects differ
-// from its stored render. It confirms drift with a dry run first, so that status updates and changes to other
-// controllers' fields add nothing to the workflow's history. Several DriftWatchers can run at once.
+// DriftWatcher watches the objects of all add-ons, and signals an add-on's workflow when its objects differ from
+// its stored render. Every signal adds to the workflow's history, so the drift is first confirmed with a dry run.
+// That filters out status updates, and changes to fields that other controllers own. Several DriftWatchers can run
+// at once.
 type DriftWatcher struct {
 	// Cache holds the Addons; Live reads them from the API server.
 	Cache, Live client.Reader
@@ -81,7 +83,8 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 // has started.
 func (w *DriftWatcher) Check(addon string) { w.scheduleCheck(addon, 0, wire.AllObjects) }
 
-// inventories caches the inventory of each add-on, by name.
+// inventories caches the inventory of each add-on, by add-on name. An inventory lists the objects that the add-on
+// owns.
 type inventories map[string]cachedInventory
 
 type cachedInventory struct {
@@ -119,8 +122,8 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 		return cached
 	}
 	owned, err := w.Look.Store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
-	// A lost inventory is cached as empty below, so that it is not read again. After any other error, the old
-	// entry is retained and the next poll retries.
+	// A lost (missing or damaged) inventory is cached as empty below, so that it is not read again. After any other
+	// error, the old entry is retained and the next poll retries.
 	if err != nil && !setstore.IsLost(err) {
 		return cached
 	}
@@ -245,10 +248,10 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	return nil
 }
 
-// checkPlan plans the add-on again after objects changed, and requests a reconcile if the pending plan is
-// outdated.
+// checkPlan plans the add-on again, because the given objects have changed. It requests a full reconcile if the
+// result differs from the add-on's status, which means that the pending plan is outdated.
 func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects []string) error {
-	for _, object := range objects { // planning is expensive, so count it toward the backoff
+	for _, object := range objects { // planning is expensive, so count it as a repair, which leads to backoff
 		w.backoff.Repaired(object, w.Look.Now())
 	}
 	observed, err := w.Look.Look(ctx, a)

@@ -29,17 +29,17 @@ import (
 
 const (
 	// annotationTurns is an annotation on a ProviderHealth that records the turns granted by AwaitTurn. A turn is
-	// the permission to replace an instance. The value maps the UID of each Proxy to its status.sequence when its
-	// turn was granted. All of a provider's turns are in this one object, so optimistic locking makes grants
-	// atomic across workers.
+	// the permission to replace an instance. The value maps the UID of each Proxy to the status.sequence (a counter
+	// of status updates) that it had when its turn was granted. All of a provider's turns are in this one object,
+	// so optimistic locking makes grants atomic across workers.
 	annotationTurns = "crawl.example.com/replacement-turns"
 	// maxTurns keeps the annotation well below the size limit.
 	maxTurns = 2000
 )
 
-// AwaitTurn requests a turn: the permission to start a voluntary replacement, which counts against the
-// provider's maxUnavailable. It reports whether the turn was granted, and is idempotent. If no turn is free and
-// in.Wait is set, it polls by returning an *outcome.NotYet.
+// AwaitTurn requests a turn: the permission to start a voluntary replacement, which counts against the provider's
+// maxUnavailable. It reports whether the turn was granted, and is idempotent. If no turn is free and in.Wait is
+// set, it returns an *outcome.NotYet, which makes Temporal run the activity again later.
 //
 // A turn is never released explicitly. It ends when the Proxy is Ready again, or is paused, deleted or made
 // External. Failing replacements therefore use up maxUnavailable and stop the rollout.
@@ -74,7 +74,8 @@ func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, err
 	if err := a.Client.Patch(ctx, health, patch, kube.FieldOwner); err != nil {
 		return false, fmt.Errorf("record a replacement turn of provider %s: %w", in.Provider, err)
 	}
-	_ = a.wakeWaiter(ctx, in.Provider, r) // If the signal fails, the next sweep offers the turn again.
+	// Wake the next waiting Proxy if another turn is free. If that fails, the periodic sweep calls OfferTurn.
+	_ = a.wakeWaiter(ctx, in.Provider, r)
 	return true, nil
 }
 
@@ -97,21 +98,21 @@ func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
 	current := before.Current()
 	// Skip a Proxy that was not being replaced: it had no instance, was Ready, or was provisioning its first
-	// instance.
+	// instance (incarnation 1).
 	if current == nil || before.Phase == crawl.PhaseReady || current.Incarnation == 1 && before.Phase == crawl.PhaseProvisioning {
 		return
 	}
 	if !turnEnded(p, before.Sequence) && p.DeletionTimestamp.IsZero() {
 		return
 	}
-	// Errors are ignored, because the next sweep offers the turn again.
+	// Errors are ignored, because the periodic sweep offers the turn again.
 	health, err := providerhealth.Ensure(ctx, a.Client, current.Provider)
 	if err != nil || !strings.Contains(health.Annotations[annotationTurns], string(p.UID)) {
 		return
 	}
 	if proxies, err := a.proxies(ctx); err == nil {
 		r := newRollout(current.Provider, health, proxies)
-		delete(r.turns, p.UID) // The cache may not have the new status yet.
+		delete(r.turns, p.UID) // p's turn has ended, but the cached Proxies may not show that yet.
 		_ = a.wakeWaiter(ctx, current.Provider, r)
 	}
 }
@@ -130,7 +131,7 @@ func (a *Activities) wakeWaiter(ctx context.Context, provider string, r rollout)
 	return nil
 }
 
-// proxies returns the cache's own objects, which must not be modified.
+// proxies lists all Proxies. They share memory with the cache and must not be modified.
 func (a *Activities) proxies(ctx context.Context) ([]crawl.Proxy, error) {
 	var list crawl.ProxyList
 	if err := cmp.Or[client.Reader](a.Cache, a.Client).List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
@@ -192,9 +193,9 @@ func awaitsTurn(p *crawl.Proxy) bool {
 	return provisioned(&p.Status).Reason == wire.ReasonReplacementPending
 }
 
-// pollInterval grows from a second to about an hour and a half, because Temporal Cloud bills every attempt. A
-// long interval delays nothing, since a waiting Proxy is signaled when a turn is free. The first polls come
-// quickly, in case the cache was stale.
+// pollInterval returns the delay before the next attempt of AwaitTurn. It grows from a second to about an hour and
+// a half, because Temporal Cloud bills every attempt. A long interval does not slow the rollout, since a waiting
+// Proxy is signaled when a turn is free. The first attempts come quickly, in case the cache was stale.
 func pollInterval(ctx context.Context) time.Duration {
 	return wait.Jitter(time.Second<<(2*min(activity.GetInfo(ctx).Attempt-1, 6)), 0.5)
 }

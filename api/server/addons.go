@@ -29,12 +29,13 @@ type Addons struct {
 	// Inspector reads the live objects of add-ons. Without it, their routes answer 503.
 	Inspector Inspector
 
-	// Git commits definitions. Without it, add-ons defined in git cannot be changed.
+	// Git commits changes to the files that define add-ons. If it is nil, add-ons defined in git cannot be changed.
 	Git gitops.Editor
 	// Live is an uncached reader for GitSyncs and their webhook Secrets. The Secrets are in Namespace.
 	Live      client.Reader
 	Namespace string
-	// CatalogFile extends the built-in catalog. It is read on every request.
+	// CatalogFile extends the built-in catalog of add-ons that are offered for installation. It is read on every
+	// request.
 	CatalogFile string
 }
 

@@ -115,7 +115,8 @@ func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.En
 	respond(w, r, http.StatusOK, result)
 }
 
-// uidOf returns the UID of the proxy in the path. If there is none it returns "", which matches no proxy.
+// uidOf returns the UID of the proxy that the URL path names. If that proxy does not exist, it returns "", which
+// matches no proxy.
 func (s *server) uidOf(r *http.Request) string {
 	if p := s.fleet.named(pathParam(r, "namespace"), pathParam(r, "name")); p != nil {
 		return string(p.UID)

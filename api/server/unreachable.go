@@ -17,8 +17,9 @@ const (
 	probeRequestTimeout = time.Second
 )
 
-// requestProbe triggers a probe of a proxy that was reported as unreachable. A failure is only logged, because
-// the engine already hides the proxy from the reporting client, and the scheduled probes still run.
+// requestProbe triggers a probe of a proxy that a client reported as unreachable. If the probe cannot be requested,
+// the error is only logged: the lease engine already hides the proxy from that client, and the scheduled probes
+// still run.
 func (s *server) requestProbe(ctx context.Context, uid string) {
 	ctx, cancel := context.WithTimeout(ctx, probeRequestTimeout)
 	defer cancel()

@@ -61,7 +61,7 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	}
 	s.kube = rest.CopyConfig(kube.Config)
 	s.kube.QPS = -1                           // disable client-side rate limiting
-	s.kube.WarningHandler = rest.NoWarnings{} // the checks list all kinds, including deprecated ones
+	s.kube.WarningHandler = rest.NoWarnings{} // the invariant checks read every kind, and deprecated kinds cause warnings
 	if err := controlplane.Apply(ctx, kube.Config, deploy.Files, "crds/*.yaml", "rbac/*.yaml"); err != nil {
 		return err
 	}

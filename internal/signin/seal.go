@@ -29,8 +29,9 @@ type envelope[T any] struct {
 	Expires int64
 }
 
-// newSealer derives the encryption key from the session key, the issuer and the client ID. Changing the issuer
-// or client thus invalidates existing sessions, whose group names could mean something else there.
+// newSealer derives the encryption key from the session key, the issuer and the client ID. Changing the issuer or
+// client thus invalidates existing sessions. That is intended: a session holds the user's group names, which could
+// mean something else to the new issuer or client.
 func newSealer(c Config) (sealer, error) {
 	key, err := hkdf.Key(sha256.New, c.SessionKey, nil, c.Issuer+" "+c.ClientID, sha256.Size)
 	if err != nil {
@@ -46,7 +47,7 @@ func newSealer(c Config) (sealer, error) {
 
 func seal[T any](s sealer, purpose string, value T, ttl time.Duration) (string, error) {
 	plain, err := json.Marshal(envelope[T]{value, s.now().Add(ttl).Unix()})
-	return purpose + base64.RawURLEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, []byte(purpose))), err // #nosec G407 -- the AEAD draws the nonce
+	return purpose + base64.RawURLEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, []byte(purpose))), err // #nosec G407 -- the AEAD generates a random nonce itself
 }
 
 // unseal returns the zero value and false for a text that is forged or has expired.

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// inbox holds the signal channels. Only health signals carry data. The others mark the run dirty, so that it
-// reads the current state.
+// inbox holds the signal channels. Only health signals carry data. The others set run.dirty, which triggers a
+// reconcile: the workflow reads the Proxy again before its next step.
 type inbox struct {
 	health       workflow.ReceiveChannel
 	observations workflow.ReceiveChannel
@@ -78,16 +78,17 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	return s
 }
 
-// onHealth handles a probe result. A stale one does not trigger a reconcile.
+// onHealth records a probe result and triggers a reconcile. It ignores a result that is not for the newest
+// instance.
 func (r *run) onHealth(h wire.Health) {
 	if r.state.recordHealth(h) {
 		r.dirty = true
 	}
 }
 
-// onLease handles a lease signal from the API. During a drain, the signal always triggers a reconcile, because the
-// last lease may have ended. At other times, it triggers a reconcile only if the proxy's address needs a new check
-// for bans.
+// onLease handles a lease signal from the API. While the proxy is Draining, the signal always triggers a reconcile,
+// because the last lease may have ended. At other times, the signal means that the proxy's address may be banned.
+// It then triggers a reconcile only if a new check for bans is needed.
 func (r *run) onLease() {
 	if r.state.recordLeaseSignal() {
 		r.dirty = true

@@ -52,12 +52,12 @@ func unavailable(err error) bool {
 		errors.Is(err, errNoChart) || errors.Is(err, errNoVersion)
 }
 
-// record stores which archive a version resolved to. It is best effort: without the file, the version cannot be
-// resolved offline.
+// record writes a file that says which archive a version resolved to. Errors are ignored: without the file, the
+// version just cannot be resolved offline.
 func (f *Fetcher) record(r Resolved) {
 	r.Source.Version = r.Version
 	file := f.resolutionFile(r.Source)
-	data, _ := json.Marshal(resolution{r.Version, r.Digest})                                                       // strings cannot fail
+	data, _ := json.Marshal(resolution{r.Version, r.Digest})                                                       // encoding strings cannot fail
 	if old, _ := os.ReadFile(file); string(old) != string(data) && os.MkdirAll(filepath.Dir(file), 0o700) == nil { // #nosec G304 -- named by a hash
 		_ = os.WriteFile(file, data, 0o600)
 	}

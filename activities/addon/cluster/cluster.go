@@ -33,8 +33,8 @@ type Cluster struct {
 	core      typed.CoreV1Interface
 }
 
-// Open returns clients that impersonate the user named by identity. If identity is empty, they use config's own
-// identity. Open sets no groups to impersonate, which would require an extra permission. For a service account
+// Open returns clients that impersonate the user `identity`. If that is empty, the clients impersonate nobody. Open
+// does not impersonate groups, because that would require an extra permission. For a service account
 // (system:serviceaccount:NAMESPACE:NAME), the API server adds the account's groups itself.
 func Open(config *rest.Config, identity string) (*Cluster, error) {
 	config = rest.CopyConfig(config)

@@ -15,7 +15,7 @@ import (
 const (
 	// maxSummary and maxReason bound the length of messages, in bytes.
 	maxSummary, maxReason = 512, 1 << 10
-	// massPrune is the minimum number of prunes that counts as a mass deletion.
+	// massPrune is the minimum number of pruned (deleted) objects that counts as a mass deletion.
 	massPrune = 3
 )
 
@@ -27,10 +27,10 @@ type Facts struct {
 	Summary string
 	// Blocked explains why the plan must not be applied, with the remedy. It is empty otherwise.
 	Blocked string
-	// Adopts describes the changes that an adoption would make, if any.
+	// Adopts is a message if the sync would change existing objects while it adopts them (becomes their owner).
 	Adopts string
-	// Mass is a message if the sync would delete most of the add-on's objects; see massDeletion. Like
-	// Look.Risk, it is a reason to require approval.
+	// Mass is a message if the sync would delete most of the add-on's objects; see massDeletion. It is a reason to
+	// require approval.
 	Mass string
 	// Warning describes problems that do not prevent the sync.
 	Warning string
@@ -118,8 +118,8 @@ func writeVerb(item plan.Item) string {
 	return ""
 }
 
-// massDeletion returns a message if prunes is at least massPrune and more than half of the inventory's prunable
-// objects.
+// massDeletion returns a message if `prunes`, the number of objects that a sync would delete, is at least massPrune
+// and is more than half of the prunable objects in the previous inventory.
 func massDeletion(prunes int, previous kept.Inventory) string {
 	prunable := 0
 	for _, o := range previous {

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Rechecks replans individual objects of one request. It is safe for concurrent use.
+// Rechecks replans individual objects of one plan Request. It is safe for concurrent use.
 type Rechecks struct {
 	Request
 
@@ -48,13 +48,15 @@ func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 	return Item{ID: planned.ID, Action: Unchanged}, nil, nil
 }
 
-// Creation returns the body for a planned creation that can be written without replanning. Otherwise it returns
-// nil, and the caller must use Rechecks.Item. The body has a resourceVersion that no object has, so applying it
-// fails with a conflict if the object was created after the plan.
+// Creation returns the object to apply for a planned creation that needs no replanning. For any other item it
+// returns nil, and the caller must use Rechecks.Item. The returned object has the resourceVersion "1", which no
+// live object has. Applying it therefore fails with a conflict if someone created the object after the plan.
 func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	t := r.session.index.byID[planned.ID]
 	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
-		return nil // only built-in kinds qualify: an aggregated API server may treat the resourceVersion differently
+		// scheme.Scheme recognizes only built-in kinds. Other kinds are excluded because an aggregated API server may
+		// treat the resourceVersion differently.
+		return nil
 	}
 	body := r.session.body(t)
 	body.SetResourceVersion("1")
@@ -70,7 +72,8 @@ func (r *Rechecks) rememberSecret(id manifest.ID, live *unstructured.Unstructure
 }
 
 // Hidden returns err with secrets masked. err comes from writing or deleting an object that was passed to
-// Rechecks.Item. If the object is a Secret, its live values are masked too, because a webhook may quote them.
+// Rechecks.Item. If the object is a Secret, its live values are masked too, because an admission webhook may quote
+// them in the error.
 func (r *Rechecks) Hidden(id manifest.ID, err error) error {
 	s := *r.session
 	if live, ok := r.secrets.Load(id); ok {

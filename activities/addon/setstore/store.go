@@ -1,5 +1,6 @@
-// Package setstore stores content-addressed blobs, called sets, in Secrets. A set is an add-on's render, plan
-// or inventory, which is too large or too sensitive for a status or a workflow history.
+// Package setstore stores content-addressed blobs, called sets, in Secrets. A set is an add-on's render, plan or
+// inventory, which is too large or too sensitive for a status or a workflow history. Each set is split into one or
+// more chunks, and each chunk is one Secret.
 package setstore
 
 import (

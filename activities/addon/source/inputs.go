@@ -171,7 +171,8 @@ func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource
 	return err
 }
 
-// define sets a variable. As in Flux, line breaks are removed, so that a value cannot add fields.
+// define sets a substitution variable. As in Flux, line breaks are removed from the value, so that substituting it
+// cannot add YAML fields to a manifest.
 func (in *inputs) define(name, value string, secret bool) error {
 	value = strings.ReplaceAll(value, "\n", "")
 	if secret {

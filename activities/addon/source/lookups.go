@@ -16,8 +16,9 @@ import (
 )
 
 // view answers a chart's calls to Helm's lookup function during one render. Objects that do not belong to the
-// add-on are read from the cluster. The add-on's own objects appear as the release's first render saw them, so
-// that applying a render does not change the next one.
+// add-on are read from the cluster. The add-on's own objects appear as the first render of the Helm release saw
+// them, so that applying a render does not change the next one. `base`, an earlier render of the release, records
+// what that first render saw. It is the zero value if there is no earlier render.
 type view struct {
 	*rendering
 	base    kept.Render
@@ -53,7 +54,7 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	case i >= 0:
 		own = v.base.Own.Lookups[i].Objects
 	case v.base.Release.Revision > 0 && !v.base.Release.Upgrade:
-		own = nil // the objects did not exist yet when the release was installed
+		own = nil // v.base was rendered for an install, when the add-on's objects did not exist yet
 	default:
 		own = v.addStored(q, own)
 	}
@@ -133,8 +134,9 @@ func (v *view) partition(q render.Question, result map[string]any) (own, others 
 		o := &unstructured.Unstructured{Object: fields}
 		labelled := o.GetLabels()[addons.LabelAddon] == v.addon.Name
 		if labelled && v.addon.Status.ReleaseRevision == 0 && o.GetAnnotations()[manifest.HelmReleaseName] == "" {
-			// Fairlead 0.1.0 did not set Helm's ownership annotations. Add them, or a chart that checks for
-			// them would stop rendering the object.
+			// The add-on has no release revision, so Fairlead 0.1.0 may have applied this object. That version did
+			// not set Helm's ownership annotations. Add them, or a chart that checks for them would stop rendering
+			// the object.
 			o = manifest.Object{Unstructured: o}.WithHelmMarks(v.req.Release, v.req.Namespace).Unstructured
 		}
 		if labelled || v.own[manifest.IDOf(o)] {

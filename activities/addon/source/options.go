@@ -58,7 +58,8 @@ func (r *rendering) contentHashWith(spec *addons.AddonSpec, additions string) st
 	return r.Hash(append(id, additions...))
 }
 
-// unmodified reports whether k was rendered without any option that changes or removes the chart's objects.
+// unmodified reports whether k was rendered without any option that changes or removes the chart's objects. In that
+// case, k's content hash equals the hash for a spec with no options, or with only createNamespace.
 func (r *rendering) unmodified(k kept.Render) bool {
 	return k.Content == r.contentHashWith(&addons.AddonSpec{}, "") || k.Content == r.contentHashWith(&addons.AddonSpec{CreateNamespace: true}, "")
 }
@@ -107,7 +108,8 @@ func (r *rendering) markOwnership(out *kept.Render) {
 	out.Warnings = append(out.Warnings, annotations.Unsupported(fromFolder)...)
 }
 
-// checkStandIns rejects SOPS ciphertext and Git LFS pointers that reached an object.
+// checkStandIns returns an error if an object contains a stand-in instead of real content: SOPS ciphertext or a Git
+// LFS pointer.
 func (r *rendering) checkStandIns(set manifest.Set) error {
 	o, kind, found := standin.Find(set)
 	if !found {
@@ -193,8 +195,9 @@ func withStringData(stored, shape manifest.Set) manifest.Set {
 // which reports any error.
 func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render, bool, error) {
 	out := base
-	// Objects from a folder of manifests come from the current commit, so report the current revision instead of
-	// the stored one. If the chart is in git too, r.chart.revision is that commit.
+	// If the add-on also has a folder of manifests, the folder's objects come from the current commit. So report
+	// the current revision instead of the stored one. r.chart holds it: the commit for a chart in git, and
+	// otherwise the chart's version.
 	if len(r.folder.Objects) > 0 {
 		out.Revision, out.Version, out.Digest = r.chart.revision, r.chart.version, r.chart.digest
 	}

@@ -22,7 +22,8 @@ const (
 	labelIncarnation = labelPrefix + "incarnation"
 	labelHash        = labelPrefix + "hash"
 	labelPort        = labelPrefix + "port"
-	// metadataName holds the Proxy's name, which need not be a valid label value.
+	// metadataName is the key of the instance metadata that holds the Proxy's name. A label cannot hold the name,
+	// because not every name is a valid label value.
 	metadataName = "fairlead-proxy"
 	// labelLegacyUID marks the instances of the legacy operator, which Fairlead replaces.
 	labelLegacyUID = "proxy-operator-uid"
@@ -44,7 +45,8 @@ func (b *backend) Disown(ctx context.Context, id provider.ID) error {
 	return classify(ref.zone, ignoreAbsent(err))
 }
 
-// claim verifies that vm belongs to the request's Proxy, adopting it if necessary.
+// claim verifies that vm belongs to the request's Proxy. If vm is an instance of the legacy operator, claim adopts
+// it by adding Fairlead's labels.
 func (b *backend) claim(ctx context.Context, ref instanceRef, req provider.Request, vm *computepb.Instance) error {
 	if adoptable(vm) {
 		maps.Copy(vm.Labels, b.labels(req))

@@ -16,12 +16,13 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// identityTimeout limits the request for a cluster's UID. The Claim activity of a Proxy's workflow makes that
-// request through Places, and an unresponsive cluster must not block the activity.
+// identityTimeout limits the request for a cluster's UID, so that an unresponsive cluster cannot block a Proxy's
+// workflow. The workflow's Claim activity calls Provider.Places, which makes that request.
 const identityTimeout = 5 * time.Second
 
-// clusterSeparator is part of a place, the string that says where an instance runs. A place is "<namespace>", or
-// "<namespace>@<cluster UID>" if kubernetes.kubeconfig is set.
+// clusterSeparator separates the namespace from the cluster UID in a place. A place is the string that says where
+// an instance runs: "<namespace>", or "<namespace>@<cluster UID>" if the provider setting kubernetes.kubeconfig is
+// set.
 const clusterSeparator = "@"
 
 // cluster is the cluster that runs the pods. It is foreign if kubernetes.kubeconfig is set; otherwise it is the

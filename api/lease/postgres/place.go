@@ -51,7 +51,7 @@ type Options struct {
 // renewEvery is the interval at which an idle leader renews its row.
 func (o Options) renewEvery() time.Duration { return o.LeaderLease / 4 }
 
-// keepAlive is the TCP keepalive interval. It is chosen so that detecting a dead peer takes about as long as
+// keepAlive is the TCP keepalive interval. Detecting a dead peer takes a few intervals, which add up to roughly
 // LeaderLease.
 func (o Options) keepAlive() time.Duration { return max(o.LeaderLease/2, time.Second) }
 

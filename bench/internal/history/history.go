@@ -26,7 +26,7 @@ const maxEvent = 64 << 10
 func Runs(ctx context.Context, c client.Client, namespace, id string) (map[string]bool, error) {
 	desc, err := c.DescribeWorkflow(ctx, id, "")
 	var notFound *serviceerror.NotFound
-	if errors.As(err, &notFound) { // the object was deleted before the starter saw it
+	if errors.As(err, &notFound) { // the Kubernetes object was deleted before its workflow was started
 		return nil, nil
 	}
 	if err != nil {
@@ -89,7 +89,8 @@ func Disguises(canary string) [][]byte {
 	all := [][]byte{[]byte(canary)}
 	for before := range 3 {
 		text := base64.StdEncoding.EncodeToString([]byte("xxx"[:before] + canary))
-		// The first and last groups may contain bits of the surrounding text.
+		// Drop the first and last group (four characters each), because they may contain bits of the surrounding
+		// text.
 		all = append(all, []byte(text[4:len(text)-4]))
 	}
 	return all

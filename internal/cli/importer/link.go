@@ -29,9 +29,9 @@ func label(text string) string {
 	return name
 }
 
-// assignNames names the add-ons of one cluster. Each is named after the app that it replaces, which is a unit that
-// Argo CD, Flux or Helm deploys. The namespace and a number are added where necessary to make the name unique.
-// Names do not depend on which apps are selected for import.
+// assignNames names the add-ons of one cluster. An app is a unit that Argo CD, Flux or Helm deploys, and each
+// add-on is named after the app that it replaces. The namespace and a number are added where necessary to make the
+// name unique. Names do not depend on which apps are selected for import.
 func assignNames(apps []*app) {
 	type owned struct {
 		*addon
@@ -127,7 +127,8 @@ func (a *app) wave() int {
 }
 
 // addonsOf returns the names of the add-ons that replace the app `needed` and its descendants. The receiver is the
-// app that depends on `needed`. It gets a note for each of those apps that is not imported.
+// app that depends on `needed`. If `needed` or a descendant is not imported, addonsOf adds a note for the user to
+// the receiver.
 func (a *app) addonsOf(needed *app) (names []string) {
 	for _, part := range needed.tree() {
 		if part.cluster != a.cluster {

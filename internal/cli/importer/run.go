@@ -51,8 +51,9 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	return im.report(stdout, apps, clusters)
 }
 
-// discover finds all apps in the -f files or in the cluster, and converts them to add-ons. Parents come before
-// their children in the result.
+// discover finds all apps and converts them to add-ons. An app is a unit that Argo CD, Flux or Helm deploys.
+// discover reads the files given with the -f flag, or the cluster if there are none. Parents come before their
+// children in the result.
 func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app, err error) {
 	if len(im.files) > 0 {
 		if err = im.readFiles(stdin); err == nil {
@@ -92,7 +93,7 @@ func (im *importer) connect() error {
 	return err
 }
 
-// selectNamed narrows the selection to the apps that the arguments name, and their descendants.
+// selectNamed narrows the selection to the apps that are named on the command line, and their descendants.
 func (im *importer) selectNamed(apps []*app) {
 	for _, a := range apps {
 		a.selected = a.selected && (im.named(a.ref) || a.parent != nil && a.parent.selected)
@@ -135,8 +136,8 @@ func finish(dir string, apps []*app) {
 	defined := definedIn(dir)
 	for _, a := range apps {
 		a.notePrivate()
-		// This first call to format refuses the apps with invalid definitions, so that link, below, does not
-		// make other add-ons depend on them.
+		// format also validates the definitions, and excludes an invalid app from the import. Call it once before
+		// link, below, so that no add-on gets a dependency on such an app.
 		a.format()
 		a.checkFiles(dir, defined)
 	}

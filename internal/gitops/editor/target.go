@@ -128,8 +128,8 @@ func (t *target) revisions(ctx context.Context) ([]gitops.Revision, error) {
 	log, err := h.Log(t.file, maxRevisions)
 	var revisions []gitops.Revision
 	for _, r := range log {
-		// The fetched history ends at a truncated revision. The file was probably changed by an earlier commit, so
-		// this commit's author and message would mislead.
+		// Truncated means that the fetched history ends at this commit. The file was probably changed by an earlier
+		// commit, so this commit's author and message would mislead.
 		if r.Truncated {
 			r.Author, r.Message = "unknown", "(changed in this commit or an earlier one)"
 		}

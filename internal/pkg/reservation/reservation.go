@@ -34,10 +34,10 @@ type Order struct {
 	From string `json:"from,omitempty"`
 	// Only restricts the order to the proxy with this UID.
 	Only string `json:"only,omitempty"`
-	// Exclude lists proxy UIDs. It cannot be combined with Session or Wait.
+	// Exclude lists the UIDs of proxies that must not be granted. It cannot be combined with Session or Wait.
 	Exclude    []string `json:"exclude,omitempty"`
 	TTLSeconds int64    `json:"ttlSeconds"`
-	// Wait queues the order for up to a second.
+	// Wait queues the order for up to a second if it cannot be granted at once.
 	Wait bool `json:"wait,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`
@@ -52,7 +52,7 @@ type Grant struct {
 	// ExitIP is the address that the latest probe saw. A rotating proxy has none.
 	ExitIP string `json:"exitIP,omitempty"`
 	// Exit identifies the session's current exit address on a rotating proxy. It starts at 0, and increases
-	// whenever a report moves the session to a new address.
+	// whenever the session moves to a new address because a client reported a ban or rate limit.
 	Exit         int    `json:"exit,omitempty"`
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Trial marks a reservation that tests whether a ban is over. It serves only one request.
@@ -113,7 +113,7 @@ type Cursor struct {
 	Pulse int `json:"pulse,omitempty"`
 }
 
-// Poll requests the changes since a cursor, and confirms that the reader has applied those before it.
+// Poll requests the changes since a cursor, and confirms that the gateway has applied all earlier changes.
 type Poll struct {
 	// Reader is a random ID of the polling gateway.
 	Reader string `json:"reader"`
@@ -145,7 +145,7 @@ type Proxy struct {
 	Placeholders []string          `json:"placeholders,omitempty"`
 	MaxLeases    int               `json:"maxLeases"`
 	Rotating     bool              `json:"rotating,omitempty"`
-	// Managed proxies are run by Fairlead, and do not limit open connections.
+	// Managed is true if Fairlead runs the proxy. Unlike a vendor's proxy, it does not limit open connections.
 	Managed bool `json:"managed,omitempty"`
 	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
 	Available bool                `json:"available,omitempty"`

@@ -25,8 +25,8 @@ import (
 // flushTimeout limits how long an unreachable collector delays shutdown.
 const flushTimeout = 3 * time.Second
 
-// StartTracing installs the global tracer provider if the OTEL_* variables enable tracing.
-// OTEL_SERVICE_NAME overrides service. The returned function flushes pending spans.
+// StartTracing installs the global tracer provider if the OTEL_* variables enable tracing. `service` is the service
+// name, unless OTEL_SERVICE_NAME overrides it. The returned function flushes pending spans.
 func StartTracing(ctx context.Context, service string) (stop func(), err error) {
 	if !tracingEnabled() {
 		return func() {}, nil
@@ -55,8 +55,8 @@ func StartTracing(ctx context.Context, service string) (stop func(), err error) 
 	}, nil
 }
 
-// TraceHandler records a server span for each request to h, except probes and scrapes.
-// It returns h itself if tracing is disabled.
+// TraceHandler records a server span for each request to h, except Kubernetes health probes and metrics scrapes. It
+// returns h itself if tracing is disabled.
 func TraceHandler(h http.Handler) http.Handler {
 	if !tracingEnabled() {
 		return h

@@ -14,8 +14,8 @@ const (
 
 const tripleQuote = `"""`
 
-// line is a line of a dotenv or INI file. Its full text is prefix + value. The field entry is true for a key=value
-// line, and false for comments, section headers and blank lines.
+// line is a line of a dotenv or INI file. Its full text is prefix + value. `entry` is true for a key=value line,
+// and false for comments, section headers and blank lines.
 type line struct {
 	prefix, value string
 	path          []string

@@ -24,7 +24,7 @@ type process struct {
 	done chan struct{}
 
 	renders int
-	expiry  *time.Timer // set while it is idle
+	expiry  *time.Timer // stops the process if it stays idle for too long
 }
 
 // start starts a child process. Its GOMEMLIMIT is three quarters of maxMemory, so that it collects garbage
@@ -42,9 +42,10 @@ func start(command []string, maxMemory int64) (*process, error) {
 	}
 	p.stdin, p.stdout, p.out = stdin, stdout, bufio.NewReader(stdout)
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = in, out, &p.stderr
-	// A chart must not see this process's environment. Without a traceback, a crash prints only its cause.
+	// Replace the environment, because a chart must not see this process's variables. GOTRACEBACK=none makes a
+	// crash print only its cause.
 	p.cmd.Env = []string{"GOTRACEBACK=none", fmt.Sprintf("GOMEMLIMIT=%d", maxMemory/4*3)}
-	// A separate process group shields the child from Ctrl-C in the terminal.
+	// The attributes give the child its own process group, which shields it from Ctrl-C in the terminal.
 	p.cmd.SysProcAttr = attributes()
 	started := make(chan error)
 	go p.run(started)
@@ -57,8 +58,9 @@ func start(command []string, maxMemory int64) (*process, error) {
 	return p, nil
 }
 
-// run starts the child and waits for it, locked to one OS thread. The thread must outlive the child: Linux kills
-// the child with Pdeathsig as soon as the thread that started it exits, even if this process keeps running.
+// run starts the child and waits for it, locked to one OS thread. The thread must outlive the child. On Linux, the
+// child's attributes set Pdeathsig, which kills the child as soon as the thread that started it exits, even if this
+// process keeps running.
 func (p *process) run(started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
