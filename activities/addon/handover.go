@@ -13,14 +13,14 @@ import (
 
 // signalAffected signals the add-ons that the new status of o may unblock. ended is true if a sync of o has
 // just ended. It signals:
-//   - add-ons with a postponed prune, if o has left the Error phase;
+//   - add-ons that postponed a prune while o failed to render (see resumePrunes), if o has left the Error phase;
 //   - the dependents of o, if o has applied new content;
 //   - add-ons that wait to take over objects from o, if a sync has ended or o is newly blocked;
 //   - o itself, if it is newly blocked by objects of another add-on. That add-on may have released the objects
 //     since o was planned.
 func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
-	// A block counts as new if the generation or revision has changed. The plan hash is not compared, because it
-	// may differ at each reconcile.
+	// An add-on that stays in the Blocked phase counts as newly blocked if its generation or source revision has
+	// changed. The plan hash is not compared, because it may differ at each reconcile.
 	alreadyBlocked := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
 	newlyBlocked := o.Status.Phase == addons.PhaseBlocked && !alreadyBlocked
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
@@ -42,9 +42,10 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 	}
 }
 
-// signalDependents signals the dependents of o after o has applied new content, because they may be waiting for
-// o to apply the same commit. The starter's signal is not enough. It is sent only when the readiness of o
-// changes, and the starter may not notice that o was briefly unready.
+// signalDependents signals the dependents of o after o has applied new content, because they may be waiting for o
+// to apply the same commit. The starter also signals them, but only when it sees the readiness of o change. That
+// covers the first sync of o (old.Adopted is false). During a later sync, o may be unready too briefly for the
+// starter to notice.
 func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
 		return
@@ -81,9 +82,8 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 }
 
 // resumePrunes signals the add-ons that may have postponed a prune. An add-on postpones pruning an object while
-// another add-on fails to render, because the failing add-on might take that object over. resumePrunes recognizes
-// a postponed prune from the status: it has a warning, and counts more objects in the inventory than in the
-// render.
+// another add-on fails to render, because the failing add-on might take that object over. After a postponed prune,
+// the add-on is Synced with a warning, and it owns more objects (ObjectsTotal) than it renders (Plan.Unchanged).
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
 	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)

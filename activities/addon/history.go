@@ -73,8 +73,9 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 		return false, nil
 	}
 	last, err := a.Look.Cluster.HelmRelease(ctx, o.Spec.Namespace, o.Release())
-	// Compare whole seconds, because LastSynced is truncated to seconds. Otherwise, if Fairlead adopted the
-	// release in the second in which Helm deployed it, Helm would appear to have deployed after the adoption.
+	// Helm has taken the release over if it deployed after Fairlead's last sync. Compare whole seconds, because
+	// LastSynced is truncated to seconds. A finer comparison would mistake a deployment just before the sync, in
+	// the same second, for a later one.
 	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
 }
 

@@ -50,8 +50,8 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 }
 
 // writeAll performs the writes concurrently and records their outcomes in p. If the API server rejects a
-// definition as invalid, writeAll adds it to p.invalid. After any other error, it adds the Addon's name to the map
-// failed, and that write is retried later.
+// definition as invalid, writeAll adds it to p.invalid. After any other error, it adds the Addon's name to
+// `failed`, and that write is retried later.
 func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, failed map[string]bool) {
 	errs := make([]error, len(writes))
 	var writers errgroup.Group
@@ -95,9 +95,9 @@ func (a *Activities) write(ctx context.Context, p *plan, w write) error {
 	})
 }
 
-// remove deletes an Addon. It first sets or clears the uninstall annotation as the commit requests, overriding
-// any existing value. The deletion is conditional on the resourceVersion, so the annotation cannot change in
-// between.
+// remove deletes an Addon whose definition was removed from git. It first sets the uninstall annotation if the
+// commit requests an uninstall, and clears the annotation otherwise. The deletion is conditional on the
+// resourceVersion, so the annotation cannot change in between.
 func (a *Activities) remove(ctx context.Context, r removal) error {
 	return a.withLatest(ctx, r.addon, func(live *addons.Addon) error {
 		delete(live.Annotations, addons.AnnotationUninstall)

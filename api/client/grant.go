@@ -60,16 +60,16 @@ type Grant struct {
 	TTLSeconds int64     `json:"ttlSeconds"`
 	Session    string    `json:"session,omitempty"`
 	Exclusive  bool      `json:"exclusive,omitempty"`
-	// Trial marks the first lease after a ban's cooldown. The report on this lease decides whether the ban is
-	// over.
+	// Trial is true if the target banned the proxy, and this is the first lease since the ban's cooldown ended.
+	// The result that the client reports for this lease decides whether the ban is over.
 	Trial bool `json:"trial,omitempty"`
 	// SessionMoved is one of the Moved constants if the session changed its proxy, and empty
 	// otherwise.
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Client is the name of the token that holds the lease. Only AcquireMany sets it.
 	Client string `json:"client,omitempty"`
-	// Budgeted is true if the target has a budget, a limit of leases per minute, which this lease counted against.
-	// Only AcquireMany sets it.
+	// Budgeted is true if this lease counted against the target's budget (its limit of leases per minute). Only
+	// AcquireMany sets it.
 	Budgeted bool `json:"budgeted,omitempty"`
 }
 

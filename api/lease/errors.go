@@ -34,14 +34,15 @@ var (
 	// ErrUnavailable means that the engine has stopped, cannot write its journal, or does not know the fleet
 	// yet.
 	ErrUnavailable = errors.New("leases are not available")
-	// ErrFleetUnknown is wrapped together with ErrUnavailable until the first Sync.
+	// ErrFleetUnknown means that Engine.Sync has not yet supplied the list of proxies. An error that wraps it also
+	// wraps ErrUnavailable.
 	ErrFleetUnknown = errors.New("the fleet is not known yet")
 	// ErrStopped means that the engine was closed, for example while the request waited.
 	ErrStopped = errors.New("the engine stopped")
 )
 
-// NoMatchError explains why no proxy could be leased. Each matching proxy is counted once, so the other five
-// counts add up to Considered.
+// NoMatchError explains why no proxy could be leased. Considered is the number of proxies that match the request.
+// Each of them is counted in exactly one of the next five fields.
 type NoMatchError struct {
 	Considered int
 	AtCapacity int
@@ -90,7 +91,7 @@ func (e *QuotaError) Error() string {
 	return fmt.Sprintf("the client has reached its limit of %d %s", e.Limit, e.What)
 }
 
-// BudgetError means that a target's budget is exhausted.
+// BudgetError means that a target's budget (its limit of leases per minute) is exhausted.
 type BudgetError struct {
 	Target string
 	// RetryAfter is the time until the budget allows the request, and at least a second. It is a minute if the

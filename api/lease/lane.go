@@ -15,7 +15,7 @@ type laneKey struct {
 	client    string
 	priority  int
 	exclusive bool
-	// minCount is the fewest leases that a request for several leases accepts. It is 0 for a request for one.
+	// minCount is the fewest leases that a batch request accepts. It is 0 if the request is for a single lease.
 	minCount int
 }
 
@@ -76,8 +76,8 @@ func (all *lanes) remove(w *waiter) {
 	}
 }
 
-// moveFront updates l.fronts after the waiters of one target changed. The parameter from is the target's oldest
-// waiter before the change, or nil, and queued holds its waiters after the change.
+// moveFront updates l.fronts after the waiters of one target changed. `from` is the target's oldest waiter before
+// the change, or nil. `queued` holds the target's waiters after the change.
 func (l *lane) moveFront(from *waiter, queued *waiters) {
 	to, _ := queued.Min()
 	if from == to {
@@ -91,7 +91,7 @@ func (l *lane) moveFront(from *waiter, queued *waiters) {
 	}
 }
 
-// nextFor returns the oldest waiter that can take a slot of p, or nil.
+// nextFor returns the oldest waiter that can lease p, or nil.
 func (l *lane) nextFor(p *proxy) (next *waiter) {
 	l.fronts.Scan(func(w *waiter) bool {
 		if w.fits(p) {

@@ -58,8 +58,9 @@ func (s *server) logLease(r *http.Request, event string, l lease.Lease, result l
 	s.AccessLog.Write(entry)
 }
 
-// exitIP returns the IP address that targets see for requests through c. It returns "" if the address is
-// unknown, if the proxy rotates addresses, or if the instance that c describes has since been replaced.
+// exitIP returns the IP address that targets see for requests through the proxy c. It returns "" if the address is
+// unknown, or if the proxy rotates addresses. It also returns "" if the proxy's host is no longer c.Host, because
+// the exit IP in the status then belongs to a newer instance.
 func (s *server) exitIP(c lease.Candidate) string {
 	p := s.fleet.get(c.UID)
 	if p == nil || c.Rotating {

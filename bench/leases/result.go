@@ -16,9 +16,9 @@ type result struct {
 	checked bool
 	// undecided counts the proxies whose check timed out.
 	undecided int
-	// serving holds the recovery times of the file phase, from each kill of its only API process until the API
-	// served again. failover holds those of the PostgreSQL phase, from each fault injected into the leader until
-	// another replica served.
+	// serving and failover hold recovery times. `serving` is measured with a single, file-backed API process, from
+	// each kill until the API serves again. `failover` is measured with PostgreSQL-backed replicas, from each
+	// fault injected into the leader until another replica serves.
 	serving, failover []sample
 }
 

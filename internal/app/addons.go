@@ -126,8 +126,8 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	})); err != nil {
 		return nil, fmt.Errorf("add the drift watcher: %w", err)
 	}
-	// Watch as the add-on service account, because the worker's own account may not be allowed to watch Secrets
-	// and ConfigMaps.
+	// The watcher uses c.Metadata, which impersonates the add-on service account. The worker's own account may not
+	// be allowed to watch Secrets and ConfigMaps.
 	values := &addon.ValuesWatcher{Metadata: c.Metadata, Namespace: s.system, Cache: r.mgr.GetClient(), Workflows: workflows, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		values.Run(ctx)

@@ -118,8 +118,9 @@ func (r *runner) addSchedules() error {
 	return nil
 }
 
-// providerNames returns a registry that tracks the names in the providers file. A standalone starter does not
-// load the provider settings, because it has no access to the backends.
+// providerNames returns a registry that tracks the provider names in the providers file. If a worker in this
+// process has already loaded the file, its registry is reused. A standalone starter has no access to the backends,
+// so it loads only the names, without the providers' settings.
 func (r *runner) providerNames() (*provider.Registry, error) {
 	if r.registry != nil {
 		return r.registry, nil

@@ -23,7 +23,8 @@ const (
 	// memoUnindexed marks a workflow that was started without search attributes. The memo is
 	// part of the history and survives continue-as-new, so decisions based on it replay safely.
 	memoUnindexed = "unindexed"
-	// recheckInterval limits how long attributes added by an administrator go unnoticed.
+	// recheckInterval is how long a check for the namespace's search attributes is cached. If an administrator
+	// registers the missing attributes, they go unnoticed for at most this long.
 	recheckInterval = time.Minute
 )
 
@@ -35,8 +36,11 @@ func (a *attributes) intercept(ctx context.Context, method string, request, repl
 	if strip == nil {
 		return invoke(ctx, method, request, reply, cc, options...)
 	}
-	nested := metadata.NewOutgoingContext(ctx, nil) // drop this call's headers, because the SDK adds them again to nested calls
-	// If the check fails, send the request unchanged. Its own result shows whether Temporal is usable.
+	// a.ensure makes its own calls to Temporal, and the SDK adds gRPC headers to each. Drop this call's headers from
+	// their context, so that none is sent twice.
+	nested := metadata.NewOutgoingContext(ctx, nil)
+	// If a.ensure returns an error, send the request unchanged. The request's own result shows whether Temporal is
+	// usable.
 	if available, err := a.ensure(nested, recheckInterval); err == nil && !available {
 		strip()
 	}

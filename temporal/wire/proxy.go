@@ -56,18 +56,19 @@ type Claim struct {
 	Hash         string `json:"hash,omitempty"`
 	// CredentialsVersion is the version of the Secret that holds the proxy's credentials.
 	CredentialsVersion string `json:"credentialsVersion,omitempty"`
-	// DrainTimeout is how long a replacement waits for the last lease.
+	// DrainTimeout is how long the replacement of an instance waits for the proxy's leases to end.
 	DrainTimeout time.Duration `json:"drainTimeout,omitempty"`
 	// UnhealthyAfter is how long an instance may be unresponsive before it is replaced, or 0 for no limit.
 	UnhealthyAfter time.Duration `json:"unhealthyAfter,omitempty"`
 	// PoolUnproven means that the Proxy is a pool member that has not passed a probe, and that no member with
 	// the same pool revision is healthy either.
 	PoolUnproven bool `json:"poolUnproven,omitempty"`
-	// Prepare is true if the worker serves ActivityPrepare, and Rolling is true if it serves ActivityTurn. Workers
-	// of release 0.1.0, which may still run during an upgrade, serve neither.
+	// Prepare is true if the worker serves ActivityPrepare. Rolling is true if it serves ActivityTurn, which waits
+	// for this Proxy's turn in a rolling replacement. Workers of Fairlead 0.1.0, which may still run during an
+	// upgrade, serve neither.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
-	// Bans is the limit on ban reports, or nil.
+	// Bans sets how many ban reports trigger a change of the proxy's address. It is nil if there is no limit.
 	Bans *BanLimit `json:"bans,omitempty"`
 	// Problem explains why the desired state cannot be acted on until something changes.
 	Problem *Problem `json:"problem,omitempty"`
@@ -168,8 +169,8 @@ type ReplaceInput struct {
 	Value string `json:"value"`
 }
 
-// ReleaseInput is the input of ActivityRelease. ProxyRef is embedded because older histories have a bare
-// ProxyRef as the input.
+// ReleaseInput is the input of ActivityRelease, which removes the Proxy's finalizer. ProxyRef is embedded so that
+// older workflow histories, whose input is a bare ProxyRef, still decode.
 type ReleaseInput struct {
 	ProxyRef
 	// Left lists the abandoned instances.

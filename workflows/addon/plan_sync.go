@@ -8,7 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// nextOfSync returns the next step for a plan that has passed the gates in nextOfPreview.
+// nextOfSync returns the next step for a plan that may be applied: nextOfPreview has found that it is not blocked,
+// and waits for no dependency or approval.
 func nextOfSync(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	switch stage := s.stage(); {
@@ -39,9 +40,9 @@ func (s *State) nextSyncStep(c wire.AddonClaim, now time.Time) Step {
 	return s.completed(c, now)
 }
 
-// afterProgress normally returns next. If the sync has hooks, and the status does not show its latest progress,
-// it returns a Publish step instead. Publishing the progress keeps a restarted workflow from repeating finished
-// hooks.
+// afterProgress returns the step `next`, unless progress must be published first. It returns a Publish step if the
+// sync has hooks, `next` is more work on hooks or objects, and the status does not show the latest progress.
+// Publishing the progress keeps a restarted workflow from repeating finished hooks.
 func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks []wire.AddonHook, rest string) Step {
 	hasMore := next.Kind == Hook || next.Kind == Tidy || next.Kind == Apply || next.Kind == Remove
 	if !hasMore || len(hooks) == 0 || sameSync(s.Stored.Sync, s.Sync) {
@@ -55,7 +56,7 @@ func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks 
 }
 
 // progressMessage describes what remains of a sync or uninstall: the next hook, if any, and the changes to the
-// objects. The parameter rest is the text for those changes.
+// objects. `rest` is the text that describes those changes.
 func (s *State) progressMessage(hooks []wire.AddonHook, rest string) string {
 	text := rest
 	done := s.Sync.Pre + s.Sync.Post
@@ -120,8 +121,8 @@ func (s *State) apply(part string) Step {
 }
 
 // nextHook returns the next step for the hooks of one event, such as pre-install. The step runs a hook or, after
-// the last hook, cleans up. The parameter done is the number of these hooks that have succeeded, including in
-// earlier reconciles. nextHook returns false once all have succeeded and the cleanup has run.
+// the last hook, cleans up (Tidy). `done` is the number of these hooks that have succeeded, including in earlier
+// reconciles. nextHook returns false once all have succeeded and the cleanup has run.
 func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	if len(hooks) == 0 {
 		return Step{}, false
@@ -134,12 +135,13 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	case done >= len(hooks) && s.Sync.Tidied == event:
 		return Step{}, false
 	case ran < len(hooks) && (done < len(hooks) || ran > 0):
-		// Each reconcile goes through the hooks from the first, and the variable ran is the index of the next one.
-		// This case is skipped if an earlier reconcile finished every hook, because only the cleanup is left then.
+		// Each reconcile goes through the hooks from the first, and `ran` is the index of the next one. If an
+		// earlier reconcile finished every hook, this reconcile does not start on them, because only the cleanup
+		// is left.
 		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.hookRunID(event, ran)}
-		// A workload that has already succeeded, such as a Job, is not repeated: an empty Run skips it. Other
-		// hook objects, such as a ServiceAccount, are applied again. A later hook may need them, and the
-		// cleanup after a failure may have deleted them.
+		// A Job or Pod (Works is true) that has already succeeded is not repeated: a step with an empty Run does
+		// not execute its hook. Other hook objects, such as a ServiceAccount, are applied again. A later hook may
+		// need them, and the cleanup after a failure may have deleted them.
 		if ran < done && hooks[ran].Works {
 			step.Run = ""
 		}
@@ -153,7 +155,8 @@ func (s *State) hookRunID(event string, number int) string {
 	return fmt.Sprintf("%s/%s/%d/%d", s.Sync.ID, event, number, s.Sync.Attempt)
 }
 
-// afterFailedHook cleans up the hooks, and then records the failure.
+// afterFailedHook returns the next step after a hook has failed: first Tidy, which cleans up the hooks, and then
+// Stumble, which records the failure.
 func (s *State) afterFailedHook() Step {
 	if !s.Work.Tidied {
 		return Step{Kind: Tidy, Hook: wire.AddonHook{Event: s.Work.Event}}
@@ -161,7 +164,7 @@ func (s *State) afterFailedHook() Step {
 	return Step{Kind: Stumble, Message: s.Work.HookFailed}
 }
 
-// completed publishes the result of a sync that has no steps left.
+// completed returns the step that publishes the result of a sync with no work left.
 func (s *State) completed(c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	health := p.Health
@@ -184,7 +187,7 @@ func (s *State) inventory() string {
 	return s.Stored.Sets.Inventory
 }
 
-// finished publishes status with a history entry for the successful sync.
+// finished returns the step that publishes `status` with a history entry for the successful sync.
 func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	p := s.Work.Preview
 	status.LastSynced = wholeSeconds(now)

@@ -38,7 +38,8 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil {
 			return err
 		}
-		// Nothing may yield between this drain and the return, or a signal would be lost with the run.
+		// Handle the pending signals. Nothing may block between here and the return, because a signal that arrived
+		// in the meantime would be lost when the run ends.
 		r.inbox.drain(r)
 		if done { // the finalizer is removed, so pending signals do not matter
 			return nil
@@ -87,7 +88,7 @@ func newRun(ctx workflow.Context, in Input) *run {
 	return r
 }
 
-// sleep waits for a relevant signal, or until irrelevant ones have filled the history.
+// sleep waits until a signal requires a reconcile (r.dirty), or until other signals have filled the history.
 func (r *run) sleep(ctx workflow.Context) error {
 	for !r.dirty && !r.historyFull(ctx) {
 		r.inbox.wait(ctx, r)
@@ -191,7 +192,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	r.state.Sent = &s.Status
 	wait, cancel := workflow.WithCancel(ctx)
 	future := workflow.ExecuteActivity(withObjectOptions(wait, headline(s.Status)), wire.ActivityPublish, in)
-	r.awaitOrCancel(wait, future, cancel) // a failing status write must not block a deletion
+	// Cancel the write if a signal requires a new claim. Otherwise a write that keeps failing would block the
+	// Proxy's deletion.
+	r.awaitOrCancel(wait, future, cancel)
 	err := future.Get(wait, nil)
 	switch {
 	case temporal.IsCanceledError(err):
@@ -206,9 +209,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	return r.index(ctx, s.Status)
 }
 
-// statusRejected handles a status that the API server permanently rejected. Only a deletion proceeds without a
-// published status. Anything else waits and retries, because an instance must not be created before its ledger
-// entry is published.
+// statusRejected handles a status that the API server permanently rejected. It normally waits and then starts a
+// new reconcile, because an instance must not be created before its ledger entry is published. A deletion proceeds
+// without the status, unless the same status was also rejected the previous time.
 func (r *run) statusRejected(ctx workflow.Context, status wire.ProxyStatus, err error) error {
 	workflow.GetLogger(ctx).Error("the API server rejected the status", "error", err)
 	repeated := r.state.Refused != nil && equal(*r.state.Refused, status)

@@ -25,7 +25,7 @@ type Runner struct {
 	Addon string
 }
 
-// Logs returns the end of a container's log. last is the maximum number of bytes.
+// Logs returns the end of a container's log, at most `last` bytes.
 type Logs func(ctx context.Context, namespace, pod, container string, last int64) (string, error)
 
 // FailedError reports that a hook failed or timed out. Retrying the call does not help.
@@ -72,7 +72,7 @@ func (r *Runner) failure(id manifest.ID, why string) *FailedError {
 	return &FailedError{ID: id, Why: r.Mask(why)}
 }
 
-// At returns the hooks of an event, in the order in which they run.
+// At returns the hooks of an event, such as pre-install, in the order in which they run.
 func At(set manifest.Set, event manifest.Event) []manifest.Hook {
 	var found []manifest.Hook
 	for _, h := range set.Hooks {

@@ -53,8 +53,8 @@ func (e Errors) Unwrap() []error {
 	return out
 }
 
-// collectErrors combines errs, which correspond to ids by index, into an Errors. If ctx has ended, it returns
-// that error instead, since no object is at fault.
+// collectErrors combines errs into an Errors. errs[i] is the error of the object ids[i], or nil. If ctx is done,
+// collectErrors returns the context's error instead, since no object is at fault.
 func collectErrors(ctx context.Context, ids []manifest.ID, errs []error, m masker) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("compare with the cluster: %w", err)

@@ -16,17 +16,18 @@ import (
 )
 
 const (
-	// sealedPrefix starts an encrypted set. A plain one starts with the gzip header.
+	// sealedPrefix starts the stored form of an encrypted set (an add-on's render, plan or inventory). An
+	// unencrypted set starts with the gzip header.
 	sealedPrefix = "sealed1:"
 	nonceBytes   = 12
 )
 
-// sensitiveField is the JSON key that marks a render with decrypted or substituted secrets. See
+// sensitiveField is a JSON key that is present if a render contains decrypted or substituted secrets. See
 // manifest.Set.Sensitive.
 var sensitiveField = []byte(`"sensitive":[`)
 
-// seal encrypts a set (an add-on's render, plan or inventory) if it contains sensitiveField. `data` is the set's
-// JSON, and `packed` is the same JSON compressed. The result is `packed`, either encrypted or unchanged.
+// seal encrypts a set if it contains sensitiveField. `data` is the set's JSON, and `packed` is the same JSON
+// compressed. The result is `packed`, either encrypted or unchanged.
 //
 // The nonce is derived from the content instead of being random. A set is stored in chunks, one per Secret, and
 // concurrent writers of the same set must produce identical chunks.

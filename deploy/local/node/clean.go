@@ -61,7 +61,8 @@ func (n *Node) killProcesses(ctx context.Context) error {
 	}
 }
 
-// processes lists the node's processes. Zombies are excluded, because they have no network namespace or cgroup.
+// processes lists the processes in the node's network namespace and cgroups. A zombie belongs to neither, so it is
+// never listed.
 func (n *Node) processes() ([]int, error) {
 	pids, err := n.processesInNetwork()
 	if err != nil {

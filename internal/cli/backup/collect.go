@@ -15,9 +15,9 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// collect reads everything that belongs in a backup except the cooldowns. It also returns the references to
-// missing objects. Secrets are read last, so that they include every stored set (an add-on's render, plan or
-// inventory) that an Addon's status refers to.
+// collect reads the Kubernetes part of a backup, which is everything except the proxies' cooldowns. `dangling`
+// lists the objects that are referenced but do not exist. Secrets are read after the Addons, so the backup has
+// every stored render, plan and inventory that an Addon's status refers to.
 func collect(ctx context.Context, c client.Reader, system string) (f *file, dangling []id, err error) {
 	f = &file{header: header{formatName, formatVersion}, Created: time.Now().UTC().Truncate(time.Second), SystemNamespace: system}
 	if f.Objects, _, err = listOwn(ctx, c); err != nil {

@@ -70,7 +70,9 @@ func (c classifier) split(values map[string]any) (public, private map[string]any
 		case !c.isSecret(key, value):
 			public[key] = value
 		case !isMap && c.substitutes && variable.MatchString(fmt.Sprint(value)):
-			public[key] = value // a list with variable references stays public: the variables presumably supply its secrets
+			// The value is a list, because a string with a variable reference never counts as secret. The list
+			// stays public: the variables presumably supply its secrets.
+			public[key] = value
 		case !isMap && c.substitutes:
 			private[key] = newReversal(nil, nil, "$$", "$").value(value)
 		case !isMap:

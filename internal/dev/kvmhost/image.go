@@ -74,14 +74,15 @@ func build(ctx context.Context, script, file string) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(work) }()
-	// The namespaces ensure that an interrupted build leaves no process and no mount.
+	// Run the script in its own PID and mount namespaces, so that an interrupted build leaves no process and no
+	// mount behind.
 	cmd := exec.CommandContext(ctx, "unshare", "--mount-proc", "--pid", "--kill-child", "bash", "-c", script) // #nosec G204 -- an embedded script
 	cmd.Dir = work
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, tail(out))
 	}
-	// Link does not overwrite, so the first of several concurrent builds wins. Its image must not be replaced,
-	// because its digest may already be in use.
+	// os.Link does not overwrite a file, so the first of several concurrent builds wins. The first image must not
+	// be replaced, because its digest may already be in use.
 	if err := os.Link(filepath.Join(work, "image.qcow2"), file); !os.IsExist(err) {
 		return err
 	}

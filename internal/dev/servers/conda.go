@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// condaPackages are the server versions that a new state directory uses. An existing state directory continues to
-// use the packages that it recorded when it was created.
+// condaPackages are the server versions that `fairlead dev` uses for a new state directory. An existing state
+// directory continues to use the packages that it recorded when it was created.
 var condaPackages = []string{"kubernetes-server=1.34.3", "kubernetes-client=1.34.3", "etcd=3.4.16", "temporalio-cli=1.7.0"}
 
 // condaClient returns the path of a conda client, or "".

@@ -8,13 +8,15 @@ import (
 )
 
 const (
-	// keepIdle is how long an unused slot holds its capacity if no one else wants it.
+	// keepIdle is how long an unused slot (a lease that the gateway reuses) is kept before it is released. It is
+	// released sooner if another request needs the proxy's capacity.
 	keepIdle = 2 * time.Second
 	// maxAge is how long after its grant a slot may be reused, except during an API outage. It also bounds the
 	// delay before changed proxy credentials take effect.
 	maxAge = 30 * time.Second
 	// briefAge replaces maxAge for a session's slot, because another gateway replica may move the session to a
-	// different proxy. It also applies to a token with a quota, because another replica may need that quota.
+	// different proxy. It also applies if the slot's API token has a quota of leases, because another replica may
+	// need that quota.
 	briefAge = time.Second
 	// contendedAge replaces maxAge while the API has queued lease requests that are waiting for the slot's proxy.
 	contendedAge = 250 * time.Millisecond
@@ -40,8 +42,8 @@ type Slot struct {
 	granted, renewed, idleSince time.Time
 	uses                        int
 	busy                        bool
-	// A retired slot is released after its current use. A doubtful slot may no longer be valid, and is renewed
-	// at the next sweep to find out.
+	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
+	// next periodic check (Broker.sweep) has it renewed to find out.
 	retired, doubtful bool
 	// hold is set while the slot carries a tunnel.
 	hold *Hold
@@ -54,8 +56,8 @@ type bindingKey struct {
 	selector, session, host string
 }
 
-// binding caches the API's choice of proxy for a bindingKey. For a rotating proxy, it also caches the sequence
-// number of the exit address.
+// binding caches the API's choice of proxy for a bindingKey. For a rotating proxy, `exit` identifies the session's
+// exit address. It increases each time the session moves to a new address.
 type binding struct {
 	key   bindingKey
 	proxy *proxy
@@ -71,8 +73,8 @@ func (b *Broker) Put(s *Slot) {
 
 // The methods below require b.mu.
 
-// adopt turns a lease that the API granted for w into a busy slot. The parameter ordered is when the lease was
-// requested; the TTL is counted from then.
+// adopt turns a lease that the API granted for the waiting request w into a busy slot. `ordered` is when the lease
+// was requested; the TTL is counted from then.
 func (b *Broker) adopt(w *waiter, g reservation.Grant, ordered time.Time) *Slot {
 	a, p := w.account, b.fleet.find(g.Proxy)
 	s := &Slot{

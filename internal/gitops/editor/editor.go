@@ -34,7 +34,8 @@ type Editor struct {
 	Source *checkout.Source
 	Log    *slog.Logger
 
-	// locks holds a semaphore per GitSync, so that this process does not race with itself.
+	// locks holds a semaphore per GitSync. It serializes this process's commits, whose pushes would otherwise
+	// conflict with each other.
 	locks sync.Map
 }
 

@@ -119,9 +119,9 @@ func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 	return t
 }
 
-// Sites returns the tracked sites that had traffic in window w, in any order. The second result maps each pair of
-// host and proxy that is failing to the time when its failures began. The sites' counts of failing proxies are
-// left at zero, for the caller to fill in from that map.
+// Sites returns the tracked sites that had traffic in window w, in any order. `failing` has an entry for each
+// proxy that is failing for a host, with the time when those failures began. Each site's count of failing proxies
+// is left at zero, for the caller to fill in from that map.
 func (s *Store) Sites(w client.Window, now time.Time) (list client.SiteList, failing map[Key]time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -208,7 +208,7 @@ func (p period) sum(e *entry) *sum {
 	return total
 }
 
-// subtract takes the traffic of e from total, and reports whether there was any.
+// subtract reduces `total` by the traffic that e had in the period, and reports whether there was any.
 func (p period) subtract(total *sum, e *entry) bool {
 	buckets := p.buckets(e)
 	for i := range buckets {

@@ -18,7 +18,8 @@ var (
 	ErrEnded = errors.New("the renderer exited unexpectedly")
 )
 
-// errorClasses are the sentinel errors that are preserved across the pipe. A reply identifies one by its index.
+// errorClasses are the sentinel errors that errors.Is still recognizes after the child has sent an error to the
+// parent process. The child's reply identifies the sentinel by its index in this list; 0 means none.
 var errorClasses = []error{nil, render.ErrPanic, render.ErrMissing, render.ErrTooLarge}
 
 func classOf(err error) int {

@@ -43,9 +43,9 @@ type Renderer struct {
 	idle  []*process // most recently used last
 }
 
-// Chart renders a packaged chart in a child, which runs render.Chart and then render.Result.Set. This process
-// computes the digests, so the child never receives the secret key that req.Hash uses. If the child crashes or
-// exceeds a limit, the error wraps ErrRecursion, ErrMemory, ErrTime or ErrEnded.
+// Chart renders a packaged chart in a child, which runs render.Chart and then render.Result.Set. Digests are
+// computed in the parent process, so the child never receives the secret key that req.Hash uses. If the child
+// crashes or exceeds a limit, the error wraps ErrRecursion, ErrMemory, ErrTime or ErrEnded.
 func (r *Renderer) Chart(
 	ctx context.Context, archive []byte, req render.Request,
 ) (set manifest.Set, answers []render.Answer, digest render.Digest, err error) {
