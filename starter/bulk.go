@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	// bulkWorkers limits how many bulk members the starter signals and waits for at a time. A bulk member is a
-	// Proxy that a pool imported from a long proxy list.
+	// bulkWorkers limits how many bulk members the starter handles at a time. A bulk member is a Proxy that a pool
+	// imported from a long proxy list. Handling one means signalling its workflow and waiting for the result.
 	bulkWorkers = 4
 	// bulkPriority is Temporal's lowest task priority. Servers without task priorities ignore it.
 	bulkPriority = 5
@@ -62,7 +62,8 @@ func (b *bulkLane) imports(mgr manager.Manager) source.TypedSource[key] {
 }
 
 // changed waits for any import in progress to finish, signals the member's workflow, and then waits until the
-// member's status is up to date.
+// member's status is up to date. The status is up to date when status.observedInputs matches the current Proxy and
+// its Secrets.
 func (b *bulkLane) changed(ctx context.Context, k key) error {
 	await(ctx, importWait, func() bool { return realNow().Sub(time.Unix(0, b.lastCreated.Load())) > importGap })
 	workflow := proxyWorkflow(k.proxy())

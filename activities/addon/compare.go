@@ -19,9 +19,9 @@ func sweepable(a *addons.Addon) bool {
 	return true
 }
 
-// mayRecover reports whether a failed add-on that now renders successfully should be retried before its backoff
-// ends. That is the case if it failed before a sync started, or if the rendered content differs from that of
-// the failed sync.
+// mayRecover reports whether to retry a failed add-on before its backoff ends. It is called when the add-on's
+// source renders without error. It returns true if the failure came before any sync started, or if the rendered
+// content differs from the content of the failed sync.
 func mayRecover(a *addons.Addon, observed *look.Look) bool {
 	return a.Status.Sync == nil || a.Status.Sync.Hash != observed.Render.Content
 }
@@ -60,9 +60,9 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 	return summary
 }
 
-// contentChanged reports whether a Synced add-on renders different content than it last applied, by comparing
-// hashes. The content can differ even if no object needs a write, so the plan may not show the change. In other
-// phases, the plan hash reveals it.
+// contentChanged reports whether a Synced add-on renders different content than it last applied. `hash` identifies
+// the newly rendered content. Comparing plans is not enough in this phase, because the content can change without
+// any object needing a write. In other phases, the plan hash reveals the change.
 func contentChanged(s *addons.AddonStatus, hash string) bool {
 	return s.Phase == addons.PhaseSynced && s.AppliedHash != hash
 }
@@ -75,6 +75,9 @@ func warningChanged(s *addons.AddonStatus, warning string) bool {
 
 // blockedChanged reports whether the plan became blocked or unblocked. Comparing plan hashes would miss this: a
 // plan can be blocked by who owns an object, and the hash does not cover ownership.
+//
+// observed.Adopts describes the changes that adopting existing objects would make. Such changes can also cause
+// the Blocked phase, so the plan counts as unblocked only if there are none.
 func blockedChanged(phase addons.Phase, observed *look.Look) bool {
 	if phase == addons.PhaseBlocked {
 		return observed.Blocked == "" && observed.Adopts == ""

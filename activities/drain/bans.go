@@ -8,9 +8,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// CountBans returns the number of ban reports for the proxy at in.Address, or zero if the API does not know the
-// proxy. It returns an *outcome.NotYet while the API is unavailable, is too old to count bans, or has a
-// different address for the proxy. The caller limits the wait.
+// CountBans queries Fairlead's API for the number of ban reports for the proxy at in.Address. The count is zero if
+// the API does not know the proxy. If the API is unavailable, is too old to count bans, or has a different address
+// for the proxy, CountBans returns an *outcome.NotYet, which requests a retry. The caller limits how long the
+// retries last.
 func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Bans, error) {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch at := (wire.Endpoint{Host: proxy.Host, Port: proxy.Port}); {

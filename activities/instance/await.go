@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// confirmDelay separates the two checks that must both find no instance.
+	// confirmDelay is the pause after each of the two lookups that confirm that an instance is deleted.
 	confirmDelay = 500 * time.Millisecond
 	// reportAfter is how long polls may fail before the failure is reported.
 	reportAfter = time.Minute
@@ -43,16 +43,18 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 	})
 }
 
-// Vanish waits for the deletion of an instance. The deletion is confirmed when the provider has twice reported
-// the instance as not found, while nothing is still creating it: neither a Create call nor an asynchronous insert
-// operation at the provider. If the instance or such an operation still exists after the timeout in.Patience, the
-// result has the state Unknown.
+// Vanish waits for the deletion of an instance. The deletion is confirmed when the provider has twice reported the
+// instance as not found, and nothing can still create it. That means that no Create call is running, and that the
+// provider has no asynchronous insert operation pending. If the instance or such an operation still exists after
+// the timeout in.Patience, the result has the state Unknown.
 func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
 
 func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	// CreatePending is costly, so skip it while the instance exists.
+	// The loop below starts with a costly check for pending insert operations. Avoid that check by returning early
+	// if the instance still exists. If in.Settled is true, every Create has a known outcome, so the loop skips the
+	// check anyway.
 	if _, async := provider.As[provider.AsyncCreator](a.Provider); async && !in.Settled {
 		if inst, err := a.find(ctx, in); err == nil {
 			return awaitDeletion(ctx, in, inst)
@@ -112,7 +114,8 @@ func waited(ctx context.Context) time.Duration {
 }
 
 // poll runs check as one attempt of a polling activity. If attempts have failed for reportAfter, poll ends the
-// activity with an *outcome.Failing, so that the workflow can report the error.
+// activity with an *outcome.Failing, so that the workflow can report the error. An *outcome.NotYet only requests
+// another attempt, and does not count as a failure.
 //
 // in.Quiet means that the workflow has already reported the error. Failed attempts are then retried, and the
 // activity ends at the first attempt that does not fail.

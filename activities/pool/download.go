@@ -42,8 +42,8 @@ type download struct {
 type guard struct {
 	url      string
 	accepted *download
-	// held is the number of entries in a suspicious download that was rejected until another download confirms
-	// it. heldSince is when a download of that size was first seen.
+	// held is the number of entries in the last suspicious download, which awaits confirmation by a download of a
+	// similar size. heldSince is when a download of that size was first seen.
 	held      int
 	heldSince time.Time
 }
@@ -83,8 +83,8 @@ func framed(resp *http.Response) bool {
 	return resp.ContentLength >= 0 || len(resp.TransferEncoding) > 0 || resp.Uncompressed || resp.ProtoMajor > 1
 }
 
-// admit returns an error if d looks damaged and must not be applied to members. Otherwise it records d as the
-// last accepted download.
+// admit returns an error if d looks damaged and must not be applied to the pool. Otherwise it records d as the
+// last accepted download. `members` are the pool's current Proxies.
 func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 	members = slices.DeleteFunc(slices.Clone(members), func(m crawl.Proxy) bool { return leaving(&m) })
 	if d.list.IsErrorMessage(hosts(members)...) {
@@ -127,8 +127,8 @@ func (g *guard) confirm(d *download, members int, now time.Time) error {
 }
 
 // isCutFrom reports whether d looks like a copy of the previous body that was truncated in the middle of a line.
-// If only the end of the last line is missing, the vendor may have edited that line, so this counts as truncation
-// only if d.openEnded is set.
+// If only the end of the last line is missing, the vendor may simply have edited that line. That case counts as
+// truncation only if d.openEnded is set.
 func (d *download) isCutFrom(previous []byte) bool {
 	rest, isPrefix := bytes.CutPrefix(previous, d.body)
 	if !isPrefix || len(rest) == 0 || bytes.ContainsAny([]byte{d.body[len(d.body)-1], rest[0]}, "\r\n;, ") {

@@ -36,7 +36,8 @@ type Request struct {
 	TTL time.Duration
 	// Exclusive prevents other leases from sharing the proxy.
 	Exclusive bool
-	// Session makes requests with the same name use the same proxy while it is usable.
+	// Session is a name that the caller chooses. Requests with the same Session get the same proxy, as long as
+	// that proxy is usable.
 	Session string
 	// Wait is how long to wait for a free proxy. Acquire can take longer if the API becomes unavailable,
 	// because a retried request starts its wait again.
@@ -48,7 +49,7 @@ type Request struct {
 	IdempotencyKey string
 	// Strategy orders the matching proxies.
 	Strategy Strategy
-	// Schemes limits the proxy to some of "http", "https" and "socks5". Empty allows all.
+	// Schemes lists the acceptable proxy schemes: "http", "https" or "socks5". Empty allows all.
 	Schemes []string
 	// AnyOf and NoneOf map attribute names to lists of values. Each attribute in AnyOf must have one of its listed
 	// values, and each attribute in NoneOf must have none of them. Both ignore letter case.
@@ -207,8 +208,9 @@ func grantsOf(r *reply, many bool) ([]Grant, error) {
 }
 
 // confirmExpiry renews newly granted leases whose expiry the client cannot estimate. The client counts a lease's
-// TTL from the time it sent the request. That estimate is unreliable if the API replayed an earlier response, or
-// if the request took longer than the renewal interval. confirmExpiry fails if ctx is canceled.
+// TTL from the time it sent the request. That estimate is unreliable if the API replayed an earlier response for
+// the same idempotency key, or if the request took longer than the renewal interval. confirmExpiry fails if ctx is
+// canceled.
 func (c *Client) confirmExpiry(ctx context.Context, leases []*Lease, resp *reply) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -61,15 +61,16 @@ type Engine struct {
 	journal Journal
 	// stopped is closed when the engine stops. err is set by then.
 	stopped chan struct{}
-	// wake makes runAlarms recompute its timer.
+	// wake makes the runAlarms goroutine recompute when the next alarm, a scheduled callback, is due.
 	wake chan struct{}
 	// running tracks the engine's goroutines.
 	running sync.WaitGroup
 
 	mu  sync.Mutex
 	err error
-	// started is the Clock time of the first Sync, and base is the engine time (see instant) at that moment. The
-	// current engine time is base + Clock.Since(started).
+	// started is the Clock time of the first call to Sync, which gives the engine its list of proxies. base is the
+	// engine time at that moment. Engine time is the total time for which engines have served from this journal,
+	// excluding downtime. Its current value is base + Clock.Since(started).
 	started   time.Time
 	base      instant
 	alarms    alarms
@@ -78,14 +79,17 @@ type Engine struct {
 	// open is the group that collects changes for the next journal write. committing is the group being written,
 	// or nil.
 	open, committing *commitGroup
-	// gatherPause is how long the open group waits for another change. It is 0 under light load.
+	// gatherPause is how long the collecting group waits for another change before it is written. It is 0 under
+	// light load.
 	gatherPause  time.Duration
 	commitSignal chan struct{}
 
-	// synced is set by the first Sync, when the fleet becomes known.
+	// synced is set by the first Sync. Until then, the engine does not know the current list of proxies (the
+	// fleet).
 	synced bool
 	fleet  fleet
-	// savedCooldowns holds the cooldowns that a recreated proxy can inherit, by Candidate.Key.
+	// savedCooldowns holds the cooldowns that a proxy can inherit if it is deleted and recreated at the same
+	// address. The map key is Candidate.Key.
 	savedCooldowns recent.Map[string, *savedCooldowns]
 
 	// leases holds the active and recently ended leases by ID.
@@ -166,8 +170,8 @@ func (e *Engine) stop(why error) {
 	e.refuseAll(why)
 }
 
-// begin locks e for one operation and fires the alarms that are due. On success the caller must call finish or
-// unlock; on error e is unlocked.
+// begin locks e for one operation and fires the alarms that are due. It fails before the first Sync. On success
+// the caller must call finish or unlock; on error e is unlocked.
 func (e *Engine) begin() (now instant, err error) {
 	if now, err = e.beginWithoutFleet(); err == nil && !e.synced {
 		e.unlock()

@@ -43,8 +43,8 @@ func (r *runner) addWorker(ctx context.Context) error {
 	return nil
 }
 
-// runWorker waits until Temporal is available and then polls for tasks. The prober runs independently and does
-// not wait.
+// runWorker waits until Temporal is available and then polls for tasks. The wait does not delay health probes,
+// because the manager runs the prober separately.
 func (r *runner) runWorker(ctx context.Context, work worker.Options) error {
 	check, err := dial(ctx, r.temporalOptions)
 	if err != nil {

@@ -97,7 +97,7 @@ func constraints(s *schema) []string {
 		list = append(list, fmt.Sprintf("at most %d items", *s.MaxItems))
 	}
 	if len(s.Properties) > 0 {
-		return list // the rules are in the object's own section
+		return list // objectSection lists an object's validation rules in the object's own section
 	}
 	list = append(list, valueConstraints(element(s))...)
 	if inner := element(s); inner != s && len(inner.Properties) == 0 {
@@ -120,7 +120,7 @@ func valueConstraints(s *schema) []string {
 	if s.Maximum != nil {
 		list = append(list, fmt.Sprintf("maximum %.0f", *s.Maximum))
 	}
-	if s.Pattern != "" && !s.XIntOrString { // omit the unreadable pattern of a resource.Quantity
+	if s.Pattern != "" && !s.XIntOrString { // skip an int-or-string: the pattern of a resource.Quantity is unreadable
 		list = append(list, "matches "+code(s.Pattern))
 	}
 	return list

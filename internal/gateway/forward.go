@@ -19,12 +19,14 @@ import (
 const (
 	// maxReplay is the largest request body that is buffered for further attempts.
 	maxReplay = 64 << 10
-	// hedgeAfter is how long a repeatable request waits for a response before it also tries another proxy in
-	// parallel (hedging). The first attempt continues, because a hung proxy and a slow target look the same. The
-	// wait is capped at a third of IdleTimeout, and then doubled for each additional pending attempt.
+	// hedgeAfter is how long a request waits for a response before it also tries another proxy in parallel
+	// (hedging). This applies only to requests that are safe to repeat. The first attempt continues, because a
+	// hung proxy and a slow target look the same. The wait is capped at a third of IdleTimeout, and then doubled
+	// for each additional pending attempt.
 	hedgeAfter = 15 * time.Second
-	// pollSingle is how often a request with one pending attempt checks whether its client has disconnected. A
-	// request with several pending attempts waits up to pollHedged for each in turn.
+	// pollSingle and pollHedged limit one wait for an attempt's response. Between waits, the gateway checks
+	// whether the client has disconnected. pollSingle applies if one attempt is pending. pollHedged applies if
+	// several are, because the gateway then waits for each in turn.
 	pollSingle = time.Second
 	pollHedged = 25 * time.Millisecond
 )
@@ -185,7 +187,8 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 	x.finish(r)
 }
 
-// failRequest marks r as failed in the statistics and calls failover.fail.
+// failRequest records that attempt r got no response from the target, and reports whether another proxy could
+// help.
 func (x *exchange) failRequest(ctx context.Context, r *response, err error) (retry bool) {
 	r.result = traffic.Failed
 	return x.fail(ctx, r.attempt, err)

@@ -78,8 +78,8 @@ func backOff(delay, waited time.Duration) time.Duration {
 	return delay
 }
 
-// cancelled reports whether err results from a requested cancellation. A context canceled for
-// another reason, such as worker shutdown, yields an ordinary retryable error.
+// cancelled reports whether err results from the workflow's request to cancel the activity. It returns false if
+// the context was canceled for another reason, such as worker shutdown. That error is then retried as usual.
 func cancelled(ctx context.Context, err error) bool {
 	return temporal.IsCanceledError(context.Cause(ctx)) && (temporal.IsCanceledError(err) || errors.Is(err, context.Canceled))
 }

@@ -28,8 +28,8 @@ type AddonPreview struct {
 	Inventory string      `json:"inventory,omitempty"`
 	PlanHash  string      `json:"planHash,omitempty"`
 	Counts    AddonCounts `json:"counts"`
-	// Writes is the number of objects that a sync would write or delete. Unlike the changes in Counts, it
-	// includes objects that match the source but lack Fairlead's ownership metadata.
+	// Writes is the number of objects that a sync would write or delete. It includes objects that match the source
+	// and only lack Fairlead's ownership metadata, which Counts does not report as changes.
 	Writes int `json:"writes,omitempty"`
 	// Summary names the first few of those objects.
 	Summary string `json:"summary,omitempty"`
@@ -41,9 +41,10 @@ type AddonPreview struct {
 	Mass string `json:"mass,omitempty"`
 	// Risk is any other reason why the plan needs approval.
 	Risk string `json:"risk,omitempty"`
-	// Waits names a dependency that must apply the latest commit before this add-on does, and has not yet.
+	// Waits names another add-on that this one depends on and that has not yet applied the latest commit. That
+	// add-on must apply the commit first.
 	Waits string `json:"waits,omitempty"`
-	// Rollback is set if the plan restores a stored release instead of the source.
+	// Rollback is set if the plan restores an earlier release revision instead of applying the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
 	// Held is true if the source still has the content that a rollback undid. Syncing that content again needs
 	// approval.
@@ -124,7 +125,8 @@ type AddonApplyInput struct {
 	// objects to apply.
 	Plan string `json:"plan"`
 	Part string `json:"part"`
-	// Approved allows the plan to replace objects.
+	// Approved allows the apply to delete and recreate objects. It is true if a user approved the plan, or if the
+	// plan is an automatic rollback.
 	Approved bool `json:"approved,omitempty"`
 }
 
@@ -145,8 +147,8 @@ type AddonApplied struct {
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
 	// may still use them.
 	Retired bool `json:"retired,omitempty"`
-	// Defined means that the apply changed CustomResourceDefinitions, so the cluster serves different kinds
-	// than the render assumed.
+	// Defined means that the apply changed CustomResourceDefinitions. The render may then be out of date, because
+	// it was based on the kinds that the cluster served before.
 	Defined bool        `json:"defined,omitempty"`
 	Health  AddonHealth `json:"health,omitzero"`
 }
@@ -167,7 +169,7 @@ type AddonHookInput struct {
 type AddonHookResult struct {
 	// Failed is the error, or empty if the hook succeeded.
 	Failed string `json:"failed,omitempty"`
-	// Output is the tail of the hook's log, if the hook requests that.
+	// Output is the tail of the hook's log, if the hook's helm.sh/hook-output-log-policy annotation requests it.
 	Output string `json:"output,omitempty"`
 }
 
@@ -213,7 +215,8 @@ type AddonRemoved struct {
 	Failed string `json:"failed,omitempty"`
 }
 
-// AddonReleaseInput is the input of ActivityAddonRelease.
+// AddonReleaseInput is the input of ActivityAddonRelease, which removes the finalizer of an Addon that is being
+// deleted.
 type AddonReleaseInput struct {
 	Addon AddonRef `json:"addon"`
 	// Uninstalled is true if the add-on's objects were deleted.
@@ -222,8 +225,8 @@ type AddonReleaseInput struct {
 	Kept string `json:"kept,omitempty"`
 }
 
-// SyncInput is the input of ActivityAddonAsk. It is also the payload of SignalSync and UpdateSync, where Addon
-// is left empty.
+// SyncInput is the input of ActivityAddonAsk, which records the approval of a plan on the Addon. It is also the
+// payload of SignalSync and UpdateSync, where the Addon field is left empty.
 type SyncInput struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Plan is the hash to approve. Empty means the plan in the status.
@@ -249,8 +252,9 @@ const MaxDrifted = 50
 // AllObjects stands for every object of the add-on in AddonDrift.Objects.
 const AllObjects = "*"
 
-// AddonDrift is the input of ActivityAddonHeal. It is also an optional payload of SignalChanged, where Addon is
-// left empty. A workflow that still runs the old plan version 2 ignores the payload and reconciles in full.
+// AddonDrift is the input of ActivityAddonHeal, which corrects drift. It is also an optional payload of
+// SignalChanged, where the Addon field is left empty. A workflow that still runs the old version 2 of the workflow
+// logic ignores the payload and reconciles in full.
 type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".

@@ -6,8 +6,8 @@ type TurnInput struct {
 	Proxy ProxyRef `json:"proxy"`
 	// Provider runs the instance that is to be replaced.
 	Provider string `json:"provider"`
-	// Sequence is the sequence number of the Proxy's current status. Only a Ready status with a higher number
-	// shows that the replacement has finished.
+	// Sequence is the sequence number of the Proxy's current status. The turn ends when the Proxy has a Ready
+	// status with a higher number, which shows that the replacement has finished.
 	Sequence int64 `json:"sequence"`
 	// Wait makes the activity retry until the turn is granted, instead of returning false.
 	Wait bool `json:"wait,omitempty"`

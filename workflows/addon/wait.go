@@ -32,7 +32,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 			var now wire.AddonHealth
 			switch err := f.Get(ctx, &now); {
 			case err != nil && r.state.Failure == nil:
-				r.state.Settled = time.Time{} // stop polling; the sweep checks the health
+				r.state.Settled = time.Time{} // clear the deadline to stop polling; the sweep checks the health
 			case err != nil: // a retry of the sync is scheduled, and will check the health
 			default:
 				r.health = &now
@@ -50,8 +50,8 @@ func (r *run) sleep(ctx workflow.Context) error {
 	return nil
 }
 
-// publishHealth publishes the health change that sleep received. It does nothing if a reconcile is due, because
-// the reconcile publishes the health.
+// publishHealth writes the health change that the sleep method received to the Addon's status. It does nothing if
+// a reconcile is due (r.dirty), because the reconcile publishes the health.
 func (r *run) publishHealth(ctx workflow.Context) error {
 	health := r.health
 	r.health = nil
@@ -87,9 +87,9 @@ func (r *run) healthPollDeadline() time.Time {
 	return time.Time{}
 }
 
-// runLong runs a long activity while it keeps receiving signals. After a signal, it cancels the activity if
-// claimOutdated returns true, so that a deletion, suspension or edit does not have to wait. Other changes are
-// reconciled afterwards.
+// runLong runs a long activity, and keeps receiving signals meanwhile. If a signal announces a change such as a
+// deletion, suspension or edit (see claimOutdated), it cancels the activity, so that the change does not have to
+// wait. Other changes are reconciled after the activity ends.
 func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workflow.Context, name string, in, out any) error {
 	wait, cancel := workflow.WithCancel(options)
 	defer cancel()
@@ -99,8 +99,8 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 	healed := false
 	for !future.IsReady() && ctx.Err() == nil {
 		selector.Select(ctx)
-		// A preview can hang on an unreachable source. Because it only reads, drift can be healed while it
-		// runs.
+		// Correct drift without waiting for a preview, which can hang on an unreachable source. This is safe
+		// because a preview only reads from the cluster.
 		for name == wire.ActivityAddonPreview && len(r.drifted) > 0 && !future.IsReady() {
 			healed = true
 			if err := r.heal(ctx); err != nil {

@@ -17,15 +17,20 @@ const (
 
 // replacementFutile reports whether a new instance would probably fail like the current one. That is the case once
 // maxUnproven instances in a row have never passed a probe. For a pool member, one such instance is enough if no
-// other member with the same revision is healthy. It returns false in the Replacing phase, so that a replacement
-// that has started is finished.
+// member with the same pool revision is healthy (want.PoolUnproven).
+//
+// It returns false in the Replacing phase, so that a replacement that has started can finish. It also returns
+// false if the run follows a version of the workflow logic before 6 (see planAtLeast6).
 func (s *State) replacementFutile(want wire.Claim) bool {
 	return s.planAtLeast6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
 
-// withDeadline limits the wait in v, so that it ends when the instance has been unresponsive or without an
-// address for too long. If that deadline has passed and the instance was not replaced, it sets a reason and
-// message that say why.
+// withDeadline adds a deadline to v if its step is a wait: Park waits for a signal, and Settle polls the instance.
+// The deadline is the time at which the instance will have been unresponsive, or without an address, for too long.
+// A Park step becomes a Rest step, which has a timer.
+//
+// If the deadline has passed and the instance is not being replaced, withDeadline instead sets a reason and a
+// message that explain the problem.
 func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.Time) decision {
 	deadline := s.unhealthyDeadline(want)
 	if !s.serving(cur) {
@@ -49,10 +54,12 @@ func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.
 // recordCreate applies the result of a successful Create.
 func (s *State) recordCreate(r *Record, seen wire.Instance, now time.Time) {
 	r.Fresh, s.Rejections = false, nil
-	if !s.DeadSince.IsZero() { // A restarted instance needs time to boot.
+	if !s.DeadSince.IsZero() { // Reset the unresponsive time, because a restarted instance needs time to boot.
 		s.DeadSince = now
 	}
-	if s.planAtLeast6() && r.Seen.State == "" && s.Health == nil { // Count only a new instance, not one that was restarted or adopted.
+	// Count only a new instance, which has never been observed or probed. This excludes an instance that was
+	// restarted or adopted.
+	if s.planAtLeast6() && r.Seen.State == "" && s.Health == nil {
 		s.Unproven++
 	}
 	r.observe(seen)

@@ -56,7 +56,8 @@ func (f *Fetcher) findRelease(ctx context.Context, s *session, index *url.URL, s
 	return known[i], nil
 }
 
-// indexedReleases returns the releases of a chart in the current index.
+// indexedReleases returns a chart's releases from the current index. Here, a release is the index entry of one
+// chart version, not an installed Helm release.
 func (f *Fetcher) indexedReleases(ctx context.Context, s *session, index *url.URL, chart string) (_ []release, err error) {
 	for range 2 {
 		digest, err := f.fetchDocument(ctx, s, index, f.Limits.IndexBytes, encodingGzip)
@@ -102,7 +103,7 @@ func (f *Fetcher) streamReleases(ctx context.Context, index *os.File, digest, ch
 	return releases(index, known, chart, f.Limits.VersionBytes)
 }
 
-// locate validates and copies the URLs and digest of a release.
+// locate validates the URLs and digest of the chosen index entry, and copies them into r.
 func (r *Resolved) locate(repo *url.URL, chosen release) error {
 	var urls []string
 	for _, raw := range chosen.URLs {
@@ -127,7 +128,7 @@ func (r *Resolved) locate(repo *url.URL, chosen release) error {
 }
 
 // resolveURL returns the absolute form of an archive URL from an index. As in Helm, a relative URL is resolved
-// against the repository's URL and takes its query from there.
+// against the repository's URL, and gets the query string of the repository's URL.
 func resolveURL(repo *url.URL, raw string) (string, error) {
 	ref, err := url.Parse(raw)
 	if err != nil {

@@ -60,8 +60,8 @@ func (f *Fetcher) resolveOCI(ctx context.Context, repo *url.URL, src Source, cre
 	return Resolved{}, withURL(&ref, errNoChart)
 }
 
-// registryURL returns the base URL of a registry. Only a loopback registry without a ca.crt
-// uses plain HTTP.
+// registryURL returns the base URL of a registry. The scheme is HTTPS, unless the registry is on a loopback
+// address and the credentials have no CA certificate.
 func registryURL(u *url.URL, creds Credentials) *url.URL {
 	scheme := fetch.SchemeHTTPS
 	if fetch.IsLoopback(u.Hostname()) && creds.CA == "" {
@@ -125,8 +125,9 @@ func (f *Fetcher) repository(s *session, ref *url.URL) (*remote.Repository, erro
 	return repo, nil
 }
 
-// layer returns the chart layer of a tag. It resolves the tag with HEAD and downloads each
-// manifest once, because registries count manifest GETs against their pull limits.
+// layer returns the descriptor of the layer that holds the chart archive for the tag in ref. If pin is set, it
+// must be the digest of the tag's manifest or of that layer. Registries count manifest GETs against their pull
+// limits, so the tag is resolved with HEAD, and the result is cached by manifest digest.
 func (f *Fetcher) layer(ctx context.Context, s *session, ref *url.URL, pin string) (ocispec.Descriptor, error) {
 	repo, err := f.repository(s, ref)
 	if err != nil {
@@ -136,7 +137,8 @@ func (f *Fetcher) layer(ctx context.Context, s *session, ref *url.URL, pin strin
 	if isNotFound(err) || errors.Is(err, ErrTemporary) {
 		return ocispec.Descriptor{}, err
 	}
-	// After any other failure of HEAD, continue with GET: some registries answer HEAD without a digest.
+	// Ignore any other failure of HEAD, because some registries answer HEAD without a digest. The cache lookup
+	// then misses, and readManifest uses GET.
 	cached, _ := f.layers.Get(head.Digest)
 	layer, ok := cached.(ocispec.Descriptor)
 	if !ok {

@@ -24,7 +24,8 @@ func (c *Cluster) Capabilities(ctx context.Context) (caps render.Capabilities, p
 	return now.Capabilities, now.partial(), nil
 }
 
-// Refresh invalidates the discovery cache. Call it after changing the cluster's kinds.
+// Refresh invalidates the discovery cache. Call it after changing which kinds the cluster serves, for example by
+// applying a CRD.
 func (c *Cluster) Refresh() { c.discovery.invalidate() }
 
 // Scope returns a function that reports whether a served kind is namespaced.

@@ -16,11 +16,11 @@ import (
 const (
 	// maxOutput bounds the log bytes stored per container, and maxOutputs those stored per hook.
 	maxOutput, maxOutputs = 4 << 10, 16 << 10
-	// maxRead bounds the bytes read from the end of a container's log. If maxRead or maxLines cuts off the
-	// start of a log, the cut may split a secret, which then cannot be masked. The first maxSecret bytes after
-	// the cut are therefore dropped too.
+	// maxRead bounds the bytes read from the end of a container's log. When the start of a log is cut off, the cut
+	// may split a secret, and masking would not recognize the remaining half. The first maxSecret bytes after the
+	// cut are therefore dropped too.
 	maxRead, maxSecret = 64 << 10, 8 << 10
-	// maxLines bounds the lines requested per container.
+	// maxLines bounds the lines requested per container. Like maxRead, it can cut off the start of a log.
 	maxLines = 16 << 10
 )
 
@@ -53,8 +53,8 @@ func tail(r io.Reader, last int64) (string, error) {
 	}
 }
 
-// output returns the logs of the pods of o, newest first. Read errors appear in the text, so that
-// they do not fail the hook.
+// output returns the logs of the pods of hook object o, newest pod first. A read error is written into the
+// returned text, so that it does not fail the hook.
 func (r *Runner) output(ctx context.Context, o *unstructured.Unstructured) string {
 	pods, err := r.pods(ctx, o)
 	if err != nil {

@@ -37,8 +37,8 @@ type Object struct {
 	Shared bool
 	// Warning describes a tolerated mistake in the manifest, such as a duplicate key.
 	Warning string
-	// Generated is a comma-separated list of the Secret's keys whose values were randomly generated during an
-	// upgrade.
+	// Generated lists, separated by commas, the keys of a Secret whose values the chart generates at random. It is
+	// set when a new render, such as a Helm upgrade, may have given those keys new values.
 	Generated string
 }
 
@@ -77,7 +77,8 @@ const (
 	LogFailed    LogPolicy = "hook-failed"
 )
 
-// Hook is an object that is created at lifecycle events and is not part of the inventory.
+// Hook is an object that is created at lifecycle events. It is not in the add-on's inventory, the list of objects
+// that the add-on owns.
 type Hook struct {
 	Object
 

@@ -18,10 +18,11 @@ import (
 )
 
 const (
-	// maxCalls stays below libvirtd's default max_client_requests of 5.
+	// maxCalls limits the concurrent RPCs on a host's pooled connection. It is below libvirtd's default
+	// max_client_requests of 5.
 	maxCalls = 4
-	// abandonGrace is how long an RPC may outlive its caller before the connection
-	// is closed. Closing at once would fail the other calls on a host that is only slow.
+	// abandonGrace is how long an RPC may continue after its caller's context is done. Then the connection is
+	// closed. Closing it at once would fail the other calls on a host that is only slow.
 	abandonGrace = 30 * time.Second
 	// idleTimeout closes connections that are no longer used, such as those of a
 	// provider whose settings or keys have changed.

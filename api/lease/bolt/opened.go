@@ -42,8 +42,8 @@ func (f *openedFile) checkThrottled() error {
 	return f.check()
 }
 
-// check returns an error once the file was moved, replaced or truncated. The file can still be changed between a
-// successful check and the next write, so only a check after that write detects it.
+// check returns an error if the file has been moved, replaced or truncated. A successful check does not protect
+// the next write, because the file can be moved in between. To detect that, check again after the write.
 func (f *openedFile) check() error {
 	if f.lost != nil {
 		return f.lost

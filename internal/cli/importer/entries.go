@@ -15,8 +15,9 @@ const kindFile = "File"
 
 var clusterFolder = regexp.MustCompile(`(?:^|/)clusters/([^/]+)/`)
 
-// entry is something that an operator may have applied by hand to start a deployment: a manifest,
-// an outermost kustomization, or a chart.
+// entry is a file that a person may have applied by hand to bootstrap a cluster: a manifest, a chart, or a
+// kustomization that no other kustomization includes. Its roots are the apps that it defines directly. An app is a
+// unit that Argo CD, Flux or Helm deploys, such as an Application.
 type entry struct {
 	file  location
 	roots []*app
@@ -56,8 +57,9 @@ func (im *importer) discoverFiles(ctx context.Context) []*app {
 	return roots
 }
 
-// entryFiles returns the files that may be entries, those nearest to the top of the checkout first. Such a file is
-// the most likely to deploy the others, and discoverFiles need not render a file that an earlier entry deploys.
+// entryFiles returns the files that may be entries, sorted by directory depth. The shallowest come first, because
+// they are the most likely to deploy the others. That saves work: discoverFiles skips a file that an earlier entry
+// deploys.
 func (im *importer) entryFiles() []location {
 	files := slices.Concat(im.scan.charts, slices.Collect(maps.Keys(im.scan.unreadable)))
 	seen := map[location]bool{}
@@ -126,8 +128,8 @@ func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 }
 
 // includeUnbuilt is the fallback for a kustomization that does not build. It adds the kustomization's apps, as
-// written in their files, to the placeholder app from readEntry. It uses only the files that the user named
-// directly with the -f (--filename) flag.
+// written in their files, to `holder`, the placeholder app from readEntry. It uses only the files that the user
+// named directly with the -f (--filename) flag. im.wanted holds the arguments of that flag.
 func (im *importer) includeUnbuilt(holder *app) {
 	file := holder.object.file
 	holder.notes = nil
@@ -141,8 +143,9 @@ func (im *importer) includeUnbuilt(holder *app) {
 
 // isUndeployed reports whether e appears to be commented out or never enabled, in which case importing it would
 // install new software. The evidence is that another entry deploys app files near e's file, but not e's file
-// itself. The user can override this by naming e's file or folder with -f. Naming the whole checkout does not
-// count.
+// itself. A file is near if it shares more parent directories with e's file than the other entry's file does.
+//
+// The user can override this by naming e's file or folder with -f. Naming the whole checkout does not count.
 func (im *importer) isUndeployed(e *entry, entries []*entry) bool {
 	if slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
 		return false
@@ -161,7 +164,8 @@ func (e *entry) markUndeployed(report bool) {
 	}
 }
 
-// selectWanted selects the apps that are defined under an -f argument, with their descendants.
+// selectWanted marks apps of e for import: those that are defined in a file or folder named with -f, and their
+// descendants.
 func (im *importer) selectWanted(e *entry) {
 	for _, a := range flatten(e.roots) {
 		read := e.own

@@ -24,7 +24,7 @@ type chartSpec struct {
 	Verify                   json.RawMessage `json:"verify"`
 }
 
-// fluxChart sets the source of a HelmRelease's add-on.
+// fluxChart sets the chart source of d, the add-on that is converted from the HelmRelease `a`.
 func (im *importer) fluxChart(a *app, d *addon, spec helmReleaseSpec) {
 	if spec.ChartRef == nil {
 		im.helmChart(a, d, spec.Chart.Spec, a.namespace)
@@ -120,9 +120,10 @@ func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSou
 	return helm
 }
 
-// keepVersionMetadata preserves the build metadata ("+...") that Flux appends to a chart's version. Charts put the
-// version in labels, which would otherwise change. If the deployed version is unknown, it adds a note instead. The
-// last parameter describes the metadata for that note, for example "a digest".
+// keepVersionMetadata preserves the build metadata ("+...") that Flux appends to a chart's version, by copying it
+// from the deployed version into helm.VersionMetadata. Charts put the version in labels, so those labels would
+// change without the metadata. If the deployed version is unknown, it adds a note for the user instead. `what`
+// describes the metadata in that note, for example "a digest".
 func (a *app) keepVersionMetadata(helm *addons.HelmSource, what string) {
 	deployed := a.deployedVersion()
 	if deployed == "" {

@@ -21,8 +21,9 @@ var sopsMAC = regexp.MustCompile(`mac"?\s*[:=]\s*["']?ENC\[`)
 
 var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^/:]+)|[\w.-]+@([\w.-]+):|(github\.com)[/:])`)
 
-// inspect renders d, an add-on of app a, to learn which objects and apps it deploys. It uses no network,
-// variables or decryption keys, so remote resources and charts are left out.
+// inspect renders add-on d to learn which objects and apps it deploys. `a` is the Argo CD, Flux or Helm app that d
+// is converted from. The render uses no network, variables or decryption keys, so it leaves out remote resources
+// and remote charts.
 func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 	if d.checkout == nil {
 		d.contents = appsFromValues(d)
@@ -72,8 +73,8 @@ type localFiles struct {
 	filesRead  map[location]bool
 	incomplete bool
 	hosts      []string
-	// encrypted is true if any file that was read is encrypted with SOPS. withoutAge is the name of an encrypted
-	// file that no age key can decrypt, if there is one. Fairlead supports only age keys.
+	// encrypted is true if any file that was read is encrypted with SOPS. withoutAge names one such file that has
+	// no recipient for the age encryption tool, or is empty. Fairlead can decrypt only with age keys.
 	encrypted  bool
 	withoutAge string
 }
