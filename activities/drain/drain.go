@@ -17,13 +17,14 @@ const (
 	// callTimeout limits one API request. It is well under the timeout of an activity attempt.
 	callTimeout      = 10 * time.Second
 	maxResponseBytes = 1 << 20
-	// pollInterval can be long, because the API also signals the workflow when the last lease ends.
+	// pollInterval is the usual delay before the API is queried again. It can be long, because the API also signals
+	// the proxy's workflow when the last lease ends.
 	pollInterval = 15 * time.Second
 	// staleCacheDelay is the retry delay while the API's cache does not yet show the Proxy as draining.
 	staleCacheDelay = 500 * time.Millisecond
 )
 
-// Worker flags that error messages refer to.
+// Names of the worker's command-line flags, for use in error messages.
 const (
 	FlagURL       = "api-url"
 	FlagTokenFile = "api-token-file" // #nosec G101 -- the name of a flag, not a token
@@ -62,13 +63,13 @@ func New(o Options) *Activities {
 	}}
 }
 
-// AwaitDrained succeeds once the API reports the proxy as draining with no active leases, or does not know the
-// proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet. The caller limits the
-// wait.
+// AwaitDrained succeeds once the API reports the proxy as draining with no active leases. It also succeeds if the
+// API does not know the proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet, which
+// requests a retry. The caller limits the total wait.
 func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch {
-	case err != nil || !known: // An unknown proxy has no leases.
+	case err != nil || !known: // An unknown proxy has no leases, so it counts as drained; err is then nil.
 		return err
 	case proxy.Phase != wire.PhaseDraining:
 		// Until the API sees the Draining phase it may grant new leases, so its lease count is not final.

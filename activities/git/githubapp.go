@@ -16,7 +16,8 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// githubApp selects an installation of a GitHub App, by its ID or else by its owner.
+// githubApp identifies a GitHub App and one of its installations. If the installation ID is zero, the installation
+// is looked up by its owner, an organization or user.
 type githubApp struct {
 	id, installation    int64
 	owner, key, baseURL string
@@ -54,7 +55,8 @@ func (r *Reader) appToken(ctx context.Context, a Access) (string, error) {
 	token, err := app.Token(ctx)
 	r.mu.Lock()
 	if r.apps[a] = app; err != nil {
-		delete(r.apps, a) // a reinstalled App has a new installation ID, so look it up again
+		// The App may have been reinstalled under a new installation ID, so make the next call look it up again.
+		delete(r.apps, a)
 	}
 	r.mu.Unlock()
 	var refused *ghinstallation.HTTPError

@@ -39,11 +39,11 @@ var warnings = []string{
 	crawl.ReasonNeverHealthy, crawl.ReasonNoAddress, crawl.ReasonInvalidHealthCheck,
 }
 
-// inProgress are the reasons of a pool that has not settled.
+// inProgress are the reasons of the Ready condition which mean that the pool still has work to finish.
 var inProgress = []string{reasonScaling, reasonProgressing, reasonRollingUpdate, reasonRolloutStalled, reasonWriteFailed, reasonDeleting}
 
-// publish writes the status if it changed. The pool's resourceVersion fences the write, so
-// a late attempt cannot overwrite a newer status.
+// publish writes the status if it changed. The write is conditional on the pool's resourceVersion, so a delayed
+// activity attempt cannot overwrite a newer status.
 func (a *Activities) publish(ctx context.Context, s *snapshot, p *plan, applyErr error) error {
 	before := s.pool.Status
 	s.pool.Status = s.status(p, applyErr)
@@ -113,9 +113,9 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 	}
 }
 
-// readAt returns when the list was read, truncated to the whole seconds that a status stores. The result changes
-// only with a new download or a new revision of the Secret. A time that changed on every call would make every
-// reconcile write the status.
+// readAt returns when the list was read, truncated to the whole seconds that a status stores. A downloaded list
+// was read one refresh interval before it expires. For a list in a Secret, the result is the time at which its
+// revision was first seen. The result must be stable like this, or every reconcile would write the status.
 func (s *snapshot) readAt(applied crawl.PoolListStatus) metav1.Time {
 	switch spec := s.pool.Spec.List; {
 	case spec.SecretRef == nil:

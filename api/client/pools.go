@@ -12,7 +12,7 @@ import (
 type Pool struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
-	// Provider is set for a pool of replicas, and List for one that mirrors a list.
+	// Provider is set if the pool runs its own proxies. List is set if the pool gets them from a proxy list.
 	Provider   string    `json:"provider,omitempty"`
 	List       *PoolList `json:"list,omitempty"`
 	Autoscaled bool      `json:"autoscaled,omitempty"`
@@ -46,7 +46,8 @@ type PoolImport struct {
 	File []byte `json:"file,omitempty"`
 	// Scheme applies to the entries that do not specify one.
 	Scheme string `json:"scheme,omitempty"`
-	// Format names the fields of an entry in order. By default they are detected.
+	// Format names the fields of a list entry, such as host and port, in the order in which they appear. By
+	// default the order is detected.
 	Format     string            `json:"format,omitempty"`
 	Attributes map[string]string `json:"attributes,omitempty"`
 	MaxLeases  int32             `json:"maxLeases,omitempty"`
@@ -63,7 +64,7 @@ type PoolImportResult struct {
 	// Proxies counts the valid entries, and Entries has the first 100 in sorted order.
 	Proxies int         `json:"proxies"`
 	Entries []PoolEntry `json:"entries"`
-	// Added counts the addresses in the list that the pool does not have yet, and Removed the pool's addresses
+	// Added counts the addresses in the list that the pool does not have yet. Removed counts the pool's addresses
 	// that are not in the list.
 	Added        int `json:"added"`
 	Removed      int `json:"removed"`
@@ -103,8 +104,8 @@ func (c *Client) ScalePool(ctx context.Context, namespace, name string, replicas
 	return pool, nil
 }
 
-// ImportPool replaces the list of a pool, which it creates if necessary. It does not wait for the
-// proxies, and requires the operator scope.
+// ImportPool replaces the list of a pool, and creates the pool if necessary. It does not wait for the proxies to
+// become Ready. It requires the operator scope.
 func (c *Client) ImportPool(ctx context.Context, namespace, name string, i PoolImport) (result PoolImportResult, err error) {
 	if err := c.doInto(ctx, call{method: http.MethodPut, path: poolPath(namespace, name) + "/list", body: i, timeout: writeTimeout}, &result); err != nil {
 		return result, fmt.Errorf("import pool %s/%s: %w", namespace, name, err)

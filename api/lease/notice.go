@@ -2,7 +2,8 @@ package lease
 
 import "fmt"
 
-// notices holds the latest Notice of each proxy until Engine.Notices collects it.
+// notices holds the latest Notice of each proxy until Engine.Notices collects it. A Notice reports that a draining
+// proxy has no leases left, or that a proxy has reached its limit of bans.
 type notices struct {
 	byUID map[string]Notice
 	ready chan struct{}
@@ -47,7 +48,8 @@ func (e *Engine) noticeIfBanned(p *proxy, now instant) {
 	}
 }
 
-// countBan records a ban. Only as many bans are stored as the BanLimit of p needs.
+// countBan records the time of a ban. It stores only the latest p.Bans.Count times, which are enough to decide
+// whether the proxy has reached its limit of bans.
 func (e *Engine) countBan(p *proxy, now instant) {
 	if p.Bans.Count <= 0 {
 		return
@@ -60,7 +62,7 @@ func (e *Engine) countBan(p *proxy, now instant) {
 	e.noticeIfBanned(p, now)
 }
 
-// bansWithin counts the bans within the window of p's BanLimit.
+// bansWithin counts the bans of p that are at most p.Bans.Window old.
 func (p *proxy) bansWithin(now instant) int {
 	if p.Bans.Count <= 0 {
 		return 0
@@ -85,7 +87,7 @@ func (p *proxy) bansChange() Change {
 	return Change{Kind: kindBans, Key: p.UID, Value: b}
 }
 
-// readBans decodes a record of ban times and the proxy that they belong to.
+// readBans decodes a record that bansChange encoded: a proxy, followed by the times of its bans.
 func readBans(d *decoder) (candidate Candidate, bans []instant, err error) {
 	candidate = readSnapshot(d).Candidate
 	for range d.count() {

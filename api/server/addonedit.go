@@ -18,8 +18,8 @@ import (
 const (
 	// gitTimeout bounds the fetch and push of one request.
 	gitTimeout = time.Minute
-	// maxDefinitionBody limits the body of every PUT request. It fits a definition of 1 MiB after JSON
-	// escaping.
+	// maxDefinitionBody limits the body of every PUT request. It allows for a definition (an add-on's YAML in git)
+	// of 1 MiB, plus the overhead of escaping it as a JSON string.
 	maxDefinitionBody = 2 << 20
 )
 
@@ -189,7 +189,7 @@ func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 		{gitops.ErrGit, http.StatusBadGateway, "git_unavailable"},
 	} {
 		if errors.Is(err, class.err) {
-			// Clients print the code, so the message need not repeat it.
+			// If the message starts with the words of the error code, remove them. Clients already print the code.
 			respondError(w, r, class.status, class.code, strings.TrimPrefix(err.Error(), strings.ReplaceAll(class.code, "_", " ")+": "))
 			return true
 		}

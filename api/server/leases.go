@@ -39,8 +39,8 @@ type leaseResponse struct {
 	Trial bool `json:"trial,omitempty"`
 	// SessionMoved is the reason why the session was moved to a different proxy.
 	SessionMoved string `json:"sessionMoved,omitempty"`
-	// Client and Budgeted are set only in batch responses, for callers that lease on behalf of others. Client
-	// is the name of the caller's token, and Budgeted is true if the target has a rate budget.
+	// Client and Budgeted are set only in batch responses, for callers that lease on behalf of others. Client is
+	// the name of the caller's token. Budgeted is true if the target has a budget, a limit on leases per minute.
 	Client   string `json:"client,omitempty"`
 	Budgeted bool   `json:"budgeted,omitempty"`
 }
@@ -71,7 +71,7 @@ type renewResponse struct {
 	ProxyDraining bool      `json:"proxyDraining"`
 }
 
-// response returns lease i, including the credentials for its holder.
+// response builds the response for g.Leases[i], including the proxy's credentials.
 func (g granted) response(i int) leaseResponse {
 	a := responseOf(g.Leases[i])
 	a.SessionMoved = g.Moved
@@ -112,8 +112,9 @@ func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Eng
 	respond(w, r, http.StatusOK, list)
 }
 
-// release is idempotent: it responds with 204 even if the lease has already ended. It also does so for another
-// client's lease, to avoid revealing that the lease exists.
+// release ends a lease. It is idempotent: it responds with 204 even if the lease has already ended. If the caller
+// may not modify the lease, the lease stays active but the response is still 204, to avoid revealing that the
+// lease exists.
 func (s *server) release(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	if err := e.Release(r.Context(), pathParam(r, "id"), callerOf(r).canModify); err != nil {
 		s.fail(w, r, err)

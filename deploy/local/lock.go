@@ -42,9 +42,9 @@ func (e *AlreadyRunningError) Error() string {
 	return text
 }
 
-// lock takes an exclusive lock on a state directory, held until the returned file is closed. A non-empty directory
-// without a lock file is not a state directory. It is rejected, so that Options.Clean never deletes unrelated
-// files.
+// lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
+// directory that has files but no lock file, because that is not a state directory. Otherwise Options.Clean, which
+// empties the state directory, could delete unrelated files.
 func lock(dir string, self owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)

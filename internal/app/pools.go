@@ -66,8 +66,9 @@ func (r *runner) servePools(api *server.API) anyReplica {
 	})
 }
 
-// withPools wraps run so that it starts only once ProxyPools can be listed. Starting a watch while the CRD or
-// the RBAC rules are missing would stop the other controllers.
+// withPools returns a runnable that waits until ProxyPools can be listed, and then calls `run`. A watch on
+// ProxyPools fails while their CRD or RBAC rules are missing, and that failure would stop the manager with all its
+// other controllers.
 func (r *runner) withPools(run anyReplica) anyReplica {
 	options := &client.ListOptions{Limit: 1}
 	if len(r.manager.namespaces) > 0 {

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// healthTimeout keeps a slow cluster or a missing worker from delaying an add-on's page. The read continues
-	// in the background, and a later poll shows its result.
+	// healthTimeout limits how long an add-on's page waits for the health of its objects, so that a slow cluster
+	// or a missing worker does not delay the page. After a timeout, the API continues the read in the background,
+	// and a later refresh of the page shows the result.
 	healthTimeout = 2 * time.Second
 	maxObjects    = 500
 )

@@ -66,9 +66,9 @@ func (p *Player) Idle() {
 // waited for a signal.
 const minEvents = 8
 
-// Keep waits until the workflow is idle, and checks that the history of each run replays. It skips runs with
-// fewer than minEvents events. If record is true, it also writes the histories to r.Dir, with version in their
-// file names.
+// Keep waits until the workflow is idle, and checks that the history of each run replays. Each continue-as-new
+// starts another run. Keep skips runs with fewer than minEvents events. If `record` is true, it also writes the
+// histories to r.Dir, with `version` in their file names.
 func (p *Player) Keep(r Recordings, version int, record bool) {
 	p.T.Helper()
 	p.Idle()

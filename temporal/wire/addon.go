@@ -7,8 +7,8 @@ import "time"
 const QueueAddons = "fairlead-addons"
 
 // WaitsOf returns the name of a second task queue that is paired with the given one. Activities that mostly wait
-// run on the second queue, so that they do not occupy the worker slots of the other activities. ActivityAddonHeal
-// also runs there.
+// run on the second queue, so that they do not occupy the worker slots of the other activities. ActivityAddonHeal,
+// which corrects drift, also runs there, so that it still works when the first queue's slots are full.
 func WaitsOf(queue string) string { return queue + "-waits" }
 
 // Workflow types of add-ons.
@@ -33,7 +33,8 @@ const SignalMoved = "moved"
 // SignalSync requests a sync of an Addon. Its payload is an optional SyncInput.
 const SignalSync = "sync"
 
-// UpdateSync requests a sync, and returns once the request is written to the Addon.
+// UpdateSync names the Temporal update that requests a sync. The update returns once the request is written to the
+// Addon.
 const UpdateSync = "sync"
 
 // Activities of add-ons, as the Temporal UI lists them.
@@ -72,7 +73,7 @@ type AddonClaim struct {
 	Deleting   bool   `json:"deleting,omitempty"`
 	// Uninstall is true if the deletion also removes the add-on's objects.
 	Uninstall bool `json:"uninstall,omitempty"`
-	// Eject is true if the deletion hands the release over to Helm.
+	// Eject is true if the deletion leaves the add-on's objects to Helm, which then manages them as a release.
 	Eject bool `json:"eject,omitempty"`
 	// Dependents names the add-ons that depend on this one. It is set during an uninstall.
 	Dependents string `json:"dependents,omitempty"`
@@ -90,7 +91,7 @@ type AddonClaim struct {
 	Approver    Approver `json:"approver,omitzero"`
 	// HookTimeout limits the duration of each hook.
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
-	// RollbackRequest is the revision that a user asked to roll back to, or zero.
+	// RollbackRequest is the Helm release revision that a user asked to roll back to, or zero.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
 	// RollbackAfter is how long an upgrade may take to become healthy; zero disables automatic rollback.
 	// LastHealthy is the revision that an automatic rollback restores, or zero if there is none.
@@ -178,7 +179,7 @@ type AddonSets struct {
 	Plan string `json:"plan,omitempty"`
 	// Render is the last applied render. During the first sync, it is the render that is being applied.
 	Render string `json:"render,omitempty"`
-	// Inventory lists every object that is, or may be, in the cluster.
+	// Inventory lists the add-on's objects. An object is listed before it is applied, so it may not exist yet.
 	Inventory string `json:"inventory,omitempty"`
 }
 
@@ -211,8 +212,8 @@ type AddonSync struct {
 	Attempt int `json:"attempt,omitempty"`
 	// RollbackTo is the revision that a rollback restores.
 	RollbackTo int32 `json:"rollbackTo,omitempty"`
-	// HealthyBy is the Unix time at which an unhealthy upgrade is rolled back. It is zero until the upgrade is
-	// applied.
+	// HealthyBy is the Unix time by which an upgrade must be healthy; otherwise it is rolled back. HealthyBy is
+	// zero until the upgrade is applied.
 	HealthyBy int64 `json:"healthyBy,omitempty"`
 }
 

@@ -44,10 +44,11 @@ const (
 	ReasonUnavailable  = "ProviderUnavailable"
 	ReasonWrongCluster = "WrongCluster"
 	ReasonPaused       = "Paused"
-	// ReasonBanned means that the instance is being replaced because its address was banned. An External proxy
-	// has no instance to replace, so there the reason only means that the address was banned.
+	// ReasonBanned means that the instance is being replaced because its address was banned. For an External
+	// proxy, which has no instance to replace, it only means that the address was banned.
 	ReasonBanned = "Banned"
-	// ReasonSameAddress means that the replacements got the banned address again.
+	// ReasonSameAddress means that a banned instance was replaced repeatedly, and each replacement got the same
+	// banned address.
 	ReasonSameAddress = "SameAddress"
 	// ReasonNeverHealthy means that the instance has never passed a probe, and is not replaced again.
 	ReasonNeverHealthy = "NeverHealthy"
@@ -87,7 +88,7 @@ const (
 const (
 	// MaxReplaceValue limits the value of the replace annotation, in bytes. It matches the API type's limit.
 	MaxReplaceValue = 256
-	// MaxAgePrefix is the prefix of the replace annotation value that a sweep sets when the instance is older
-	// than replacement.maxAge.
+	// MaxAgePrefix marks a replacement because of age. When an instance is older than replacement.maxAge, the
+	// periodic sweep sets AnnotationReplace to a value with this prefix.
 	MaxAgePrefix = "max-age/"
 )

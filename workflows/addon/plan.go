@@ -76,9 +76,9 @@ func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	return nextOfSync(s, c, now)
 }
 
-// waitsForDependencies reports whether the sync must wait until the add-on's dependencies are ready. A rollback
-// does not wait, nor does the health check that may trigger one, because a broken dependency must not prevent
-// recovery.
+// waitsForDependencies reports whether the sync must wait until the add-on's dependencies are ready. A broken
+// dependency must not prevent recovery, so two cases do not wait. One is a rollback. The other is an upgrade that
+// is already applied and is only being verified: if it is not healthy by HealthyBy, it is rolled back.
 func (s *State) waitsForDependencies() bool {
 	verifying := s.stage() != stageNone && s.Sync.HealthyBy != 0 && s.Work.Preview.Writes == 0
 	return s.Work.Preview.Rollback.Revision == 0 && !verifying
@@ -113,8 +113,8 @@ func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
 	return c.ManualSync || p.Counts.Replace > 0 || risks(p) != "" || p.Held || p.Rollback.Revision > 0
 }
 
-// approvedByUser reports whether a user approved the previewed plan, either by its hash or by requesting a sync
-// while the status showed it.
+// approvedByUser reports whether a user approved the previewed plan. The user either named the plan's hash, or
+// requested a sync while the status showed this plan.
 func (s *State) approvedByUser(c wire.AddonClaim) bool {
 	hash := s.Work.Preview.PlanHash
 	return hash != "" && (c.Approve == hash || s.requested(c) && s.Stored.PlanHash == hash)
@@ -135,7 +135,7 @@ func nextOfNoChanges(s State, c wire.AddonClaim, now time.Time) Step {
 	return s.finished(status, now)
 }
 
-// nextOfApproval publishes that the plan is waiting for approval, and parks.
+// nextOfApproval publishes that the plan is waiting for approval, and then waits for a signal (the Park step).
 func nextOfApproval(s State, c wire.AddonClaim) Step {
 	p := s.Work.Preview
 	message := fmt.Sprintf("waiting for approval of plan %s: %s", p.PlanHash, p.Summary)

@@ -18,24 +18,26 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// inheritFields makes the add-on's field manager the owner of the fields that were set by the tools which managed
-// the object before, such as Helm or kubectl (see plan.Former). The server-side apply that follows then removes
-// the inherited fields that the add-on does not render, and the add-on is the sole owner of the rest.
-// inheritFields returns the resourceVersion to use for that apply.
+// inheritFields takes over the fields that an earlier tool, such as Helm or kubectl, set on the object (see
+// plan.Former). The add-on's field manager becomes their only owner, so the server-side apply that follows removes
+// those that the add-on does not render. inheritFields returns the resourceVersion to use for that apply.
 func (a *Applier) inheritFields(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) (string, error) {
 	live, err := resource.Get(ctx, fresh.ID.Name, metav1.GetOptions{})
 	if err != nil {
 		return "", err
 	}
 	if live.GetResourceVersion() != fresh.ResourceVersion {
-		return fresh.ResourceVersion, nil // return the stale version, so that the caller's write fails with a conflict
+		// The object changed after it was planned. Return the version that the plan saw, so that the caller's write
+		// fails with a conflict.
+		return fresh.ResourceVersion, nil
 	}
 	return takeFields(ctx, resource, live, plan.Former)
 }
 
-// rewrite creates or updates a whole object, for changes that server-side apply cannot express. It then moves
-// the written fields to the add-on's Apply entry in managedFields, so that a later server-side apply can remove
-// them.
+// rewrite creates or updates a whole object, for changes that server-side apply cannot express. The API server
+// records such a write in managedFields under the operation Update, and a later server-side apply would not remove
+// those fields. So rewrite then moves them to the add-on's entry with the operation Apply. If fresh.Migrates is
+// set, it also takes over the fields of earlier tools, as inheritFields does.
 func rewrite(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, body *unstructured.Unstructured) (_ types.UID, err error) {
 	if body.GetResourceVersion() == "" {
 		body, err = resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})
@@ -79,7 +81,7 @@ func takeFields(ctx context.Context, resource dynamic.ResourceInterface, live *u
 	return live.GetResourceVersion(), nil
 }
 
-// mergeManagers merges the matching managedFields entries into the add-on's entry.
+// mergeManagers merges the managedFields entries that `from` selects into the add-on's Apply entry.
 func mergeManagers(entries []metav1.ManagedFieldsEntry, version string, from func(metav1.ManagedFieldsEntry) bool) (after []metav1.ManagedFieldsEntry, changed bool, err error) {
 	all := fieldpath.NewSet()
 	for _, e := range entries {

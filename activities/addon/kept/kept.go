@@ -18,7 +18,7 @@ import (
 
 // Render is the output of rendering an add-on's source once.
 type Render struct {
-	// Revision is for display: chart-version, or a commit.
+	// Revision is for display. It is the chart's name and version, such as longhorn-1.10.2, or a git commit.
 	Revision string
 	// Version and Digest identify the exact source.
 	Version, Digest string
@@ -32,7 +32,7 @@ type Render struct {
 	Set manifest.Set
 	// Release is zero for a folder of manifests, and for a chart rendered by Fairlead 0.1.0.
 	Release Release
-	// Own records what the templates saw of the add-on's own objects and APIs.
+	// Own records which of the add-on's own objects and APIs existed when the Helm release was first rendered.
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
@@ -53,7 +53,8 @@ type Release struct {
 	Namespace string `json:"namespace"`
 	Revision  int    `json:"revision"`
 	Upgrade   bool   `json:"upgrade,omitempty"`
-	// Adopts is the revision of Helm's own release record that this release continues, if any.
+	// Adopts is set if the add-on takes over a release that Helm itself installed. It is the revision that Helm's
+	// release record had at that point.
 	Adopts int `json:"adopts,omitempty"`
 }
 

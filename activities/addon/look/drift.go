@@ -31,15 +31,15 @@ type Drift struct {
 	applied kept.Render
 }
 
-// Settled reports whether a is idle with a stored render to compare against: its last sync completed, no other
-// is in progress, and it is neither suspended nor being deleted.
+// Settled reports whether the add-on is idle and has a stored render to compare the cluster with. Idle means that
+// its last sync completed, no sync is in progress, and the add-on is neither suspended nor being deleted.
 func Settled(a *addons.Addon) bool {
 	s := &a.Status
 	return s.Adopted && s.Sync == nil && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero()
 }
 
-// Drift compares the selected objects of the add-on's applied render with the cluster. It does not contact the
-// source. Call it only if Settled(a) is true.
+// Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,
+// and does not contact the chart or git repository. Call it only if Settled(a) is true.
 func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (*Drift, error) {
 	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
 	if err != nil {

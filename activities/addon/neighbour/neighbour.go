@@ -133,7 +133,7 @@ func (d *Directory) planned(ctx context.Context, a *addons.Addon) (summary setSu
 	return d.summarize(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.summarizePlan)
 }
 
-// applied summarizes the last applied render of a.
+// applied summarizes the add-on's last applied render.
 func (d *Directory) applied(ctx context.Context, a *addons.Addon) (summary setSummary, ok bool, err error) {
 	if !a.Status.Adopted || a.Status.Sets == nil || a.Status.Sets.Render == "" {
 		return setSummary{}, false, nil
@@ -141,7 +141,7 @@ func (d *Directory) applied(ctx context.Context, a *addons.Addon) (summary setSu
 	return d.summarize(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.summarizeRender)
 }
 
-// inventory summarizes the inventory in the status of a.
+// inventory summarizes the stored inventory that the add-on's status refers to.
 func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (summary setSummary, ok bool, err error) {
 	if a.Status.Sets == nil || a.Status.Sets.Inventory == "" {
 		return setSummary{}, false, nil

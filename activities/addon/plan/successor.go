@@ -18,9 +18,9 @@ import (
 
 const quotaExceeded = "exceeded quota"
 
-// planReplacement dry-runs the creation of the object that would replace t.live. The API server runs validation
-// and admission before it checks for an existing name, so AlreadyExists means that the new object is
-// acceptable.
+// planReplacement plans an object that must be deleted and recreated, because an immutable field changed. It
+// dry-runs the creation while the old object still exists. The API server runs validation and admission before it
+// checks whether the name is taken, so AlreadyExists means that the new object is acceptable.
 func (s *session) planReplacement(ctx context.Context, t *target, immutable []string, caveat string) (forecast, error) {
 	f := forecast{planned: s.predict(t), immutable: immutable, unverified: caveat}
 	if holdsData(t.id.GroupKind) || !s.ReplaceAllowed {
@@ -43,9 +43,9 @@ func (s *session) planReplacement(ctx context.Context, t *target, immutable []st
 	return f, nil
 }
 
-// planAfterBlockers plans an object that conflicts with objects that are no longer rendered. It can be written
-// only after those blockers are pruned. The parameter refusal is the error of the object's dry run. It may be nil,
-// because dry runs do not detect every conflict over a Service's node ports or cluster IPs.
+// planAfterBlockers plans an object that can be written only after its blockers are pruned. Blockers are live
+// objects that conflict with it and are no longer rendered. `refusal` is the error of the object's dry run. It is
+// nil if the dry run missed the conflict, which can happen with a Service's node ports or cluster IPs.
 func (s *session) planAfterBlockers(ctx context.Context, t *target, blockers []*leftover, refusal error) (forecast, error) {
 	f := forecast{planned: s.predict(t)}
 	probe := *t

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Set parses the objects and hooks, in Helm's creation order. It omits test hooks, unless the
-// request sets AllHooks.
+// Set parses the rendered chart into objects and hooks, in the order in which Helm creates them. It omits test
+// hooks, unless the chart was rendered with Request.AllHooks.
 func (r *Result) Set() (manifest.Set, error) {
 	set, err := r.set()
 	return set, redactError(err, r.secrets)
@@ -79,8 +79,8 @@ var supportedEvents = []manifest.Event{
 	manifest.PreRollback, manifest.PostRollback,
 }
 
-// policiesOf returns the delete policies of h, or the default if it has none. As in Helm, an unknown policy still
-// counts as a policy, so a hook that has one does not get the default.
+// policiesOf returns the delete policies of h, or Helm's default policy if h lists none. As in Helm, a hook that
+// lists only unknown policies does not get the default.
 func policiesOf(h *release.Hook) []manifest.DeletePolicy {
 	if len(h.DeletePolicies) == 0 {
 		return []manifest.DeletePolicy{manifest.BeforeHookCreation}

@@ -52,7 +52,7 @@ type Options struct {
 // state directory at a time.
 type Provider struct {
 	stateDir     string
-	stateID      string // expected random ID of stateDir, used to detect a replaced directory; set by forPlace
+	stateID      string // the random ID expected in stateDir; another ID means that the directory was replaced
 	network      netip.Prefix
 	maxInstances int
 	clusterID    string

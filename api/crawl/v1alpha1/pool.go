@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// PoolFinalizer retains a ProxyPool until its members are deleted.
+	// PoolFinalizer retains a ProxyPool until its members, the Proxies that belong to it, are deleted.
 	PoolFinalizer = "crawl.example.com/pool"
 	// LabelPool holds the pool's name on its members and their credential Secrets.
 	LabelPool = "crawl.example.com/pool"

@@ -116,8 +116,8 @@ type InstanceRecord struct {
 	// hash is a hash of the instance's configuration.
 	// +optional
 	Hash string `json:"hash,omitempty"`
-	// insertNumber counts the provider's operations to create this instance that finished with an error. It gives
-	// each retry a new request ID.
+	// insertNumber counts the create operations for this instance that the provider finished with an error. The
+	// count is part of the request ID, so that each retry gets a new ID.
 	// +optional
 	InsertNumber int64 `json:"insertNumber,omitempty"`
 	// attemptUntil is the latest time at which a create call may still be running.

@@ -10,8 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// createTablesSQL creates all tables in one transaction, so if the leader table exists, all do. Keys are
-// arbitrary bytes. The schema comes from the search path.
+// createTablesSQL creates all tables in one transaction, so if the leader table exists, all do. The key column is
+// bytea because keys are arbitrary bytes. The table names are unqualified, so the connection's search_path selects
+// the schema.
 const createTablesSQL = `
 CREATE TABLE IF NOT EXISTS state (
 	kind  smallint NOT NULL,
@@ -37,7 +38,8 @@ const checkTablesSQL = `SELECT to_regnamespace($1) IS NOT NULL, to_regclass($1 |
 // lock_not_available if that session is slow.
 var createRaceCodes = []string{"23505", "42P06", "42P07", "42710", lockNotAvailable}
 
-// createTries is the maximum number of attempts to create the tables. Only a lost race is retried.
+// createTries is the maximum number of attempts to create the tables. An attempt is retried only if it fails with
+// one of createRaceCodes.
 const createTries = 5
 
 // ensureTables creates missing tables. It is safe to run in several replicas at once.

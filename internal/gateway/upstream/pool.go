@@ -30,9 +30,9 @@ type Options struct {
 	TargetRoots *x509.CertPool
 }
 
-// Pool tracks the connections to each proxy. Vendors limit the number of open connections. If a proxy already has
-// MaxLeases connections open, Dial therefore closes idle ones before it opens another. Pool is safe for concurrent
-// use.
+// Pool tracks the connections to each proxy. Vendors limit the number of open connections, and Pool takes a
+// proxy's MaxLeases as that limit. If a proxy has reached it, Dial closes idle connections before it opens
+// another. Pool is safe for concurrent use.
 type Pool struct {
 	options Options
 
@@ -92,8 +92,8 @@ func (p *Pool) Dial(ctx context.Context, proxy *reservation.Proxy, r Route) (*Co
 	return c, nil
 }
 
-// takeSurplus removes and returns the oldest idle connection of a proxy that has at least maxLeases open
-// connections. It returns nil if there is no such connection.
+// takeSurplus removes and returns the proxy's oldest idle connection, if the proxy has at least MaxLeases open
+// connections. It returns nil if the proxy has fewer, or if none is idle.
 func (p *Pool) takeSurplus(proxy *reservation.Proxy) *Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -137,19 +137,20 @@ func (p *Pool) take(all *connections, i int) *Conn {
 	return c
 }
 
-// silent reports whether the peer has neither closed c nor sent anything, such as a 408.
+// silent reports whether the peer has neither closed c nor sent anything, such as a 408 response. It peeks at the
+// non-blocking socket, where EAGAIN means that the connection is open and has nothing to read.
 func (c *Conn) silent() bool {
 	raw, err := c.TCP.SyscallConn()
 	if err != nil {
 		return false
 	}
-	_ = raw.Control(func(fd uintptr) { // if c is already closed, this function is not called and the result is false
+	_ = raw.Control(func(fd uintptr) { // if c is already closed, Control skips this callback and silent returns false
 		_, _, err = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK) // #nosec G115 -- a descriptor
 	})
 	return errors.Is(err, syscall.EAGAIN)
 }
 
-// Put makes a connection available to other requests. Its last response must be complete.
+// Put makes a connection available to other requests. The caller must have read the last response to its end.
 func (p *Pool) Put(c *Conn) {
 	p.mu.Lock()
 	all := p.proxies[c.uid]

@@ -29,8 +29,8 @@ const (
 	maxMessage = 1024
 )
 
-// Recorder is an informer event handler for Addons, GitSyncs, Proxies and ProxyPools. It writes
-// their entries in batches.
+// Recorder is an informer event handler for Addons, GitSyncs, Proxies and ProxyPools. It turns changes to these
+// objects into timeline entries, and writes the entries to the Store in batches.
 type Recorder struct {
 	Store *Store
 	Now   func() time.Time
@@ -38,13 +38,13 @@ type Recorder struct {
 
 	mu       sync.Mutex
 	observed []api.Activity
-	// unsaved holds the summarized entries that are not stored yet. Only Flush uses it.
+	// unsaved holds the entries that have been through summarize but are not stored yet. Only Flush uses it.
 	unsaved []api.Activity
 }
 
-// OnAdd implements toolscache.ResourceEventHandler. It does not record creations, so that an import does not
-// flood the timeline. It only records the removal of an Addon whose deletion began while no Recorder was
-// running.
+// OnAdd implements toolscache.ResourceEventHandler. It does not record creations, so that importing a proxy list
+// does not flood the timeline. The informer also calls OnAdd for each existing object at startup. If an Addon is
+// already being deleted then, its deletion may have begun while no Recorder was running, so OnAdd records it.
 func (r *Recorder) OnAdd(o any, _ bool) {
 	if a, ok := o.(*addons.Addon); ok && a.DeletionTimestamp != nil {
 		r.add([]api.Activity{addonRemoval(a, a.DeletionTimestamp.UTC())})

@@ -30,7 +30,8 @@ import (
 const (
 	// labelStore holds the Store's name on each of its ConfigMaps.
 	labelStore = "fairlead.rendimiento.ai/activity"
-	// annotationSequence orders the segments.
+	// annotationSequence holds a number that orders the Store's ConfigMaps, called segments, from oldest to
+	// newest.
 	annotationSequence = "fairlead.rendimiento.ai/sequence"
 	dataKey            = "entries.jsonl.gz"
 

@@ -46,7 +46,7 @@ type expansion struct {
 	spec
 }
 
-// Expand returns the Applications that set generates.
+// Expand returns the Applications that the ApplicationSet generates.
 func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstructured, error) {
 	e := expansion{Inputs: in}
 	if err := convert(set.Object["spec"], &e.spec); err != nil {
