@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxSummaryBytes bounds a list of healed objects or of dependents, in bytes.
+// maxSummaryBytes limits the length of a comma-separated list in a message, such as the list of healed objects.
 const maxSummaryBytes = 512
 
 // Heal restores drifted objects from the stored render, so it works while the source is unavailable. It does not
@@ -126,8 +126,9 @@ func objectMatcher(names []string) func(manifest.ID) bool {
 	return func(id manifest.ID) bool { return set.HasAny(wire.AllObjects, id.String()) }
 }
 
-// restorable returns the drifted items that can be restored without approval. It excludes an item that is
-// blocked, needs approval, would be adopted, belongs to another add-on or is part of a pending plan.
+// restorable returns the drifted items that can be restored without approval. It excludes an item that is blocked,
+// needs approval, would be adopted or belongs to another add-on. It also excludes an item that a pending plan may
+// change (see inPendingPlan).
 func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
 		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || inPendingPlan(a, item.ID)

@@ -13,15 +13,16 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// statusLists fills in the lists of a status (objects, hooks and plan items) from the add-on's stored render, plan
-// and inventory. These are called sets, and are read from the set store. The workflow carries only their digests.
+// statusLists fills in the lists of a status: objects, hooks and plan items. It builds them from the add-on's
+// stored render, plan and inventory. Each of those three is called a set. The workflow carries only the digest of
+// each set, so statusLists reads the content from the set store.
 type statusLists struct {
 	store kept.Store
 	addon string
 	old   *addons.AddonStatus
 	// versions holds each object's API version, which an inventory does not record.
 	versions map[manifest.ID]string
-	// needed are the sets that the new status refers to, which must not be evicted.
+	// needed are the sets that the new status refers to. They must not be evicted from the set store.
 	needed []setstore.Digest
 	// warnings are the Events for Secrets that the plan regenerates. There are none if the old status had the
 	// same plan.

@@ -73,7 +73,8 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 		return &g, nil
 	}
 	if patch := client.MergeFrom(g.DeepCopy()); origin.Set(&g, g.UID, "") {
-		// Best effort: the RBAC rules of earlier Fairlead versions forbid this patch, and it is tried again for
+		// Record the GitSync's UID in its origin annotation, so that a restored copy can be recognized. Errors are
+		// ignored, because the RBAC rules of earlier Fairlead versions forbid this patch. It is tried again for
 		// the GitSync's next Addon.
 		_ = a.Client.Patch(ctx, &g, patch, kube.FieldOwner)
 	}
@@ -145,7 +146,8 @@ func (a *Activities) missingObject(ctx context.Context, inventory kept.Inventory
 	return "", nil
 }
 
-// writePending stores status as Pending, unless o already has this message.
+// writePending writes the given status to o, with the phase Pending and the given message. It does nothing if o's
+// status already has that message.
 func (a *Activities) writePending(ctx context.Context, o *addons.Addon, status addons.AddonStatus, message string) error {
 	if o.Status.Message == message {
 		return nil

@@ -57,7 +57,7 @@ func (p *plan) listUnread() {
 	}
 }
 
-// readByOther reports whether another GitSync reads a file of this branch.
+// readByOther reports whether another GitSync reads the given file, from the same repository and branch.
 func (p *plan) readByOther(file string) bool {
 	for name, g := range p.syncs {
 		sameBranch := g.Spec.Branch == p.sync.Spec.Branch || cmp.Or(g.Spec.Branch, g.Status.Branch) == p.tip.Branch

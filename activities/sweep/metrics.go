@@ -10,7 +10,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Metrics holds the Prometheus metrics of sweeps. Each worker exports only the checks that it ran.
+// Metrics holds the Prometheus metrics of sweeps. Most describe the health checks of a provider's targets, such as
+// its hosts. Each worker exports only the results of the checks that it ran itself.
 type Metrics struct {
 	up       *prometheus.GaugeVec
 	duration *prometheus.GaugeVec

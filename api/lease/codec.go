@@ -22,7 +22,8 @@ const (
 
 const formatVersion = 1
 
-// keyOf returns the journal key for a name scoped to a client. The length prefix prevents collisions.
+// keyOf returns the journal key for a name that is unique only within one client. The key starts with the length
+// of the client's name, so that two different pairs cannot produce the same key.
 func keyOf(client, name string) string { return strconv.Itoa(len(client)) + " " + client + " " + name }
 
 var errTruncated = errors.New("truncated record")
@@ -91,7 +92,7 @@ func (d *decoder) number() int64 {
 	return n
 }
 
-// instant reads an engine time, and rejects values that could overflow in arithmetic.
+// instant reads a time on the lease engine's clock, and rejects values that could overflow in arithmetic.
 func (d *decoder) instant() instant {
 	m := instant(d.number())
 	if m < never || m > -never {
@@ -121,7 +122,8 @@ func (d *decoder) flag() bool {
 	return set
 }
 
-// count reads the length of a list whose elements take at least one byte each.
+// count reads the length of a list. Each element takes at least one byte, so a length greater than the number of
+// remaining bytes is an error.
 func (d *decoder) count() int {
 	n := d.number()
 	if n < 0 || n > int64(len(d.buf)) {

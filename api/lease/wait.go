@@ -3,8 +3,8 @@ package lease
 import "time"
 
 const (
-	// waitMargin is how long before the end of its wait a request is refused. The margin leaves time for a
-	// last-moment grant to reach the client. For a short wait, it is reduced to a quarter of the wait.
+	// waitMargin is subtracted from the time that a request may wait (Request.Wait), so that a last-moment grant
+	// can still reach the client in time. The margin is at most a quarter of Request.Wait.
 	waitMargin = 100 * time.Millisecond
 	// ageStep is the waiting time that raises a request's priority by one, which prevents starvation.
 	ageStep = 10 * time.Second
@@ -81,7 +81,7 @@ func (e *Engine) refuse(w *waiter, err error) {
 	e.finishWaiter(w)
 }
 
-// fire refuses w when its wait times out.
+// fire is called by w.alarm when w's wait times out. It refuses the request.
 func (w *waiter) fire(e *Engine, now instant) { e.refuse(w, e.noMatchFor(w, now)) }
 
 // serveWaiters assigns the free slots of p to waiting requests.
@@ -164,7 +164,8 @@ func (e *Engine) assign(w *waiter, p *proxy, now instant) {
 	e.grantQueued(w, p, now)
 }
 
-// grantQueued grants the queued request w a slot of p, or refuses it if the target's budget is exhausted.
+// grantQueued grants the queued request w a slot of p. It refuses w instead if the target site's budget (its rate
+// limit) is exhausted.
 func (e *Engine) grantQueued(w *waiter, p *proxy, now instant) {
 	if err := e.checkBudget(w.req.Target, 1, now); err != nil {
 		e.refuse(w, err)
@@ -174,7 +175,7 @@ func (e *Engine) grantQueued(w *waiter, p *proxy, now instant) {
 }
 
 // requeueSessions requeues the session requests that wait for p, because their sessions may have to move to
-// another proxy. The affected function selects the requests by target.
+// another proxy. It skips a request if `affected` returns false for its target.
 func (e *Engine) requeueSessions(p *proxy, affected func(target string) bool, now instant) {
 	for _, w := range p.waiting.singles.inOrder(affected) {
 		e.requeue(w, now)

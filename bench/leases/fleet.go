@@ -17,7 +17,7 @@ const (
 	kubeNamespace = "chaos"
 	// loadProxies is the number of proxies that the crawlers lease.
 	loadProxies = 48
-	// probeProxy is leased only to detect that a replica is serving.
+	// probeProxy is leased only to detect that an API replica is serving.
 	probeProxy = "probe"
 
 	attrPool   = "pool"
@@ -48,9 +48,11 @@ func capacities() map[string]int {
 	return all
 }
 
-// createFleet creates the proxies. The clients of the linearizability check get a separate set for each era,
-// which is a stretch of the run with eraFaults faults. All proxies are External. Nothing probes them, so
-// createFleet marks them Ready itself.
+// createFleet creates the proxies. All of them are External, and nothing probes them, so createFleet marks them
+// Ready itself.
+//
+// The run is divided into eras, and a new era starts after every eraFaults injected faults. Each era has its own
+// "recorded" proxies, whose lease operations are recorded and checked for linearizability.
 func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 	scheme, err := kube.Scheme()
 	if err != nil {

@@ -33,8 +33,8 @@ func (o *vmOptions) addFlags(cmd *cobra.Command) {
 	cmd.MarkFlagsMutuallyExclusive("providers", "kvm")
 }
 
-// withVMs calls run while the selected backends are running and listed in the
-// default providers file.
+// withVMs starts the selected backends, lists them in the default providers file, and calls run. It stops the
+// backends when run returns. If the user supplied a providers file with --providers, it only calls run.
 func (o devOptions) withVMs(ctx context.Context, providersFile string, report *progress, run func() error) error {
 	if o.providersFile != "" {
 		return run()

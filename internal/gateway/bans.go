@@ -25,8 +25,8 @@ const (
 	maxEncoded = 132 << 10
 	// maxWindow is the largest Zstandard window that RFC 9659 allows in HTTP.
 	maxWindow = 8 << 20
-	// These limit the wait for the start of a body. Only the bytes that arrive in time are searched, so that
-	// streaming responses are not held up.
+	// These limit the wait for the start of a body, with and without a known length. Only the bytes that arrive in
+	// time are searched, so that streaming responses are not held up.
 	waitKnownLength   = 10 * time.Second
 	waitUnknownLength = 2 * time.Second
 )

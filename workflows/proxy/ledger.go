@@ -11,7 +11,8 @@ import (
 // the Proxy that exists or may exist, and is published (written to the Proxy's status) as status.instances.
 type Record struct {
 	wire.Entry
-	// Fresh means that a Create is due. The entry is published, or is about to be.
+	// Fresh means that the workflow has yet to complete a Create (the provider call that creates or restarts the
+	// instance). The entry is already published, or is about to be.
 	Fresh bool `json:"fresh,omitempty"`
 	// Sent means that a Create was sent to the provider.
 	Sent bool `json:"sent,omitempty"`
@@ -30,13 +31,13 @@ type Record struct {
 	Disowned bool `json:"disowned,omitempty"`
 	// Marked means that removing the ownership metadata failed, so the instance may still have it.
 	Marked bool `json:"marked,omitempty"`
-	// Prepared means that Prepare has succeeded. PreparedWith is the hash of the provider's settings at that
-	// time.
+	// Prepared means that Prepare, the provider call that precedes Create, has succeeded. PreparedWith is the hash
+	// of the provider's settings at that time.
 	Prepared     bool   `json:"prepared,omitempty"`
 	PreparedWith string `json:"preparedWith,omitempty"`
 	// Unused means that the provider holds nothing for this entry: no Create can have been sent, and the entry
-	// inherited no resources (see Vacant). It can be removed without calling the provider, even if its place (zone
-	// or host) is unreachable or does not exist.
+	// inherited no resources, such as a static address, from an earlier instance. The entry can be removed without
+	// calling the provider, even if its place (zone or host) is unreachable or does not exist.
 	Unused bool `json:"unused,omitempty"`
 	// Unresponsive means that the instance was deleted because of replacement.unhealthyAfter.
 	Unresponsive bool `json:"unresponsive,omitempty"`
@@ -75,7 +76,7 @@ func (s *State) mergeEntry(e wire.Entry) {
 	r.AttemptUntil = later(r.AttemptUntil, r.LostUntil)
 }
 
-// lostAttemptEnds returns the time by which any attempt that began before now must have ended.
+// lostAttemptEnds returns the time by which every Create attempt that has already begun must have ended.
 func lostAttemptEnds(now time.Time) time.Time {
 	return now.Add(wire.CreateAttempt + wire.AttemptSlack + time.Second).Truncate(time.Second)
 }
@@ -102,7 +103,7 @@ func (s *State) unconfirmedGone(r *Record) bool {
 	return !r.Deleting && r.Seen.State == wire.StateGone
 }
 
-// loseAttempt records that a Create may be running whose result will not be received.
+// loseAttempt records that a Create may still be running, and that the workflow will not receive its result.
 func (r *Record) loseAttempt(now time.Time) {
 	r.Unused = false
 	r.LostUntil = later(r.LostUntil, earlier(r.AttemptUntil, lostAttemptEnds(now)))
@@ -153,8 +154,8 @@ func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 }
 
 // enter adds e to the in-memory ledger, or updates the entry if it is already there. Adding an entry discards the
-// state that belongs to the previous instance: its probe result, its drain, and any suspicion that its address is
-// banned. The entry must be published before its Create may run.
+// state that belongs to the previous instance: its probe result, its wait for leases to drain, and any suspicion
+// that its address is banned. The entry must be published before its Create may run.
 func (s *State) enter(e wire.Entry, want wire.Claim) {
 	if r := s.find(e); r != nil {
 		r.Entry, r.Fresh = e, !e.AttemptUntil.IsZero()

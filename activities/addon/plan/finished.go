@@ -12,7 +12,7 @@ func (s *session) jobContent(t *target) string {
 	return s.sum(normalize(t.Object.Object, nil))
 }
 
-// finishedJob completes the item for a Job that the cluster deleted after its TTL. The action is Unchanged,
+// finishedJob fills in the plan item for a Job that the cluster deleted after its TTL. The action is Unchanged,
 // because recreating the Job would run it again. The item is built as if the Job still existed, so that the
 // deletion does not change the plan hash.
 func (s *session) finishedJob(item Item, t *target) Item {

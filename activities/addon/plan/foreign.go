@@ -22,9 +22,11 @@ import (
 // that other managers added to it must remain.
 var openMaps = []string{"metadata", "labels", "annotations", "data", "binaryData"}
 
-// unrendered selects, from the given fields, those that the manifest of t does not set and that are not
-// ignored. If a whole subtree is missing from the manifest, it returns only the path of the subtree's root. For a
-// list or one of openMaps, it returns the individual entries instead of the whole collection.
+// unrendered returns those of the given fields that the manifest of t does not set. It omits ignored fields, which
+// must keep their live values (see session.ignored).
+//
+// If a whole subtree is missing from the manifest, unrendered returns only the path of the subtree's root. But if
+// that root is a list or one of openMaps, it returns the paths of the individual entries.
 func (s *session) unrendered(t *target, fields *fieldpath.Set) []fieldpath.Path {
 	outermost := fieldpath.NewSet()
 	for path := range fields.All() {
@@ -104,8 +106,8 @@ func decodeFields(encoded string) *fieldpath.Set {
 var listIndex = regexp.MustCompile(`\[[^\]]*\]`)
 
 // displacingFields returns the foreign fields that took the place of a rendered field, and so made the dry run
-// fail. The argument invalid is that dry run's error. An example is an env entry that was edited to have
-// "value" where the source has "valueFrom": the API server rejects an entry with both.
+// fail with the error `invalid`. For example, someone edited an env entry to have "value" where the source has
+// "valueFrom". Applying the source would give the entry both fields, which the API server rejects.
 func (s *session) displacingFields(t *target, invalid error) []fieldpath.Path {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(invalid, &status) || status.Status().Details == nil {
@@ -149,7 +151,8 @@ func (s *session) addedByHand(t *target, planned map[string]any) string {
 	return "added with kubectl and not in the source: " + text.Head(s.mask.Leaf(strings.Join(added, ", ")), maxReason, "…")
 }
 
-// selectorOf formats the key of a list entry as a selector, such as [name="web"]. See selects.
+// selectorOf formats the key of a list entry as a selector, such as [name="web"]. The function `selects` matches
+// such a selector against an entry.
 func selectorOf(entry any, keys listKeys) string {
 	parts := make([]string, len(keys))
 	for i, name := range keys {

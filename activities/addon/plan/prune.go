@@ -16,7 +16,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// leftover is an inventory object that is no longer rendered.
+// leftover is an object that is in the add-on's inventory (the list of objects that it owns), but is no longer
+// rendered.
 type leftover struct {
 	Owned
 
@@ -71,8 +72,8 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	return s.checkTakeover(ctx, l)
 }
 
-// prune returns the items for the leftovers. It omits those that no longer exist, and those that are still
-// rendered under another API group.
+// prune returns a plan item for each leftover, which says whether to delete or retain the object. It omits the
+// leftovers that no longer exist, and those that are still rendered under another API group.
 func (s *session) prune() []Item {
 	rendered := s.uids()
 	var out []Item

@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// setIndex records how the objects of a render (Request.Set) relate to each other.
+// setIndex records how the objects of a set relate to each other. The set (Request.Set) is the output of rendering
+// an add-on, and a target is one of its objects.
 type setIndex struct {
 	byID map[manifest.ID]*target
 	// kinds maps "Kind.group" to the CRD that defines it, and "group/version" to the APIService that serves it.
@@ -83,9 +84,9 @@ func serves(definition *unstructured.Unstructured, version string) bool {
 	})
 }
 
-// missingReference handles a rejection that says that a referenced object was not found. It returns the referenced
-// object if the same plan creates it. The parameter text is the API server's error message, and the parameter
-// about identifies the rejected object.
+// missingReference checks whether an API server error says that a referenced object was not found. It returns the
+// referenced object if the same plan creates it. `text` is the error message, and `about` is the object that the
+// API server rejected.
 func (idx setIndex) missingReference(text string, about manifest.ID) (manifest.ID, bool) {
 	if !strings.Contains(text, "not found") && !strings.Contains(text, " was found") {
 		return manifest.ID{}, false

@@ -37,7 +37,8 @@ type Request struct {
 	// OwnAPIs adds the APIs defined in the chart's crds folder to APIVersions. `helm install` does this; `helm
 	// template` does not.
 	OwnAPIs bool
-	// Hash must be a keyed hash, because its input may contain secrets. Digest and Lookup require it.
+	// Hash must be a keyed hash, because its input may contain secrets. It is required if Lookup is set, and by
+	// the Digest method.
 	Hash func([]byte) string
 	// Secrets are redacted from errors.
 	Secrets [][]byte

@@ -99,8 +99,8 @@ func layout(from addons.AddonSource, repository fs.FS) (chart, manifests string,
 	}
 }
 
-// fetchChart downloads or packs the chart into p.chart, unless the caller supplied one, and applies
-// versionMetadata.
+// fetchChart downloads the chart from source.helm, or packs it from the git folder dir, and stores it in p.chart.
+// If p.chart is already set, it uses that chart instead. It then applies source.helm.versionMetadata.
 func (p *pipeline) fetchChart(ctx context.Context, dir string) (err error) {
 	var chart Package
 	from := p.spec.Source.Helm
@@ -157,8 +157,11 @@ func withVersionMetadata(chart Package, metadata string) (Package, error) {
 }
 
 // decrypt returns the plaintext of a SOPS file, or placeholders if there are no keys and p.redact is set. It
-// returns any other file unchanged, including a SopsSecret, which is decrypted in the cluster. Without
-// spec.decryption it decrypts nothing, and a later stage rejects the ciphertext.
+// returns any other file unchanged. Without spec.decryption it decrypts nothing, and a later stage rejects the
+// ciphertext.
+//
+// A file with a SopsSecret is also returned unchanged, because that object is decrypted in the cluster. It is the
+// only kind of encrypted file that standin.CheckFile accepts.
 func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
 	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.CheckFile(name, data) == nil {
 		return data, nil, nil
@@ -206,7 +209,7 @@ func (p *pipeline) warnOfOverrides(name string, dirs ...string) {
 	}
 }
 
-// selectObjects applies omit and commonMetadata.
+// selectObjects applies spec.omit and spec.kustomize.commonMetadata to the folder's objects.
 func (p *pipeline) selectObjects() (err error) {
 	before := len(p.folder.Objects)
 	if p.folder.Objects, err = folder.Omit(p.folder.Objects, p.spec.Omit); err != nil {
@@ -259,8 +262,8 @@ func (p *pipelineOutput) combine(set manifest.Set) manifest.Set {
 	return set
 }
 
-// patch applies spec.patches and spec.images, as the last stage. Patches may select by namespace, so pass set
-// through manifest.Place first.
+// patch applies spec.patches and spec.images, as the last stage. Patches may select objects by namespace, so the
+// caller must first resolve the objects' namespaces with manifest.Place.
 func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
 	if set, warnings, err = folder.Patch(ctx, set, p.spec.Patches); err != nil {
 		return set, nil, err

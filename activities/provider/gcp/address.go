@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// deniedRetry is how long Leftovers pauses after a permission error, so that a role without
-// compute.addresses.list does not cause a warning in every sweep.
+// deniedRetry is how long the Leftovers method skips listing addresses after a permission error. Otherwise a role
+// without compute.addresses.list would cause a warning in every sweep.
 const deniedRetry = time.Hour
 
 // addressDescription returns the description that marks an address as reserved by this cluster. Labels are not

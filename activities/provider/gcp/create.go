@@ -17,9 +17,9 @@ type capacityPool struct {
 	spot               bool
 }
 
-// Prepare checks access to the zone before anything is created. For a mistyped zone or project, Compute Engine
-// answers 403 rather than 404. After a failed Create, the workflow needs a 404 to confirm that no instance was
-// left behind, and in such a zone it would never get one.
+// Prepare checks access to the zone before anything is created. After a failed Create, the workflow needs a 404 to
+// confirm that no instance was left behind. For a mistyped zone or project, Compute Engine may answer 403 instead,
+// so without this check the workflow could wait for that 404 forever.
 func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	ref, err := locate(req.ID)
 	if err != nil {
@@ -54,8 +54,9 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 	defer release()
 	vm, err := b.ensureInstance(ctx, ref, req, provider.Settled(ctx))
 	if err == nil && vm.GetStatus() != "RUNNING" {
-		// An earlier insert operation may still be creating this instance. Search for that operation and wait for
-		// it, even if provider.Settled claims that no insert is unfinished.
+		// An earlier insert operation may still be creating this instance. Pass settled=false to search for that
+		// operation and wait for it, even if the caller believes that every earlier insert has finished
+		// (provider.Settled).
 		vm, err = b.ensureInstance(ctx, ref, req, false)
 	}
 	if hasCode(err, stockoutCodes) {
@@ -104,8 +105,8 @@ func (b *backend) insertInstance(ctx context.Context, ref instanceRef, req provi
 	if earlier != nil {
 		return b.awaitInsert(ctx, ref, earlier)
 	}
-	// The stockout cooldown is shared by all Proxies, so that a large pool causes no more failing inserts than
-	// one Proxy.
+	// Fail without calling the API if this zone recently ran out of the machine type. All Proxies share this
+	// cooldown, so that a large pool causes no more failing inserts than one Proxy.
 	if message, ok := b.stockouts.Get(capacityPoolOf(req)); ok {
 		return fmt.Errorf("%s: %w", message, provider.ErrQuotaExceeded)
 	}

@@ -23,8 +23,8 @@ const (
 // inserts are the insert operations that Compute Engine remembers for one resource name. They let a retry, on
 // any worker, find an insert whose reply was lost.
 //
-// Listing them is avoided if the outcome of every earlier insert is known (see provider.Settled). Filtered list
-// requests have a quota that cannot be raised, and that gets tighter as a zone accumulates operations.
+// The operations are not listed if the outcome of every earlier insert is known (see provider.Settled). This saves
+// quota: the quota for filtered list requests cannot be raised, and gets tighter as a zone accumulates operations.
 type inserts []*computepb.Operation
 
 // CreatePending reports whether an insert of the instance is unfinished.

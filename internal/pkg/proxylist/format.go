@@ -76,7 +76,9 @@ func (f *format) compile(separators []string) *regexp.Regexp {
 	if f.port >= 0 {
 		fields[f.host] = `(\[[^\]]+\]|[^\s:@]+)`
 	}
-	// An attribute cannot contain a separator, so that it does not absorb surplus fields such as a login.
+	// An attribute field must not match a separator. Otherwise, on a line with too many fields, it would absorb
+	// the extra ones, which may be a user name and password. The address, scheme and login fields have the kind
+	// `ignored`, so this restriction does not apply to them.
 	attribute := `([^:`
 	for _, r := range strings.Join(separators, "") {
 		attribute += strings.Replace(fmt.Sprintf(`\x{%x}`, r), `\x{20}`, `\s`, 1)
