@@ -41,19 +41,20 @@ type Teller interface {
 
 // ProbeOptions configure Probe.
 type ProbeOptions struct {
-	// Cache holds the Proxies and the labelled Secrets.
+	// Cache holds the Proxies, and the Secrets that Proxies may use (those with the label crawl.LabelCloudInit).
 	Cache client.Reader
 	Tell  Teller
 	// DefaultURL is the probe URL of proxies whose health check sets none.
 	DefaultURL string
 	Metrics    probe.Metrics
 	Log        *slog.Logger
-	// Kubernetes, if set, is used to record Events, and to store probe results where the API can read them
-	// while Temporal is unavailable.
+	// Kubernetes, if set, is used to record Events. It also stores probe results in annotations and Secrets, so
+	// that Fairlead's HTTP API can read them while Temporal is unavailable.
 	Kubernetes client.Client
 	// Tracer, if set, records a span per probe.
 	Tracer trace.Tracer
-	// Providers, if set, identifies virtual machines, which get a startup grace period by default.
+	// Providers, if set, is used to find the proxies that run on virtual machines. By default, those get a startup
+	// grace period.
 	Providers *provider.Registry
 }
 
@@ -210,8 +211,8 @@ func (p *prober) signal(ctx context.Context, t probe.Transition) error {
 	return err
 }
 
-// reportOutage logs the start or end of a probe target's outage, and records one Event on the Proxy whose probe
-// noticed it.
+// reportOutage logs the start or end of an outage of a probe URL. It also records one Event, on the Proxy whose
+// probe noticed the change.
 func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 	event := events.Normal("ProbeTargetUp", "probe target "+o.Origin+" has recovered")
 	if o.Down {
@@ -230,8 +231,8 @@ func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 // contradicts its latest result, syncOverrides writes the result to an annotation, which overrides the status. It
 // removes the annotation once the status agrees.
 //
-// It also calls writeVerdicts, which stores the first results of Proxies that were imported in bulk. It runs each
-// time prober.targets lists the Proxies, so a failed write is retried after the next listing.
+// It also calls writeVerdicts, which stores the first results of Proxies that were imported in bulk. Both kinds of
+// write run each time prober.targets lists the Proxies, so a failed write is retried after the next listing.
 func (p *prober) syncOverrides(ctx context.Context) {
 	for {
 		select {

@@ -52,8 +52,8 @@ func (p *prober) writeVerdicts(ctx context.Context, listed []probedProxy) error 
 func (p *prober) verdicts(members []probedProxy, stored probestate.Verdicts) (latest probestate.Verdicts, changed bool) {
 	latest = probestate.Verdicts{}
 	for _, m := range members {
-		// Keep the stored result until this worker has probed the member. The result may come from another worker,
-		// which ran the probes before this one was elected.
+		// Keep the stored result until this worker has probed the member. The previously elected worker may have
+		// written that result.
 		verdict := stored.Of(m.proxy)
 		switch t, ok := p.engine.Latest(*m.target); {
 		case ok && t.Healthy:

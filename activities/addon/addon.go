@@ -35,7 +35,8 @@ type Activities struct {
 	Store kept.Store
 	// System is the namespace that Fairlead runs in.
 	System string
-	// Workflows signals other add-ons, such as those that wait for a handover of objects.
+	// Workflows signals the workflows of other add-ons, for example one that is waiting to take over objects from
+	// this add-on.
 	Workflows Workflows
 	// Events records Kubernetes Events. If nil, none are recorded.
 	Events *events.Recorder

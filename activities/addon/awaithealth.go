@@ -40,8 +40,8 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	if since < messageDelay && a.hasHealthStatus(ctx, inventory, in.Told.Status) {
 		return wire.AddonHealth{}, unchanged
 	}
-	// The first attempt runs right after the status was written. A new message alone does not justify writing the
-	// status again so soon.
+	// The activity's first attempt runs right after the Addon's status was written. It ignores a change of only
+	// the message, which does not justify another write so soon.
 	withMessage := since >= messageDelay && attempt(ctx) > 1
 	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
 		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message
@@ -67,8 +67,9 @@ func (a *Activities) justSynced(o *addons.Addon) bool {
 	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageDelay
 }
 
-// hasHealthStatus reports whether the objects still have the given health status, using the cheap check of
-// Looker.Progress. It returns false on an error, so that the caller runs the full check and reports the error.
+// hasHealthStatus reports whether the objects still have the given health status. It uses Look.Progress, a cheaper
+// health check that reads fewer objects. It returns false on an error, so that the caller runs the full check and
+// reports the error.
 func (a *Activities) hasHealthStatus(ctx context.Context, inventory kept.Inventory, status string) bool {
 	now, err := a.Look.Progress(ctx, inventory)
 	return err == nil && string(now) == status
@@ -95,8 +96,8 @@ func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventor
 	return now, differs(now), nil
 }
 
-// secretsOf returns a mask for the secrets in an add-on's values and applied render. If the render is lost, it
-// returns outcome.ErrLost together with a mask for the values only.
+// secretsOf returns a mask for the secrets in an add-on's values and in its applied render. If that stored render
+// is missing or damaged, it returns outcome.ErrLost together with a mask for the values only.
 func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask, error) {
 	values, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {

@@ -58,7 +58,8 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 }
 
 // stopHooks deletes the unfinished hooks of abandoned syncs, which would otherwise run after the add-on is
-// removed.
+// removed. It spares the hooks of the uninstall itself. Their run IDs start with the uninstall's ID, which is
+// o.Status.Sync.ID.
 func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mask.Mask) error {
 	started, err := a.startedHooks(ctx, o)
 	if err != nil {
@@ -77,8 +78,8 @@ func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mas
 	return nil
 }
 
-// startedHooks returns the hooks that syncs of o may have started: those of the applied render and of the
-// planned one. Lost renders are skipped.
+// startedHooks returns the hooks that syncs of o may have started: those in the applied render, and those in the
+// stored plan's render. It skips a render that is missing or damaged.
 func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manifest.Hook, error) {
 	if o.Status.Sets == nil {
 		return nil, nil
@@ -99,8 +100,8 @@ func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manif
 }
 
 // removalFailure converts the error of a removal into the activity's result. If an object changed since the
-// removal was planned, it returns an error, so that Temporal retries the activity with a new plan. That is safe
-// because a removal's plan needs no approval.
+// removal was planned (f.moved), it returns an error, so that Temporal retries the activity with a new plan. That
+// is safe because a removal's plan needs no approval.
 func removalFailure(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
 	f := failureOf(err, secrets, attempt(ctx))
 	if out.Failed = f.failed; out.Failed == "" && f.moved != "" {

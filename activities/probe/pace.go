@@ -10,8 +10,9 @@ const (
 	// fewer than urgentProbes probes of the host are running and no 429 response has widened the gap. If the host
 	// answers quickly, urgent probes therefore hardly wait.
 	//
-	// A probe is urgent if it was requested, if it confirms a failure that a client reported, or if it is the
-	// first probe of a proxy whose health is unknown.
+	// A probe is urgent in three cases: it was requested, for example because a client reported the proxy as
+	// unreachable; it follows a requested probe, and no probe has passed since; or it is the first probe of a
+	// proxy whose health is unknown.
 	urgentProbes = 4
 	// maxGap limits the gap that the pacer enforces between two probes of a host, before any slowdown.
 	maxGap = time.Second
@@ -46,8 +47,8 @@ func (p *pacer) enqueue(s *state) {
 	}
 }
 
-// next returns a target whose probe may start now, or nil. tick is the time between calls. If probes are behind
-// schedule, the pacer catches up by at most one tick.
+// next dequeues a proxy whose probe may start now, or returns nil. The parameter tick is the time between calls.
+// If probes are behind schedule, the pacer shortens the following gaps to catch up, by at most one tick in total.
 func (p *pacer) next(now time.Time, tick time.Duration) *state {
 	queue := &p.routine
 	switch onPace := !now.Before(p.nextAt); {
@@ -59,7 +60,8 @@ func (p *pacer) next(now time.Time, tick time.Duration) *state {
 	s := (*queue)[0]
 	*queue = (*queue)[1:]
 	gap := p.gap(s.target.Check.Interval)
-	// Urgent probes that start early postpone nextAt, by at most urgentProbes gaps.
+	// Each probe moves nextAt one gap later, even an urgent probe that starts early. The upper limit keeps a burst
+	// of urgent probes from moving nextAt more than urgentProbes gaps into the future.
 	backlog := min(max(p.nextAt.Sub(now), -tick)+gap, urgentProbes*gap)
 	p.nextAt = now.Add(backlog)
 	p.running++

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// Checks configures provider health checks. The zero value checks in every sweep.
+// Checks configures provider health checks. With the zero value, every sweep runs a check.
 type Checks struct {
 	// Separate moves the checks from the sweeps to Provider.Monitor.
 	Separate bool
@@ -57,8 +57,8 @@ func (p *Provider) Monitor(ctx context.Context) {
 }
 
 // clearHealth removes the last result by deleting the ProviderHealth. If the object has annotations, only its
-// status is cleared. One of the annotations records which Proxies have permission to replace their instance under
-// the provider's maxUnavailable, and that record must not be lost.
+// status is cleared, because one annotation must not be lost. That annotation enforces the provider's
+// maxUnavailable limit, by recording which Proxies may currently replace their instance.
 func (p *Provider) clearHealth(ctx context.Context) error {
 	var h crawl.ProviderHealth
 	if err := p.Live.Get(ctx, client.ObjectKey{Name: provider.ObjectName(p.Name)}, &h); err != nil || h.Labels[labelManagedBy] != managedBy {
@@ -79,7 +79,7 @@ func (p *Provider) check(ctx context.Context) ([]provider.TargetStatus, error) {
 	targets, err := bounded.Call(ctx, p.Checks.timeout(), func(ctx context.Context) ([]provider.TargetStatus, error) {
 		return uniqueTargets(p.Provider.Check(ctx)), nil
 	})
-	if ctx.Err() != nil { // A shutdown says nothing about the backend.
+	if ctx.Err() != nil { // Do not record a check that a shutdown interrupted as a provider failure.
 		return nil, ctx.Err()
 	}
 	if err != nil {

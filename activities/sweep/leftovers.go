@@ -65,7 +65,8 @@ func (p *Provider) leaked(ctx context.Context, reclaimer provider.Reclaimer, v v
 	return all, nil
 }
 
-// unclaimed removes the leftovers that are named after an instance of one of the Proxies.
+// unclaimed returns the leftovers that belong to none of the given Proxies. A leftover belongs to a Proxy if it
+// has the name of one of that Proxy's instances.
 func unclaimed(all []provider.Leftover, proxies []crawl.Proxy) []provider.Leftover {
 	for i := 0; i < len(proxies) && len(all) > 0; i++ {
 		name, records := provider.InstanceName(proxies[i].InstanceUID()), proxies[i].Status.Instances

@@ -58,7 +58,7 @@ type AddonDetails struct {
 	ObservedGeneration int64  `json:"observedGeneration"`
 	// Spec is the spec of the Addon object.
 	Spec json.RawMessage `json:"spec"`
-	// Definition is the source in git, as file@commit.
+	// Definition is the git file that defines the add-on, as file@commit.
 	Definition string `json:"definition"`
 	// GitSync names the GitSync that manages the add-on.
 	GitSync string `json:"gitSync,omitempty"`
@@ -76,13 +76,13 @@ type AddonDetails struct {
 	Warning string `json:"warning"`
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk"`
-	// Releases has the revisions that a rollback can restore, the newest last.
+	// Releases lists the add-on's releases that a rollback can restore, the newest last.
 	Releases []AddonRelease `json:"releases"`
 	// Rollback is set when a rollback starts. It is cleared when the add-on's source changes or the add-on is
 	// synced again.
 	Rollback *AddonRollback `json:"rollback"`
-	// RollbackRequest is the revision of a requested rollback, or 0. It is set until the rollback succeeds or
-	// is canceled.
+	// RollbackRequest is the number of the release that a requested rollback restores, or 0. It is set until the
+	// rollback succeeds or is canceled.
 	RollbackRequest int `json:"rollbackRequest"`
 	// Dependents names the add-ons that list this one in dependsOn.
 	Dependents []string `json:"dependents"`
@@ -179,8 +179,8 @@ type PlanHook struct {
 // Approval is the result of approving a plan.
 type Approval struct {
 	Plan string `json:"plan"`
-	// Generation is the Addon's generation. The status reflects the approval once ObservedGeneration reaches
-	// it.
+	// Generation is the Addon's generation after the approval. The Addon's status reflects the approval once
+	// AddonDetails.ObservedGeneration reaches this value.
 	Generation int64  `json:"generation"`
 	WorkflowID string `json:"workflowID"`
 }

@@ -2,9 +2,9 @@ package lease
 
 import "slices"
 
-// beginTrial marks r as a trial lease if the lease's target has banned p. A trial is the first lease after a
-// ban's cooldown, and its report decides whether the ban is over. No other lease for that target is granted on p
-// during the trial.
+// beginTrial marks r as a trial lease if the lease's target site has banned p, meaning that p's cooldown for the
+// target has strikes. A trial is the first lease after a ban's cooldown, and its report decides whether the ban is
+// over. No other lease for that target is granted on p during the trial.
 func (e *Engine) beginTrial(p *proxy, r *record) {
 	c := p.cooldowns[r.target]
 	if c == nil || c.strikes == 0 {
@@ -26,15 +26,17 @@ func (e *Engine) endTrial(p *proxy, r *record) {
 	e.stageChange(c.change())
 }
 
-// inTrial reports whether a trial lease is active or about to be granted. The latter is the case if a waiting
-// request for several leases has reserved a slot on the banned proxy, for the same target.
+// inTrial reports whether a trial lease is active or about to be granted. A request for several leases reserves
+// slots on proxies while it waits. If such a request for the same target has reserved a slot on the banned proxy,
+// that slot is about to become the trial lease.
 func (c *cooldown) inTrial() bool {
 	return c.trial != "" || c.strikes > 0 &&
 		slices.ContainsFunc(c.proxy.reserved, func(w *waiter) bool { return w.req.Target == c.target })
 }
 
 // updateTrialBlock recomputes whether p is blocked from new leases for the given target. The proxy is blocked
-// while its cooldown is running or cooldown.inTrial is true. Call it only inside Engine.updateProxy.
+// until its cooldown elapses (which resets indexedUntil to 0), and during a trial. Call it only inside
+// Engine.updateProxy.
 func (e *Engine) updateTrialBlock(p *proxy, target string) {
 	if c := p.cooldowns[target]; c != nil {
 		e.setBlocking(c, c.indexedUntil > 0 || c.inTrial())

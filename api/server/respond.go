@@ -32,7 +32,8 @@ type noMatch struct {
 	Unusable   int `json:"unusable"`
 }
 
-// Header values shared by all responses. Assigning them by canonical key avoids an allocation.
+// Header values shared by all responses. They are assigned directly to the header map, because Header.Set would
+// allocate a slice for each response.
 var (
 	contentJSON = []string{"application/json"}
 	noStore     = []string{"no-store"}

@@ -120,7 +120,8 @@ func New(o Options) (*API, error) {
 	return &API{s.routes(), s}, nil
 }
 
-// Watch keeps the API up to date with the Proxies in a cache. It returns once the initial list is processed.
+// Watch keeps the API up to date with the Proxies in the given informer cache. It returns once the initial list is
+// processed.
 func (a *API) Watch(ctx context.Context, proxies Informers) error {
 	if err := a.server.fleet.watch(ctx, proxies); err != nil {
 		return fmt.Errorf("watch the Proxies: %w", err)

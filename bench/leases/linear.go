@@ -14,13 +14,13 @@ import (
 )
 
 const (
-	// eraFaults is the number of faults in an era. An era is a stretch of the run in which the recorders use one
-	// set of proxies. Recorders are the clients whose operations are checked for linearizability.
+	// eraFaults is the number of injected faults in an era. An era is a period of the test during which the same
+	// proxies are used by the recorders: the clients whose operations are checked for linearizability.
 	//
 	// Each era has fresh proxies to keep the check fast. Every fault leaves operations with unknown outcomes, and
 	// the cost of the check grows exponentially with the number of such operations on one proxy.
 	eraFaults = 5
-	// eraProxies is the number of recorded proxies in an era, and recorders the number of clients that use
+	// eraProxies is the number of proxies in an era. The constant `recorders` is the number of clients that use
 	// them.
 	eraProxies = 3
 	recorders  = 5
@@ -102,7 +102,8 @@ func visualize(ops []porcupine.Operation, page string) string {
 	return "see " + page
 }
 
-// recorder is a client whose operations are recorded for the linearizability check. It tracks only lease IDs.
+// recorder is a client whose operations are recorded for the linearizability check. Of each lease, it remembers
+// only the ID.
 type recorder struct {
 	*caller
 	*phase

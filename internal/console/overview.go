@@ -83,7 +83,8 @@ func overview(r *request) error {
 
 func needsAttention(state string) bool { return tone(state) == "bad" || tone(state) == "warn" }
 
-// firstMatching returns up to maxAttention objects for which needed is true. It modifies objects.
+// firstMatching returns up to maxAttention objects for which the function `needed` returns true. It overwrites the
+// slice that it is given.
 func firstMatching[T any](objects []T, needed func(T) bool) []T {
 	objects = slices.DeleteFunc(objects, func(o T) bool { return !needed(o) })
 	return objects[:min(len(objects), maxAttention)]

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// checkInterception verifies the client's token, and that the gateway has a CA. Call it before accepting the
-// tunnel, because a client cannot be asked for credentials inside a tunnel.
+// checkInterception verifies that the client's token is valid and that the gateway has a CA. Call it before
+// accepting the client's tunnel, because a client cannot be asked for credentials inside a tunnel.
 func (p *peer) checkInterception(ctx context.Context) error {
 	if err := p.slots.Login(ctx, p.login.token); err != nil {
 		return err
@@ -41,9 +41,9 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	}
 }
 
-// certificate returns a certificate for the intercepted target. If the target's host is an IP address, it is
-// replaced with the server name (SNI) from the TLS handshake. A client that resolves names itself, as SOCKS
-// clients do, reveals the name nowhere else.
+// certificate returns a certificate for the intercepted target. If the target's host is an IP address, certificate
+// replaces t.host with the server name (SNI) from the TLS handshake. For a client that resolves names itself, as
+// SOCKS clients do, the handshake is the only source of the name.
 func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	t := p.intercepted
 	if name, err := hostname.Normalize(hello.ServerName); err == nil && name != "" && net.ParseIP(t.host) != nil {

@@ -124,7 +124,7 @@ func (o *options) addNamespace(name string) error {
 	return nil
 }
 
-// address returns the frontend address for clients, including the Web UI.
+// address returns the address of Temporal's gRPC frontend. Clients dial it, and so does the Web UI's server.
 func (o options) address() string {
 	return net.JoinHostPort(reachable(o.IP), strconv.Itoa(o.Port))
 }

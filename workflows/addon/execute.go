@@ -40,9 +40,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if err != nil {
 		return r.publishFailed(ctx, err)
 	}
-	// Queue the pending sync requests before r.state.Stored changes. A request without a plan hash gets the hash
-	// in Stored when it is queued. If it were queued later, it could approve a plan that the requester has not
-	// seen.
+	// Queue the pending sync requests before r.state.Stored changes. Queueing fills in a request's missing plan
+	// hash from Stored. If the request were queued after the change, it could approve a new plan that the
+	// requester has not seen.
 	r.inbox.drainSyncs(r)
 	r.state.Stored, r.state.Sync, r.superseded = s.Status, cloneSync(s.Status.Sync), false
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil
@@ -65,8 +65,8 @@ func (r *run) publishFailed(ctx workflow.Context, err error) error {
 	return workflow.Sleep(ctx, rejectedDelay)
 }
 
-// complete runs after the status of a successful sync is published, and schedules another reconcile if one is
-// needed.
+// complete resets the reconcile's state after the status of a successful sync is published. If another reconcile
+// is needed, it schedules one by setting r.reclaimLater.
 func (r *run) complete(ctx workflow.Context) {
 	w := r.state.Work
 	defined := w.Defined
@@ -81,15 +81,16 @@ func (r *run) complete(ctx workflow.Context) {
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
-	// Preview again if the sync changed CRDs or found new warnings (see Work.Defined). Do so only once per run, to
-	// avoid a loop with another writer that keeps reverting a CRD. The periodic add-on sweep detects any
-	// difference that remains.
+	// Preview again if the sync changed CRDs, found new warnings or skipped a failed object (Work.Defined). Do so
+	// only once per workflow run, to avoid a loop with another writer that keeps reverting a CRD. The periodic
+	// add-on sweep detects any difference that remains.
 	if defined && !r.replanned {
 		r.replanned, r.reclaimLater = true, true
 	}
 }
 
-// deferredPruneDue reports whether some prunes were deferred until the add-on is healthy, and it now is.
+// deferredPruneDue reports whether deferred prunes can run. State.Retired means that some prunes are waiting for
+// the add-on to become healthy.
 func (r *run) deferredPruneDue() bool {
 	return r.state.Retired && r.state.Stored.Health.Status == wire.Healthy
 }

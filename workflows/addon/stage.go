@@ -20,8 +20,8 @@ const (
 	// must pass the gates. Hooks that succeeded are not repeated.
 	stageOutdated
 	// stageUnpublished: the plan passed the gates, but the status does not yet record the plan and its inventory.
-	// The inventory lists the objects that may exist once the plan is applied. No object may be written until the
-	// status records both.
+	// The inventory lists the objects that the add-on owns, plus those that the plan will create. No object may be
+	// written until the status records both the plan and the inventory.
 	stageUnpublished
 	// stageRunning: an automatic sync is executing the previewed plan.
 	stageRunning
@@ -49,14 +49,15 @@ func (s *State) stage() stage {
 	return stageUnpublished
 }
 
-// matchesPreview reports whether sync is for the content of p and has passed the gates.
+// matchesPreview reports whether the given sync is for the content of p and has passed the gates. A sync has a
+// PlanHash only after it has passed them.
 func matchesPreview(sync *wire.AddonSync, p *wire.AddonPreview) bool {
 	return sync != nil && sync.Lifecycle != wire.LifecycleDelete && sync.PlanHash != "" &&
 		sync.Hash == p.Hash && sync.RollbackTo == p.Rollback.Revision
 }
 
-// covers reports whether the plan and inventory digests in the status account for every object that p may
-// write.
+// covers reports whether the status's digests (`sets`) already refer to the plan and inventory of p. A preview
+// that writes nothing and is not a rollback needs neither, so it always counts as covered.
 func covers(sets wire.AddonSets, p *wire.AddonPreview) bool {
 	return p.Writes == 0 && p.Rollback.Revision == 0 || sets.Plan == p.Plan && (p.Inventory == "" || sets.Inventory == p.Inventory)
 }

@@ -50,9 +50,9 @@ type Done struct {
 	Warns bool
 }
 
-// Apply creates, updates and replaces the given objects, which are a subset of r.Set. It groups them into stages
-// by kind, in Helm's install order. The stages run in sequence, and the objects within a stage are written
-// concurrently. Even on an error, Apply returns the objects that it completed.
+// Apply creates, updates and replaces the objects in `part`, which is a subset of the rendered objects (r.Set). It
+// groups them into stages by kind, in Helm's install order. The stages run in sequence, and the objects within a
+// stage are written concurrently. Even on an error, Apply returns the objects that it completed.
 //
 // An existing object is replanned just before its write. If the result differs from the reviewed plan, the error
 // wraps a *MovedError. Objects that the plan leaves unchanged are not checked again.
@@ -99,7 +99,8 @@ func (a *Applier) applyStage(ctx context.Context, rechecks *plan.Rechecks, items
 	return all, err
 }
 
-// deleteBlockers prunes the objects that conflict with item, and waits until they are deleted.
+// deleteBlockers prunes the objects that conflict with item (listed in item.After), and waits until they are
+// deleted.
 func (a *Applier) deleteBlockers(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, item plan.Item) error {
 	if len(item.After) == 0 {
 		return nil
@@ -138,8 +139,8 @@ func (a *Applier) applyItem(ctx context.Context, rechecks *plan.Rechecks, item p
 		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
 	}
 	if body := rechecks.Creation(item); body != nil {
-		// Fast path: create a new object without replanning it. The write fails if the object now exists. After
-		// any failure, checkAndWrite finds the cause.
+		// Fast path: create a new object without replanning it. If someone has created the object since the plan
+		// was computed, the write fails. After any failure, checkAndWrite replans the object and finds the cause.
 		if uid, err := a.write(ctx, rechecks.Request, item, body); err == nil {
 			a.report("%s: %s", item.Action, item.ID)
 			return Done{ID: item.ID, UID: uid, Written: true}, nil
@@ -174,7 +175,8 @@ func (a *Applier) checkAndWrite(ctx context.Context, rechecks *plan.Rechecks, it
 	return Done{}, errBusy
 }
 
-// isDone reports whether item needs no write.
+// isDone reports whether item needs no write. An Unmarked object is unchanged, but must still be written to add
+// the add-on's ownership metadata.
 func isDone(item plan.Item) bool {
 	return item.Action == plan.Unchanged && !item.Unmarked && item.Blocked == ""
 }
@@ -221,9 +223,9 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 	return written.GetUID(), nil
 }
 
-// put writes body with server-side apply. The exception is a new shared object, meaning one that only has to
-// exist, whoever owns it. put uses Create for it, so that the write fails if another add-on has created it in the
-// meantime.
+// put writes body with server-side apply, except when it creates a shared object. A shared object only has to
+// exist, and any add-on may own it. put uses Create for it, so that the write fails if another add-on has created
+// the object in the meantime.
 func put(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, body *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	if fresh.Shared && fresh.Action == plan.Create {
 		return resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})

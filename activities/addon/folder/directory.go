@@ -48,7 +48,7 @@ func readDirectory(t *tree, dir string, d *addons.Directory) (result Result, err
 	return result, err
 }
 
-// read adds the objects of a file, unless the file is not a manifest.
+// read adds the objects in the named file to r. It skips a file that is not a manifest.
 func (r *Result) read(t *tree, name string) error {
 	if isJsonnet(name) {
 		return fmt.Errorf("%s: %w, or list them in directory.exclude", name, errJsonnet)

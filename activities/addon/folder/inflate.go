@@ -28,7 +28,8 @@ type Helm interface {
 	Template(ctx context.Context, chart ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error)
 }
 
-// inflateCharts replaces the helmCharts of k with resources that hold their output.
+// inflateCharts renders each of the helmCharts of k into a file, and adds that file to k.Resources. It then
+// removes the charts from k.
 func (e *expander) inflateCharts(at location, k *types.Kustomization, namespace string) error {
 	if e.Helm == nil {
 		return nil

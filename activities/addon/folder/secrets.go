@@ -15,7 +15,8 @@ import (
 // maxErrorText bounds kustomize errors, which may quote whole files.
 const maxErrorText = 2_000
 
-// redactError redacts the known secrets, and those in the files that t has read.
+// redactError removes secrets from the message of err: the values in `known`, and the secrets found in the files
+// that t has read.
 func redactError(err error, t *tree, known [][]byte) error {
 	if err == nil {
 		return nil
@@ -66,7 +67,7 @@ func (t *tree) secretsOfMap(fields map[string]any, dir string) [][]byte {
 	switch fields["kind"] {
 	case "Secret":
 		all = append(all, valuesOf(fields)...)
-	case "SecretGenerator": // in the configuration of a plugin
+	case "SecretGenerator": // a generator written as a kustomize plugin configuration
 		all = append(all, t.generatorSecrets(fields, dir)...)
 	}
 	if target, _ := fields["target"].(map[string]any); target["kind"] == "Secret" {

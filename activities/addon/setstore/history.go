@@ -23,9 +23,9 @@ const (
 	historyField = "history.json"
 )
 
-// PutHistory replaces the release history of an add-on. The history is found by the add-on's name, whereas a set
-// is found by a digest in the Addon's status. The history is therefore still usable after the Addon is deleted, or
-// after a restore into another cluster.
+// PutHistory replaces the release history of an add-on. Unlike a set, which is found by a digest in the Addon's
+// status, the history is found by the add-on's name alone. It is therefore still usable after the Addon is
+// deleted, or after a restore into another cluster.
 func (s *Store) PutHistory(ctx context.Context, addon string, data []byte) error {
 	secret := s.historySecret(addon)
 	secret.APIVersion, secret.Kind = "v1", "Secret"

@@ -11,17 +11,19 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// upgradeStored renders an upgrade of a running release. If the chart looks up one of the release's Secrets or
-// ConfigMaps and the cluster lacks it, the lookup returns the copy from the stored renders. Without this fallback,
-// the chart would generate a new password for a Secret that was deleted and has not been restored yet.
+// upgradeStored renders an upgrade of a running Helm release. If the chart looks up one of the release's Secrets
+// or ConfigMaps and the cluster lacks it, the lookup returns a copy from the add-on's stored renders (`known`).
+// Without this fallback, the chart would generate a new password for a Secret that was deleted and has not been
+// restored yet.
 func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known []kept.Render) (kept.Render, error) {
 	r.stored = r.lastKnown(known)
 	out, err := r.upgrade(ctx, next)
 	if err != nil {
 		return out, err
 	}
-	// Some charts omit an object if it already exists. If the chart omitted one that it saw only as a stored
-	// copy, render again without that copy, so that the object is recreated.
+	// Some charts omit an object if a lookup finds it. If the lookup found only a stored copy (which has no UID),
+	// the object would stay missing from the cluster. Drop such copies and render again, so that the chart
+	// recreates the objects.
 	rendered, seen, count := idsOf(out.Set), lookedUpObjects(out), len(r.stored)
 	r.stored = slices.DeleteFunc(r.stored, func(o manifest.Object) bool {
 		return !rendered[o.ID()] && slices.ContainsFunc(seen, func(s manifest.Object) bool { return s.ID() == o.ID() && s.GetUID() == "" })
@@ -37,7 +39,8 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 // applied yet) precedes the applied one.
 //
 // The output of a pending render never reached the cluster, so it is ignored. Such a render contributes only the
-// live objects that its lookups returned.
+// live objects that its lookups returned, updated with the field values that it copied from the cluster
+// (Render.Followed).
 func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
 	var out []manifest.Object
 	found := map[manifest.ID]bool{}

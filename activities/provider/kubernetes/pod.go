@@ -62,8 +62,8 @@ func (p *Provider) pod(req provider.Request) (*corev1.Pod, error) {
 		},
 	}
 	pod.Annotations[annotationConf] = conf
-	// By default, the cluster autoscaler does not evict a pod whose kind of controller it does not know. Without
-	// this annotation, it could never remove the pod's node.
+	// By default, the cluster autoscaler evicts only pods that are managed by a controller it knows, such as a
+	// ReplicaSet. Without this annotation, it could never remove this pod's node.
 	pod.Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "true"
 	for _, name := range p.pods.ImagePullSecrets {
 		pod.Spec.ImagePullSecrets = append(pod.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: name})

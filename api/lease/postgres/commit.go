@@ -7,8 +7,10 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// commit writes a batch of changes if this replica holds the leader row. The embedded renewRow checks the
-// leadership, using $1 to $3. $4 to $6 are the arrays of kinds, keys and values; a null value deletes the record.
+// commit writes a batch of changes if this replica is the leader. The embedded statement renewRow, which uses $1
+// to $3, returns a row only for the leader. On any other replica, `mine` is empty and nothing is written. $4 to $6
+// are the arrays of kinds, keys and values; a null value deletes the record.
+//
 // Deletions look up each key separately instead of using a join. Query plans are cached, and a join that was
 // planned while the table was small may keep scanning the whole table after it has grown.
 const commit = `

@@ -148,7 +148,8 @@ func (o *restoreOptions) restoreCooldowns(cmd *cobra.Command, p *plan) error {
 		printLine(cmd, "Skipped cooldowns for %s whose address has changed.", proxyCount(moved))
 	}
 	if n := len(pending) - moved; n > 0 {
-		// The address may come from the restored status, before a worker has checked the instance.
+		// The message has a caveat because the API may report an address from the restored status, before a worker
+		// has checked that the instance still exists.
 		printLine(cmd, "Restored cooldowns for %s. A proxy whose instance turns out to be gone gets a new address and loses them.", proxyCount(n))
 	}
 	return nil
@@ -178,9 +179,10 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	return f, nil
 }
 
-// dropUnusedKey removes the key Secret from a backup that has no stored sets (the add-ons' renders, plans and
-// inventories, which the key verifies). A running worker switches to a restored key only after verifying a stored
-// set with it. Without any set, the worker would keep its own key and report the restored one as wrong.
+// dropUnusedKey removes the Secret with the set store's key if the backup has no sets. Sets are the add-ons'
+// stored renders, plans and inventories, and the key verifies them. A running worker switches to a restored key
+// only after verifying a set with it. Without any set, the worker would keep its own key and report the restored
+// one as wrong.
 func (f *file) dropUnusedKey() {
 	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
 	if !slices.ContainsFunc(f.Objects, func(o *object) bool { return secretType(o) == storeType && !isKey(o) }) {

@@ -24,7 +24,8 @@ import (
 // along with its definition. Its value is the add-on's name.
 const UninstallTrailer = "Fairlead-Uninstall"
 
-// cachedGuesses is the maximum number of file classifications (see guess) that are cached between polls.
+// cachedGuesses is the maximum number of guesses that are cached between polls. A guess records whether a file's
+// content looks like an add-on definition.
 const cachedGuesses = 100_000
 
 var nameLine = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
@@ -141,8 +142,8 @@ func (c *Checkout) read() error {
 		if !dataFile.MatchString(e.Name()) {
 			return nil
 		}
-		// Subfolders often hold manifests and values next to the definitions, so a file there counts only if
-		// its content resembles a definition. The same test applies to excluded files.
+		// The file is in a subfolder, or its path is excluded (reason is set). Such a file is often a manifest or
+		// a values file, so ignore it unless its content resembles a definition.
 		switch name, err := c.definedBy(file, e); {
 		case name == "":
 			return err
