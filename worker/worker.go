@@ -80,7 +80,7 @@ func serve(ctx context.Context, o Options) error {
 	recorder := events.NewRecorder(o.Kubernetes, o.Log)
 	defer closeEvents(recorder)
 	q := queues{options: o, running: map[string]queue{}}
-	defer q.stopAll(stopAllTimeout) // stops the workers concurrently, to fit in the grace period
+	defer q.stopAll(stopAllTimeout) // stops the workers concurrently, to fit in the pod's termination grace period
 	if o.Addons != nil {
 		for name, w := range addonWorkers(o, recorder) {
 			if err := q.start(name, w); err != nil {
@@ -190,7 +190,7 @@ func (q *queues) followProviders(ctx context.Context) error {
 	defer retry.Stop()
 	for {
 		q.reconcile()
-		q.options.OnPolling()
+		q.options.OnPolling() // wrapped in sync.OnceFunc, so only the first call has an effect
 		select {
 		case <-ctx.Done():
 			return nil

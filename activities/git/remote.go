@@ -190,7 +190,7 @@ func demux(r io.Reader, caps *capability.List, progress sideband.Progress) io.Re
 	return d
 }
 
-// Size limits of the responses other than packs, which go-git reads into memory.
+// Size limits for reference listings and error responses. Unlike packs, go-git reads these into memory.
 const (
 	maxListingBytes = 64 << 20
 	maxErrorBody    = 64 << 10

@@ -31,7 +31,8 @@ type Resolved struct {
 	Warning string
 }
 
-// Open validates the location of a repository and obtains a token if access is a GitHub App.
+// Open validates the location of a repository. If `access` holds the key of a GitHub App, Open also obtains a
+// token for that app.
 func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, error) {
 	r.once.Do(r.prepare)
 	c := access.basic
@@ -50,13 +51,13 @@ func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, e
 	return &Repo{r, at, &c}, nil
 }
 
-// Resolve is Reader.Resolve for this repository.
+// Resolve returns the commit of a branch, a tag or a full commit ID. An empty name means HEAD.
 func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
 	found, err := r.Lookup(ctx, name)
 	return found.Commit, err
 }
 
-// Lookup is Resolve with a warning for an ambiguous name.
+// Lookup is like Resolve, but also returns a warning if the name is ambiguous.
 func (r *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
 	id := strings.ToLower(name)
 	if commitForm.MatchString(id) {
@@ -77,7 +78,7 @@ func (r *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
 	return Resolved{}, &NotFoundError{Repo: r.location.String(), What: "branch or tag " + name}
 }
 
-// Files is Reader.Files for this repository.
+// Files returns the files of a commit. See Reader.Files for details.
 func (r *Repo) Files(ctx context.Context, commit string) (fs.ReadLinkFS, error) {
 	files, err := r.tree(ctx, commit, 0)
 	if err != nil {

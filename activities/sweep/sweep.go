@@ -1,7 +1,7 @@
-// Package sweep holds the periodic checks for provider health, instance drift, expired and orphaned instances,
-// and Proxies without a workflow. On a backend it deletes only orphaned instances and leaked resources. Any
-// other change to an instance is left to the Proxy's workflow, which the sweep signals or triggers with an
-// annotation.
+// Package sweep holds the periodic checks for provider health, instance drift, expired and orphaned instances, and
+// Proxies without a workflow. On a backend it deletes only orphaned instances and leaked resources. Any other
+// change to an instance is left to the Proxy's workflow. To request such a change, the sweep signals the workflow
+// or annotates the Proxy.
 package sweep
 
 import (
@@ -31,7 +31,7 @@ const (
 	// listTimeout limits the listing of instances, so that the activity still has time to act on the result.
 	listTimeout  = time.Minute
 	checkTimeout = 15 * time.Second
-	// maxProblem limits the Problem of a result, in bytes.
+	// maxProblem limits the error message in a sweep's result (the Problem field), in bytes.
 	maxProblem = 500
 )
 
@@ -70,9 +70,9 @@ type Provider struct {
 }
 
 // Sweep lists the provider's instances once, signals drifted Proxies, requests the replacement of expired
-// instances and returns suspected orphans. It also calls OfferTurn, deletes leaked resources and adds missing
-// origin annotations (see recordOrigins). It fails only if it cannot list the instances or the Proxies; other
-// errors go into the result's Problem.
+// instances and returns suspected orphans. It also calls OfferTurn, deletes leaked resources, and annotates
+// Proxies with their original UID and cluster ID (see recordOrigins). It fails only if it cannot list the
+// instances or the Proxies; other errors go into the result's Problem.
 func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, error) {
 	ctx, span := p.startSpan(ctx, "gc.sweep")
 	defer span.End()
@@ -100,8 +100,10 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 }
 
 // gather lists the instances and then the Proxies. In the opposite order, an instance created in between would
-// appear to have no owner. Unless Checks.Separate is set, the health check runs while the instances are listed.
-// healthErr is the error from storing its result.
+// appear to have no owner.
+//
+// Unless Checks.Separate is set, gather also checks the provider's health while the instances are listed.
+// healthErr is the error from writing the outcome of that check to the ProviderHealth object.
 func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
 	v = view{provider: p.Name, now: p.now(), isConfigured: func(proxy *crawl.Proxy, place string) bool {
 		places, err := p.Provider.Places(ctx, proxy.Namespace, &proxy.Spec)

@@ -64,7 +64,8 @@ func (v view) instances() map[provider.ID]*provider.Instance {
 	return found
 }
 
-// incompleteError describes the targets that could not be listed, or returns nil.
+// incompleteError describes the targets (components of the backend, such as hosts) whose instances could not be
+// listed. It returns nil if there are none.
 func (v view) incompleteError() error {
 	var all []error
 	for _, target := range slices.Sorted(maps.Keys(v.listing.Incomplete)) {
@@ -76,9 +77,10 @@ func (v view) incompleteError() error {
 // maybeUnlisted returns a function that reports whether a place may hold instances that are missing from the
 // listing.
 //
-// Listing.Incomplete names the targets (components of the backend) that could not be listed. For some providers,
-// each target is one place, such as a host. For others, a single target covers all places. A place therefore
-// counts as fully listed only if every unlisted target is known to be a different place.
+// Listing.Incomplete names the targets that could not be listed. For some providers, each target is one place,
+// such as a host. For others, a single target covers all places. A place therefore counts as fully listed only if
+// every unlisted target is known to be a different place. A target is known to be a place if it is the place of
+// some instance. If the place in question is itself a target, then all targets are taken to be places.
 func (v view) maybeUnlisted() func(place string) bool {
 	if len(v.listing.Incomplete) == 0 {
 		return func(string) bool { return false }

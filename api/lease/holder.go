@@ -84,8 +84,8 @@ func (e *Engine) renew(id string, mayAccess Holder, ttl time.Duration, now insta
 	}
 	renewal := Renewal{Lease: e.leaseView(r)}
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		// The proxy's health is unknown until the first Sync. Report it as healthy, so that the client keeps using
-		// the lease.
+		// After startup, the proxy's health is unknown until Engine.Sync delivers the list of proxies. Until then,
+		// report the proxy as healthy, so that the client keeps using the lease.
 		renewal.Healthy, renewal.Draining = p.Healthy || !e.synced, p.Draining
 	}
 	return renewal, nil

@@ -7,8 +7,8 @@ import (
 
 // Report records the result of using a lease. The result applies to rep.Target, which defaults to the lease's
 // target. If both are empty, the result applies to requests without a target. A recently expired lease still
-// accepts reports. A report has no effect if the proxy is gone, and causes no cooldown if the proxy is
-// rotating.
+// accepts reports. A report has no effect if the proxy is gone. It causes no cooldown on a rotating proxy (one
+// that uses a different exit address for each connection).
 func (e *Engine) Report(_ context.Context, id string, mayAccess Holder, rep Report) error {
 	now, err := e.begin()
 	if err != nil {
@@ -75,7 +75,8 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, countsAsNew bool, now
 	}
 }
 
-// banned reports whether p has a ban for target whose cooldown has not elapsed.
+// banned reports whether p has a ban for target whose cooldown has not elapsed. A cooldown's strikes field counts
+// consecutive bans, and its indexedUntil field is reset to 0 when it elapses.
 func (p *proxy) banned(target string) bool {
 	c := p.cooldowns[target]
 	return c != nil && c.strikes > 0 && c.indexedUntil > 0

@@ -12,8 +12,9 @@ import (
 	"example.com/fairlead/api/lease/desk"
 )
 
-// knownErrors maps sentinel errors to responses; the first match wins. Braces in a message are replaced with
-// route parameters. outcome is the label value in lease_requests_total.
+// knownErrors maps sentinel errors to responses; the first match wins. A placeholder in a message, such as {id},
+// is replaced with that route parameter. The outcome field is the outcome label of the lease_requests_total
+// metric.
 var knownErrors = []struct {
 	err           error
 	outcome       string

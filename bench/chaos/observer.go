@@ -24,8 +24,8 @@ import (
 type observer struct {
 	namespace string
 	stateDirs map[string]string        // by provider
-	clouds    map[string]*gce.Emulator // by provider; empty without -gcp
-	owner     int                      // pid on the command line of this run's proxies
+	clouds    map[string]*gce.Emulator // by provider; empty unless the test runs with the -gcp flag
+	owner     int                      // the test's pid; its proxy processes carry it as an argument
 	live      client.WithWatch
 	fail      func(*violation)
 	began     time.Time
@@ -33,13 +33,13 @@ type observer struct {
 	mu            sync.Mutex
 	subjects      map[string]*subject // by UID
 	byInstance    map[string]*subject // by instance name
-	instances     map[string]instance // from the last scan, by lock file
+	instances     map[string]instance // from the last scan, keyed by the name of their lock file
 	orphanedSince map[int]time.Time   // when each process was first seen without its directory
 	faults        map[fault]int
 	// unchecked holds the Create calls made while the API server was down. They still have to be checked against
 	// the ledger.
 	unchecked []call
-	// lastCreateDue is when the last delayed Create is due to run.
+	// lastCreateDue is the latest time at which a Create that an injected fault has delayed is due to run.
 	lastCreateDue time.Time
 	changed       chan struct{} // closed and replaced on every change
 }
@@ -58,7 +58,7 @@ type subject struct {
 	disturbed map[action]bool
 	// entries holds every entry that has ever been in the object's ledger.
 	entries map[crawl.InstanceRecord]bool
-	// verified holds the lock files of the instances that were found in the ledger.
+	// verified holds the instances that were found in the ledger, keyed by the name of their lock file.
 	verified map[string]bool
 	log      []string
 }

@@ -146,7 +146,8 @@ func (r *run) newReplica(name, host string, port int, leases ...string) *replica
 	}
 }
 
-// measure returns the duration of an interval, and how much of it the host was stalled.
+// measure returns the duration of an interval, and for how much of it the host was stalled, as detected by slow
+// disk writes.
 func (r *run) measure(from, to time.Duration) sample {
 	return sample{to - from, r.stalls.stalled(span{from, to})}
 }

@@ -40,8 +40,9 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	return err == nil && !closing
 }
 
-// appendFraming appends the framing field of a response. For a response without a body, such as a 304 or a
-// response to HEAD, it preserves the original Content-Length. A 204 gets no framing field.
+// appendFraming appends the header field that delimits a response's body: Content-Length or Transfer-Encoding. For
+// a response without a body, such as a 304 or a response to HEAD, it preserves the original Content-Length. A 204
+// gets neither field.
 func (x *exchange) appendFraming(b []byte, h *http1.Head, length int64) []byte {
 	if !h.Bodyless(x.request.Method) {
 		return http1.AppendFraming(b, length)

@@ -22,8 +22,8 @@ import (
 
 const (
 	maxYAML = 256 << 10
-	// recentReleases is the number of latest releases whose renders are read. Two cover a failed upgrade and
-	// its rollback.
+	// recentReleases is how many of the newest entries in an Addon's status.releases have their rendered manifests
+	// read. Two cover a failed upgrade and its rollback.
 	recentReleases = 2
 	cacheRenderFor = 5 * time.Minute
 )

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// oldestVersion is the plan version (the version of the workflow logic; see Version) of release 0.1.0. A run whose
-// input has a lower version uses this one.
+// oldestVersion is the plan version (the version of the workflow logic; see Version) of Fairlead 0.1.0. A workflow
+// run whose input has a lower version uses oldestVersion instead.
 const oldestVersion = 4
 
 func (s *State) planAtMost4() bool { return s.Version <= oldestVersion }
@@ -21,8 +21,8 @@ func (s *State) planAtMost4() bool { return s.Version <= oldestVersion }
 func (s *State) planAtLeast6() bool { return s.Version >= 6 }
 
 // upgrade moves a run to the current plan version when the run wakes from idle. A run may have been idle since
-// before a Fairlead upgrade, and its first reconcile would otherwise ignore the limits that newer versions
-// added.
+// before a Fairlead upgrade, and its first reconcile would otherwise ignore the limits that newer versions added.
+// When a history is replayed, GetVersion stops the loop at the version that the run originally reached.
 func (r *run) upgrade(ctx workflow.Context) {
 	for r.upgradable && r.state.Version < Version {
 		if workflow.GetVersion(ctx, "plan-"+strconv.Itoa(r.state.Version+1), workflow.DefaultVersion, 1) != 1 {
@@ -33,8 +33,8 @@ func (r *run) upgrade(ctx workflow.Context) {
 	r.upgradable = false
 }
 
-// wordingV4 holds the messages of plan version 4. It must not be edited, because that version compares message
-// text to decide whether to publish.
+// wordingV4 holds the messages of plan version 4. Do not edit them: that version compares message text to decide
+// whether to write the status, so different text could break the replay of its histories.
 var wordingV4 = map[messageID]string{
 	msgWrongCluster:     "this object was managed in cluster %[1]s, this is %[2]s; if that one is no more, fairlead worker --cluster-id=%[1]s takes its proxies over",
 	msgDeleting:         "deleting %s",
@@ -63,7 +63,8 @@ var wordingV4 = map[messageID]string{
 	msgTimeout:          "%s of %s at %s did not answer in time",
 }
 
-// publishedCauseV4 recovers the cause of a replacement from the stored message.
+// publishedCauseV4 recovers the cause of a replacement from the message of the Proxy's Provisioned condition. Only
+// plan version 4 uses it.
 func (s *State) publishedCauseV4() cause {
 	c := condition(s.Stored.Conditions, wire.ConditionProvisioned)
 	if c == nil || c.Reason != wire.ReasonReplacing && c.Reason != wire.ReasonBanned {

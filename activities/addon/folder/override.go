@@ -21,7 +21,7 @@ func override(k *types.Kustomization, with *addons.Kustomize, at location) {
 	k.Namespace = cmp.Or(with.Namespace, k.Namespace)
 	k.NamePrefix = cmp.Or(with.NamePrefix, k.NamePrefix)
 	k.NameSuffix = cmp.Or(with.NameSuffix, k.NameSuffix)
-	k.CommonLabels = union(k.CommonLabels, with.CommonLabels) //nolint:staticcheck // the field that Argo CD edits
+	k.CommonLabels = union(k.CommonLabels, with.CommonLabels) //nolint:staticcheck // deprecated, but Argo CD sets this field too
 	k.CommonAnnotations = union(k.CommonAnnotations, with.CommonAnnotations)
 	if len(with.Labels) > 0 {
 		k.Labels = append(k.Labels, types.Label{Pairs: with.Labels, IncludeTemplates: true})

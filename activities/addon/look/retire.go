@@ -8,11 +8,11 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// retiredNote is the note of an item whose prune waits for a rollout.
+// retiredNote is the plan's note on a retired object: one whose prune is postponed until a rollout finishes.
 const retiredNote = "old pods may still use it; it is pruned once the add-on is healthy"
 
 // Retire postpones the prune of the ConfigMaps and Secrets that the previous render's workloads refer to, because
-// old pods cannot restart without them. It ignores a workload that p also prunes.
+// old pods cannot restart without them. References from a workload that is itself being pruned do not count.
 func Retire(p *plan.Plan, previous manifest.Set) {
 	remains := map[manifest.ID]bool{}
 	for _, item := range p.Items {

@@ -67,10 +67,11 @@ type desiredObjects struct {
 	renderErr error
 }
 
-// Holds implements plan.Others. It reports whether the named add-on still owns an object that has its label,
-// judging by that add-on's applied render and pending plan. An add-on that has never synced counts as the owner,
-// because it may be a recreated Addon that is about to manage the object again. So does an add-on whose applied
-// render is lost.
+// Holds implements plan.Others. The given object carries the label of the named add-on, and Holds reports whether
+// that add-on still owns it, judging by the add-on's applied render and pending plan.
+//
+// An add-on without an applied render counts as the owner. Either its stored render is lost, or it has never
+// synced and may be a recreated Addon that is about to manage the object again.
 func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (plan.Hold, error) {
 	other, err := v.d.get(ctx, addon)
 	if err != nil {
@@ -174,9 +175,9 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	return doubt, nil
 }
 
-// all returns the Addons from a live list, which is read once per view, followed by those in the cache, so an
-// Addon usually appears twice. The cache alone could be stale and cause a wrong deletion, and a live list for
-// each object would be too slow.
+// all returns two lists of the Addons, concatenated, so an Addon usually appears twice. The first list is read
+// from the API server, because a stale cache could cause a wrong deletion. It is read only once per view, because
+// listing for each object would be too slow. The second list comes from the cache, and may show later changes.
 func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -191,8 +192,10 @@ func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	return slices.Concat(v.liveList.Items, cached), err
 }
 
-// trustedPlan summarizes b's pending plan. The summary is empty if b has no pending plan. ok is false if b's
-// status may not reflect its source, or if the plan is lost. The caller must then render b instead.
+// trustedPlan summarizes b's pending plan. The summary is empty if b has no pending plan. ok is false if the
+// stored plan is lost, or if b's status may not reflect its source. The latter includes a b that follows the same
+// git branch as v.a, because b may not have seen the latest commit yet. If ok is false, the caller must render b
+// instead.
 func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSummary, ok bool, err error) {
 	if !statusCurrent(b) || sameBranch(v.a, b) {
 		return setSummary{}, false, nil

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// secretType lets other tools filter out these Secrets.
+	// secretType is the type of the Secrets that this package writes. It lets other tools filter them out.
 	secretType corev1.SecretType = "rendimiento.ai/addon-set" // #nosec G101 -- the name of a type
 
 	labelAddon  = "sets.rendimiento.ai/addon"

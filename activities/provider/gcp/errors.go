@@ -15,7 +15,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// HTTP errors have camel-case reasons, and operations have upper-case codes.
+// Compute Engine's error codes, grouped by meaning. A rejected HTTP request has a camel-case code, and a failed
+// asynchronous operation has an upper-case one.
 var (
 	notFoundCodes  = []string{"notFound", "RESOURCE_NOT_FOUND"}
 	existsCodes    = []string{"alreadyExists", "RESOURCE_ALREADY_EXISTS", "ALREADY_EXISTS"}
@@ -74,7 +75,8 @@ func ignoreAbsent(err error) error {
 	return err
 }
 
-// classify adds the location and the error class to err, which may be nil.
+// classify prefixes err with the location, and wraps provider.ErrQuotaExceeded or provider.ErrPermanent if one of
+// them applies. It returns nil if err is nil.
 func classify(location string, err error) error {
 	if err == nil {
 		return nil

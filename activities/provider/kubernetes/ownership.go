@@ -48,14 +48,14 @@ func (p *Provider) objectMeta(req provider.Request) metav1.ObjectMeta {
 }
 
 // owned reports whether o's labels mark it as the pod or Secret of an instance that has this cluster's ID. The
-// provider never modifies any other object, even one with an instance's name. The exception is an object that the
-// legacy operator created; see adoptable.
+// provider never modifies any other object, even one with an instance's name. The exception is an object that
+// Fairlead adopts from the operator that it replaces; see adoptable.
 func (p *Provider) owned(o client.Object) bool {
 	l := o.GetLabels()
 	return l[labelManaged] == "true" && l[labelUID] != "" && l[labelClusterID] == p.clusterID
 }
 
-// instanceFromMeta returns the instance that o's metadata describes, without a state.
+// instanceFromMeta returns the instance that o's metadata describes. It leaves the instance's State unset.
 func instanceFromMeta(o client.Object, suffix string) provider.Instance {
 	l, a := o.GetLabels(), o.GetAnnotations()
 	incarnation, _ := strconv.ParseInt(a[annotationIncarnation], 10, 64) // An invalid value yields 0, which means unknown.

@@ -140,8 +140,9 @@ func (p *Provider) removeDir(dir string) error {
 	return nil
 }
 
-// removeTempDirs removes the temporary directories of interrupted calls. The caller must hold lockAddresses, so
-// that no other call is writing a new instance's directory.
+// removeTempDirs removes the temporary directories of interrupted calls. The caller must hold the lock from
+// lockAddresses. New instance directories are written under that lock, so none is removed while it is being
+// written.
 func (p *Provider) removeTempDirs() error {
 	for _, prefix := range []string{newPrefix, removedPrefix} {
 		left, err := filepath.Glob(filepath.Join(p.stateDir, prefix+"*"))
@@ -176,7 +177,8 @@ func (p *Provider) instanceNames() ([]string, error) {
 }
 
 // addressOwners maps each assigned address to the name of its instance. It includes the instances of other
-// clusters. It omits instances that Fairlead has stopped managing and left running; see Disown.
+// clusters. It omits instances that Fairlead has stopped managing and left running, because Disown renames their
+// directories and instanceNames then skips them.
 func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	names, err := p.instanceNames()
 	if err != nil {
@@ -184,7 +186,8 @@ func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	}
 	owners := map[netip.Addr]string{}
 	for _, name := range names {
-		// An unreadable record is skipped. If its address is still in use, tryAddress detects that.
+		// An unreadable record is skipped. Its address is still not assigned twice while it is in use, because
+		// tryAddress test-listens on an address before it is assigned.
 		if r, err := readRecord(filepath.Join(p.stateDir, name)); err == nil {
 			owners[r.Address] = name
 		}
@@ -192,7 +195,8 @@ func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	return owners, nil
 }
 
-// diskError adds the operation and the error class to a file system error, which already names the path.
+// diskError prefixes a file system error with the operation, and marks it as a quota error or a transient error.
+// It adds no path, because err already names it.
 func diskError(operation string, err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return fmt.Errorf("%s: %w: free some disk space: %w", operation, err, provider.ErrQuotaExceeded)

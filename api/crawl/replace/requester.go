@@ -14,9 +14,9 @@ import (
 // annotate, the digest stops matching and the stored name is ignored.
 const annotationRequester = "crawl.example.com/replace-requester"
 
-// Requester returns who made the latest request: the name passed to AskAs, or else
-// the field manager that set the annotation. It is empty if neither is known.
-// Anyone who may edit p can forge it, so it is not an audit record.
+// Requester returns who last requested the replacement of p's instance: the name passed to AskAs, or else the
+// field manager that set the replace annotation. The result is empty if neither is known. Anyone who may edit p
+// can forge the result, so it is not an audit record.
 func Requester(p *crawl.Proxy) string {
 	if name, ok := strings.CutPrefix(p.Annotations[annotationRequester], requestDigest(p.Annotations[crawl.AnnotationReplace])); ok {
 		return strings.ToValidUTF8(name[:min(len(name), crawl.MaxReplaceValue)], "")

@@ -50,7 +50,7 @@ func CA(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, error) {
 }
 
 // Versions maps the name of each Secret that p references to its resourceVersion. It omits Secrets that are
-// missing or lack the label. The result is the argument of Proxy.Inputs.
+// missing or lack the label. Pass the result to Proxy.Inputs, which hashes it to detect a changed Secret.
 func Versions(ctx context.Context, r client.Reader, p *crawl.Proxy) (map[string]string, error) {
 	versions := map[string]string{}
 	for _, name := range p.SecretNames() {
@@ -82,8 +82,8 @@ func read(ctx context.Context, r client.Reader, namespace, name string, sentinel
 	case err != nil && !apierrors.IsNotFound(err):
 		return nil, fmt.Errorf("read Secret %s/%s: %w", namespace, name, err)
 	case err != nil || !Usable(s.Labels):
-		// Both cases share a message: the cache holds only labelled Secrets, so it cannot distinguish an
-		// unlabelled Secret from a missing one.
+		// A missing Secret and an unlabelled one share a message. r may be a cache that holds only labelled
+		// Secrets, and such a cache reports both as not found.
 		return nil, fmt.Errorf(`%w: Secret %s/%s does not exist or lacks the label %s: "true"`, sentinel, namespace, name, crawl.LabelCloudInit)
 	}
 	return &s, nil

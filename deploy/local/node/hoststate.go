@@ -25,10 +25,11 @@ var kernelSettings = []string{
 // hostState is the state of the host before its first node started.
 type hostState struct {
 	Settings map[string]string `json:"settings"`
-	// MadeDirs lists the privateDirs that did not exist on the host. saveHostState creates them as mount points.
+	// MadeDirs lists the mount points that saveHostState created because the host lacked them. The node mounts its
+	// own directories over the paths in privateDirs, such as /var/lib/kubelet.
 	MadeDirs []string `json:"madeDirs"`
-	// NamespaceMount is true if namespaceDir was already mounted. iproute2 mounts it when it creates the host's
-	// first network namespace, and never unmounts it.
+	// NamespaceMount is true if namespaceDir (/run/netns) was already a mount point. iproute2 mounts it when it
+	// creates the host's first network namespace, and never unmounts it.
 	NamespaceMount bool `json:"namespaceMount"`
 }
 

@@ -1,5 +1,5 @@
-// Package checker implements `fairlead addon check`, which validates and renders a folder of
-// definitions without a cluster.
+// Package checker implements `fairlead addon check`, which validates and renders a folder of Addon definitions
+// without a cluster.
 package checker
 
 import (

@@ -13,11 +13,12 @@ const (
 	sweepEvery = 100 * time.Millisecond
 	// checkEvery is how often a token in use is verified.
 	checkEvery = time.Second
-	// forgetAfter is how long an account without slots outlives its last request.
+	// forgetAfter is how long the state of a token (its account) is retained after its last request, if it holds
+	// no leases.
 	forgetAfter = 30 * time.Second
 	// maxOutage is how long a tunnel may continue while its slot (its lease on the proxy) cannot be renewed. The
-	// actual limit is the longer of maxOutage and the lease's TTL, Options.TTL. Continuing past the TTL is allowed
-	// because a lease does not age while the API is down, so it may still be valid.
+	// actual limit is the longer of maxOutage and the lease's TTL, Options.TTL. A tunnel may outlast the TTL
+	// because the API does not count its own downtime toward the TTL, so the lease may still be valid.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
 )
@@ -37,7 +38,7 @@ type account struct {
 	used     time.Time
 }
 
-// Login verifies a token, and returns once the broker can serve it.
+// Login verifies a token, and waits until the broker has the list of proxies, which it needs to serve requests.
 func (b *Broker) Login(ctx context.Context, token string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

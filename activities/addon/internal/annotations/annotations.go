@@ -51,8 +51,8 @@ var supported = map[string][]string{
 }
 
 // Retained returns a description of the annotation that protects o from deletion, such as "helm.sh/resource-policy
-// is keep", or "" if there is none. The parameter uninstall is true if an uninstall would delete o, and false if a
-// prune would.
+// is keep", or "" if there is none. `uninstall` is true if the deletion is part of an uninstall, and false if it
+// is a prune.
 func Retained(o metav1.Object, uninstall bool) string {
 	option := "Prune"
 	if uninstall {
@@ -121,9 +121,9 @@ func WarnInChart(o manifest.Object) manifest.Object {
 func unsupported(o manifest.Object) []string {
 	var out []string
 	h, isHook := hookOf(o)
-	// Argo CD's sync-wave annotation is supported only on hooks, and not if a Sync hook has a negative wave. Such
-	// a wave asks to run the hook before the regular objects are applied, but Fairlead always runs Sync hooks
-	// afterwards.
+	// `ordered` is true if Fairlead honors Argo CD's sync-wave annotation on o. It does so only on hooks, where
+	// the wave becomes h.Weight. A negative wave on a Sync hook is not honored: it asks to run the hook before the
+	// regular objects are applied, but Fairlead always runs Sync hooks afterwards.
 	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
 	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
 	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label

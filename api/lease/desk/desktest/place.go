@@ -17,7 +17,8 @@ import (
 // ErrTaken is the error of a journal that another process has taken over.
 var ErrTaken = errors.New("another process leads")
 
-// Place is a lease.Place in memory.
+// Place is an in-memory lease.Place: the store that holds the lease journal and elects the leader, which is the
+// journal's only writer.
 type Place struct {
 	mu      sync.Mutex
 	records map[string]lease.Change
@@ -75,7 +76,8 @@ func (p *Place) Fail(err error) {
 	p.fail = err
 }
 
-// Take simulates a takeover by another process that serves at url, until GiveBack.
+// Take simulates another process becoming the leader and serving at url. That process leads until GiveBack is
+// called.
 func (p *Place) Take(url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -145,7 +147,8 @@ func (j *journal) held() error {
 
 func (j *journal) Close() error { return nil }
 
-// Start runs d until the test ends or stop is called.
+// Start runs d in the background until the test ends or stop is called. A Desk runs a lease engine while its
+// process is the leader.
 func Start(t testing.TB, d *desk.Desk) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
