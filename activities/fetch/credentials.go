@@ -12,8 +12,8 @@ import (
 // Credentials authenticate to a server. Token takes precedence over Password.
 type Credentials struct {
 	Username string
-	Password string // #nosec G117 -- it is for the server
-	Token    string // #nosec G117 -- it is for the server
+	Password string // #nosec G117 -- the field must hold the secret, to send it to the server
+	Token    string // #nosec G117 -- the field must hold the secret, to send it to the server
 	// CA holds PEM certificates to trust in addition to the system roots.
 	CA string
 }
@@ -32,7 +32,8 @@ func (c *Credentials) OrNone() Credentials {
 	return *c
 }
 
-// Check validates the credentials. If they contain a login or a token, u must use TLS or a loopback address.
+// Check validates the credentials. If they contain a login or a token, the server's URL u must use TLS or a
+// loopback address.
 func (c *Credentials) Check(u *url.URL) error {
 	switch {
 	case c == nil:

@@ -24,7 +24,8 @@ import (
 const (
 	// retryInterval caps the poll interval after a failure.
 	retryInterval = 30 * time.Second
-	// deletionInterval caps the poll interval while a definition waits for its previous Addon to be deleted.
+	// deletionInterval caps the poll interval while an Addon cannot be created because an old Addon of the same
+	// name is still being deleted.
 	deletionInterval = 5 * time.Second
 	heartbeatEvery   = 10 * time.Second
 	cachedDigests    = 10_000
@@ -38,7 +39,7 @@ type Activities struct {
 	client  client.Client
 	source  *checkout.Source
 	digests *lru.Cache
-	// plans passes a plan from Fetch to Apply, if one worker runs both.
+	// plans caches the Addon changes that Fetch planned. Apply can reuse them if it runs on the same worker.
 	plans *lru.Cache
 }
 
@@ -48,8 +49,8 @@ func New(c client.Client, source *checkout.Source) *Activities {
 }
 
 // Sync does the work of Fetch and Apply in one activity. It exists for workflow runs that were started by an older
-// release, which lacks those two activities. A git failure or an invalid definition is reported in the status, not
-// returned.
+// Fairlead version, which lacks those two activities. A git failure or an invalid definition is reported in the
+// status, not returned.
 func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncResult, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
@@ -84,7 +85,7 @@ func (a *Activities) AwaitChange(ctx context.Context, ref wire.GitSyncRef, delay
 	return &outcome.NotYet{After: cmp.Or(delay, min(g.PollInterval(), retryInterval)), What: "no change in git"}
 }
 
-// get returns the GitSync, or nil if it no longer exists, has another UID, or is being deleted.
+// get returns the GitSync, or nil if it no longer exists, has another UID, or is being deleted (g.Released).
 func (a *Activities) get(ctx context.Context, ref wire.GitSyncRef) (*addons.GitSync, error) {
 	var g addons.GitSync
 	if err := a.client.Get(ctx, client.ObjectKey{Name: ref.Name}, &g); err != nil || string(g.UID) != ref.UID || g.Released() {

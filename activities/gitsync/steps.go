@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// planValidFor is how long Apply may use the plan of Fetch instead of fetching again.
+	// planValidFor is how long Apply may reuse the changes that Fetch planned, instead of fetching again.
 	planValidFor = 5 * time.Second
 	cachedPlans  = 8
 	// maxNames limits each list of Addon names in a report, which is stored in the workflow history.
@@ -25,8 +25,9 @@ type cachedPlan struct {
 	at   time.Time
 }
 
-// Fetch reads the tip of the branch and returns the changes that it requires. If there are none, it writes the
-// GitSync's status. A git failure is reported in the status, and also fails the activity.
+// Fetch reads the tip of the branch and returns the Addon changes that the tip requires. If there are none, Apply
+// need not run, so Fetch writes the GitSync's status itself. A git failure is reported in the status, and also
+// fails the activity.
 func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncReport, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
@@ -43,8 +44,9 @@ func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSy
 	return r, nil
 }
 
-// Apply makes the changes and writes the status. It reuses the plan that Fetch made for commit if that is still
-// current. Otherwise it plans again from the tip, which may be a newer commit.
+// Apply makes the changes and writes the status. It reuses the cached plan from Fetch if the plan is for the given
+// commit, is at most planValidFor old, and the GitSync has not changed since. Otherwise it plans again from the
+// tip, which may be a newer commit.
 //
 // If a change fails, so does the activity, with a message that also names the changes that succeeded. An
 // invalid definition is only reported in the status.
@@ -64,7 +66,7 @@ func (a *Activities) Apply(ctx context.Context, ref wire.GitSyncRef, commit stri
 	return a.finish(ctx, f.plan)
 }
 
-// finish publishes the outcome of p.
+// finish writes the outcome of the plan to the GitSync's status, and returns the activity's report and error.
 func (a *Activities) finish(ctx context.Context, p *plan) (wire.GitSyncReport, error) {
 	status, ready := p.status(time.Now()), p.ready()
 	r := wire.GitSyncReport{Commit: status.Commit, Reason: ready.Reason, Message: ready.Message, PollAfter: p.pollAfter()}

@@ -17,7 +17,8 @@ import (
 const (
 	// diagnosisTimeout limits each extra request that explains a failure.
 	diagnosisTimeout = 5 * time.Second
-	// directFresh is how long a direct check may be reused.
+	// directFresh is how long the result of a direct check may be reused. A direct check requests the probe URL
+	// without a proxy.
 	directFresh = time.Second
 	// maxSites limits the probe URLs that are tracked.
 	maxSites = 4096
@@ -53,7 +54,7 @@ type siteKey struct {
 
 // site is the evidence on one probe URL, shared by all proxies that use it.
 type site struct {
-	// checking serializes direct checks and guards their result.
+	// checking serializes direct checks. It also guards the next three fields, which describe the latest one.
 	checking               sync.Mutex
 	direct                 Result
 	directStart, directEnd time.Time
@@ -127,8 +128,9 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 		return failed(TargetDown, "%s; the probe URL has recovered since", at.Message)
 	}
 	r := failed(TargetDown, "the probe URL also fails without the proxy; restore it, or change healthCheck or --default-probe-url. Through the proxy: %s. Directly: %s", at.Message, direct.Message)
-	// Announce the outage only if this proxy's previous probe failed too. The direct check alone is weak
-	// evidence, and at the first failure no other proxy has had time to show that the URL is up.
+	// Announce the outage only if this proxy's previous probe failed too, in which case `since` is not zero. The
+	// direct check alone is weak evidence, and at the first failure no other proxy has had time to show that the
+	// URL is up.
 	if s.markDown(start, a.clock.Now(), !since.IsZero()) {
 		a.notify(Outage{Origin: origin(u), Down: true, Message: r.Message, Namespace: t.Namespace, Name: t.Name})
 	}
@@ -179,9 +181,8 @@ func (a *arbiter) markUp(s *site, t Target, u string, start time.Time) {
 	s.downAt, s.recoveredAt, s.announced = time.Time{}, a.clock.Now(), false
 }
 
-// markDown records an outage, and reports whether the caller should announce it. It returns true once per outage,
-// at the first call whose parameter confirmed is true. markDown ignores a probe that started before the last
-// recovery.
+// markDown records an outage, and reports whether the caller should announce it. It returns true once per outage:
+// the first time that `confirmed` is true. markDown ignores a probe that started before the last recovery.
 func (s *site) markDown(start, now time.Time, confirmed bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -204,8 +205,8 @@ func (s *site) observe(uid string, reached bool, start time.Time) {
 	}
 }
 
-// reachedAfter reports whether some proxy (s.witness) reached the URL in a probe that started after the given
-// time of a failure. It returns false if that time is zero.
+// reachedAfter reports whether some proxy (s.witness) reached the URL in a probe that started after the time
+// `failure`. It returns false if that time is zero.
 func (s *site) reachedAfter(failure time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -55,7 +55,7 @@ type Container struct {
 	// State is Running, or the reason that kubectl shows, such as CrashLoopBackOff.
 	State    string `json:"state"`
 	Restarts int    `json:"restarts"`
-	// Failing is true if the container cannot start, or crashed and is not ready again.
+	// Failing is true if the container cannot start, or has crashed and has not become ready since.
 	Failing bool `json:"failing,omitempty"`
 	// Message describes the last crash, or why the container is waiting.
 	Message string `json:"message,omitempty"`

@@ -26,9 +26,9 @@ const (
 	maxRejections = 32
 )
 
-// feed is the log of proxy changes that gateways poll; a gateway is a reader of the feed. The feed is not
-// journaled. Instead, each engine gives its feed a random ID, the epoch. A reader whose cursor has another epoch
-// gets a full snapshot.
+// feed is the log of proxy changes that gateways poll; a gateway is a reader of the feed. The feed exists only in
+// memory, so a reader's position in it means nothing to a new engine. Each engine therefore gives its feed a
+// random ID, the epoch. A reader that polls with a different epoch gets a full snapshot.
 type feed struct {
 	epoch string
 	// log holds the UID of the proxy for each change. start is the feed position of log[0].

@@ -6,8 +6,8 @@ type queueCounters struct {
 	number  uint64
 }
 
-// waitQueue holds waiting requests. There is one queue for each selector (see class), and one for each proxy,
-// which holds the requests of the sessions bound to that proxy.
+// waitQueue holds waiting requests. Each selector has a queue, in class.waiting. Each proxy also has a queue, for
+// the requests of the sessions that are bound to that proxy.
 type waitQueue struct {
 	singles, batches lanes
 	// reserving is the only batch (a request for several leases) in the queue that may hold slots on proxies while
@@ -65,8 +65,9 @@ func (e *Engine) tooManySelectors(w *waiter) bool {
 	return w.bound == nil && w.class.waiting.empty() && e.fleet.classesWithWaiters >= maxWaitedClasses
 }
 
-// joinQueue adds w to the queue of its selector. If w's session is bound to a proxy, w joins that proxy's queue
-// instead, so that it does not slow down other requests.
+// joinQueue adds w to the queue of its selector. If w's session is bound to a proxy, w can use only that proxy, so
+// it joins the proxy's own queue instead. There it does not slow down the requests that can use any matching
+// proxy.
 func (e *Engine) joinQueue(w *waiter) {
 	w.queue = w.class.waiting
 	switch {

@@ -2,12 +2,14 @@ package lease
 
 import "time"
 
-// staleViewGrace is how long a new engine trusts the proxies in the journal over those passed to Sync. The
-// caller of Sync reads them from a cache, which may be stale on a replica that has just become the leader.
+// staleViewGrace is how long a new engine trusts the proxies stored in its journal over the list of proxies that
+// is passed to Engine.Sync. That list comes from a cache, which may be stale on a replica that has just become the
+// leader.
 const staleViewGrace = 30 * time.Second
 
 // unconfirmed tracks a proxy that was loaded from the journal, until Sync or Put supplies an up-to-date
-// Candidate for it. Meanwhile the proxy gets no new leases, but retains its leases and cooldowns.
+// description of the proxy (a Candidate). Meanwhile the proxy gets no new leases, but retains its leases and
+// cooldowns.
 type unconfirmed struct {
 	proxy *proxy
 	// view is the latest Candidate received, if any. It was not applied, because its Version is older than the

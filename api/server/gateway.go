@@ -20,14 +20,15 @@ const (
 	// short so that the gateway never has to cancel a request. If a request were canceled just as it was granted,
 	// the gateway would never learn of the reservation.
 	orderWait = time.Second
-	// feedWait is how long a gateway's long poll waits for an update. It must be below forwardTimeout.
+	// feedWait is how long a gateway's long poll waits for an update. It must be below forwardTimeout, which is
+	// how long a replica that forwards the poll waits for the leader's response.
 	feedWait = 5 * time.Second
 	// propagationWait is how long a request that changes cooldowns waits for the gateways to apply the change.
 	propagationWait = 2 * time.Second
 )
 
-// gatewayRoutes registers the routes that gateways call (see package reservation), and the route that reports a
-// result by session name.
+// gatewayRoutes registers the routes that gateways call (see package reservation), and the route with which a
+// client reports a result, such as a ban, for a named session.
 func (s *server) gatewayRoutes(r chi.Router) {
 	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
 	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
@@ -88,7 +89,8 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 // refuseOrder writes the error response for a reservation request. It marks the error as final, which tells the
 // gateway not to retry, in two cases:
 //   - The session is bound to a proxy that does not match the request.
-//   - No proxy matches, and no matching pool is waiting for its first member.
+//   - No proxy matches the request. The exception is a request that matches a pool with no members yet, for which
+//     explainSelector returns "". That error is not final, because matching proxies may still appear.
 func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
 	none, ok := errors.AsType[*lease.NoMatchError](err)
 	if !ok || none.Considered > 0 {

@@ -86,8 +86,8 @@ func callerOf(r *http.Request) *caller {
 	return &caller{}
 }
 
-// logRequests logs each request and names its span. It omits queries, headers and bodies, which
-// may contain secrets.
+// logRequests logs each request and names its trace span. It omits queries, headers and bodies, which may contain
+// secrets.
 func (s *server) logRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start := time.Now()
@@ -117,8 +117,8 @@ func (s *server) logRequests(next http.Handler) http.Handler {
 	})
 }
 
-// levelOf returns the log level of a request: warn for server errors; debug for health checks, metric scrapes
-// and the requests that isQuiet selects; and otherwise info.
+// levelOf returns the log level of a request: warn for server errors; debug for health checks, metric scrapes and
+// frequent polling by gateways and the console (isQuiet); and otherwise info.
 func levelOf(r *http.Request, code int) slog.Level {
 	switch {
 	case code >= http.StatusInternalServerError:

@@ -11,8 +11,8 @@ import (
 // idleLimit is how long Fairlead may take to finish all work in progress.
 const idleLimit = 12 * time.Minute // Long enough for two quota errors, each retried after 5 minutes.
 
-// checkIdle waits until every remaining object is Ready with one instance and one listening process, and
-// nothing else exists. It fails the run after idleLimit.
+// checkIdle waits until every remaining object is Ready with one instance and one listening process, and no other
+// instance or process exists. It fails the chaos test if that takes longer than idleLimit.
 func (r *run) checkIdle(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, idleLimit)
 	defer cancel()
@@ -55,11 +55,11 @@ func (o *observer) compareAll() error {
 	return o.match(found)
 }
 
-// errUnready is wrapped if the only problem is that some proxies are not Ready.
+// errUnready is wrapped in the error from compareAll if the only problem is that some proxies are not Ready.
 var errUnready = errors.New("not all proxies are Ready")
 
-// inventory counts the existing instance directories and proxy processes, by instance name. With -gcp, it
-// counts VMs as directories and running VMs as processes.
+// inventory counts the existing instance directories and proxy processes, by instance name. When the test uses the
+// Compute Engine emulator (-gcp), it counts VMs as directories and running VMs as processes.
 type inventory struct {
 	dirs, processes map[string]int
 	// notListening names the instances whose process is not listening.

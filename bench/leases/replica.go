@@ -56,7 +56,8 @@ func (r *replica) start() error {
 	return nil
 }
 
-// run starts cmd and waits for it on one OS thread, because Pdeathsig is sent when the forking thread exits.
+// run starts cmd and stays on the same OS thread until cmd exits. Linux sends Pdeathsig when the thread that
+// started the process exits, so that thread must outlive the process.
 func (r *replica) run(cmd *exec.Cmd, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -117,7 +118,8 @@ func (r *replica) stopped() (bool, error) {
 		if err != nil {
 			return false, fmt.Errorf("read the thread state of %s: %w", r.name, err)
 		}
-		// The state follows the command name, which may contain any character.
+		// The line reads "PID (command) STATE ...", and state T means stopped. Search for the last ")", because
+		// the command name may itself contain one.
 		if _, state, _ := strings.Cut(string(stat[bytes.LastIndexByte(stat, ')'):]), " "); !strings.HasPrefix(state, "T") {
 			return false, nil
 		}

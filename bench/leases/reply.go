@@ -12,8 +12,8 @@ import (
 
 // reply is the outcome of a request.
 type reply struct {
-	// span holds the times of the request and its response. If the outcome is unknown, span.got is set to the
-	// sentinel value "never".
+	// span holds the times of the request and its response. If the outcome is unknown, the response time
+	// (span.got) is the constant `never`, which is later than any other time.
 	span
 
 	// status is 0 if there was no response.

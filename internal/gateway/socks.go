@@ -52,7 +52,8 @@ func (p *peer) socksConnect(ctx context.Context, address string) error {
 	return err
 }
 
-// socksLogin negotiates a method and sets p.login.
+// socksLogin negotiates the SOCKS5 authentication method and sets p.login. It reports whether the client is
+// authenticated.
 func (p *peer) socksLogin(ctx context.Context) bool {
 	methods, err := p.readVersioned()
 	if err != nil {

@@ -14,7 +14,8 @@ import (
 
 var errThrashing = fetch.Temporary("the chart cache is too small; files are evicted before use")
 
-// Archive is a verified chart archive in the cache. Eviction does not affect it while it is open.
+// Archive is a verified chart archive in the cache. It stays readable until Close, even if the cache evicts the
+// file.
 type Archive struct {
 	Digest string
 	Size   int64
@@ -50,7 +51,7 @@ func (f *Fetcher) fetch(ctx context.Context, r Resolved, creds *Credentials) (*A
 		}
 		key := request{url: r.URL, creds: s.creds, origin: s.origin, digest: r.Digest}
 		if _, err := f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {
-			if f.files.has(r.Digest) { // downloaded concurrently
+			if f.files.has(r.Digest) { // another caller has just downloaded it
 				return r.Digest, nil
 			}
 			return eachURL(r, func(u *url.URL) (string, error) { return f.download(ctx, s, u, r.Digest) })

@@ -11,8 +11,9 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// flowReleases returns the releases of a chart from a JSON or flow-style YAML index. JSON is streamed, so limit
-// bounds each version's entry. YAML is parsed in memory, so limit bounds the whole index.
+// flowReleases returns the versions of a chart from a repository index that is in JSON or flow-style YAML. `limit`
+// is a size in bytes. JSON is streamed, so the limit applies to each version's entry. YAML is parsed in memory, so
+// the limit applies to the whole index.
 func flowReleases(index io.ReaderAt, size int64, chart string, limit int64) ([]release, error) {
 	found, err := jsonReleases(io.NewSectionReader(index, 0, size), chart, limit)
 	if err == nil || errors.Is(err, ErrPermanent) {
@@ -119,7 +120,7 @@ func (j *jsonIndex) object(visit func(name string) error) error {
 	return err
 }
 
-// releases reads a JSON array of releases, or null.
+// releases reads a JSON array of chart versions, or null.
 func (j *jsonIndex) releases() ([]release, error) {
 	begin, err := j.token()
 	if begin == nil || err != nil {

@@ -26,11 +26,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// placeholder is an annotation that exists only while a JSON patch is applied.
+// placeholder is a temporary annotation. It ensures that an object has an annotations map while a JSON patch is
+// applied.
 const placeholder = "rendimiento.ai/patching"
 
-// Patch applies kustomize patches to the objects and hooks of set, which is not modified.
-// It returns a warning for each patch that matches nothing.
+// Patch applies kustomize patches to the rendered objects and Helm hooks in `set`, and returns a patched copy. It
+// returns a warning for each patch that matches nothing.
 func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ manifest.Set, warnings []string, err error) {
 	if len(patches) == 0 {
 		return set, nil, nil
@@ -50,7 +51,7 @@ func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ man
 	return set, warnings, err
 }
 
-// Images replaces container images in the objects and hooks of set, as kustomize does.
+// Images replaces container images in the rendered objects and Helm hooks in `set`, as kustomize does.
 func Images(ctx context.Context, set manifest.Set, images []addons.Image) (manifest.Set, error) {
 	if len(images) == 0 {
 		return set, nil
@@ -85,8 +86,8 @@ func Omit(objects []manifest.Object, targets []addons.PatchTarget) ([]manifest.O
 	return objects, nil
 }
 
-// editAll copies set and, while holding kustomizeLock, calls edit with pointers to the copy's objects and
-// hooks. edit can delete one by setting its Unstructured to nil.
+// editAll returns an edited copy of `set`. It calls `edit` with pointers to the copy's objects and hooks, while
+// holding kustomizeLock. To delete an object or hook, `edit` sets its Unstructured field to nil.
 func editAll(ctx context.Context, set manifest.Set, edit func([]*manifest.Object) error) (manifest.Set, error) {
 	select {
 	case kustomizeLock <- struct{}{}:

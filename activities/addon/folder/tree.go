@@ -20,20 +20,21 @@ const (
 
 var errOutside = errors.New("it is outside of the repository")
 
-// tree reads a repository for one render. It enforces the limits and confines symlinks.
+// tree reads a repository for one render. It enforces the limits above, and rejects symlinks that lead outside the
+// repository.
 type tree struct {
 	ctx   context.Context // stored, because kustomize's file system methods take no context
 	files fs.FS
-	// mount is where kustomize sees the tree.
+	// mount is the directory in kustomize's virtual file system at which the repository appears.
 	mount   string
 	decrypt func(name string, data []byte) ([]byte, [][]byte, error)
 	read    map[string][]byte
-	// decrypted are the secrets that decrypt found.
+	// decrypted collects the plaintext secret values that the decrypt function returned.
 	decrypted [][]byte
 	*usage
 }
 
-// usage counts the files and bytes read. All trees of a render share one.
+// usage counts the files and bytes read. If a render reads several trees, they share these counters.
 type usage struct{ reads, bytes int }
 
 func newTree(ctx context.Context, files fs.FS) *tree {
@@ -93,7 +94,7 @@ func (t *tree) file(name string) ([]byte, error) {
 	}
 	errSize := fmt.Errorf("%s exceeds the size limit: a folder may read %d MiB, split it", name, maxBytes>>20)
 	if info.Size() > int64(maxBytes-t.bytes) {
-		return nil, errSize // without reading it
+		return nil, errSize // fail early, without reading the file
 	}
 	data, known := t.read[at]
 	if !known {
@@ -131,8 +132,8 @@ type fatalError struct{ error }
 
 func (e fatalError) Unwrap() error { return e.error }
 
-// peek reads a file without adding it to the usage, so that a file that the build reads again counts only once.
-// It still fails if the file would exceed a limit.
+// peek reads a file without adding it to the usage counters. It is for files that the build reads again later,
+// which would otherwise count twice. peek still fails if the file would exceed a limit.
 func (t *tree) peek(name string) ([]byte, error) {
 	data, err := t.file(name)
 	if err == nil {

@@ -21,7 +21,7 @@ var (
 	keyPattern      = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*"|[^,\]]+)`)
 )
 
-// maxFlaws bounds the dry runs spent on one object.
+// maxFlaws limits the flaws that are tolerated in one object, because each new flaw can cost another dry run.
 const maxFlaws = 100
 
 // flaw is an unknown field, a null in a custom resource, or a list with a duplicate key.
@@ -62,9 +62,9 @@ func flawsIn(message string) []flaw {
 	return all
 }
 
-// warning returns Item.Warning for t. It reports tolerated mistakes in the manifest, and fields that were added
-// with kubectl. It also reports each JSON pointer in spec.ignoreDifferences whose list index selects a different
-// entry than it did in the applied render.
+// warning returns the warning text that the plan shows for the object t. It reports the tolerated flaws, and
+// fields that were added with kubectl. It also reports moved rules: JSON pointers in spec.ignoreDifferences whose
+// list index selects a different entry than it did in the last applied manifest.
 func (s *session) warning(t *target, f forecast) string {
 	all := s.movedRules(t)
 	if added := s.addedByHand(t, f.planned); added != "" {
@@ -103,8 +103,8 @@ func (t *target) duplicates() []flaw {
 	return slices.DeleteFunc(slices.Clone(t.flaws), func(f flaw) bool { return f.duplicate == "" })
 }
 
-// dropDuplicates removes the duplicates from the flawed list in body. Of the entries with the same key, the
-// last one remains.
+// dropDuplicates removes the duplicates from the list at f.path in `body`. Of the entries with the same key, only
+// the last remains.
 func (f flaw) dropDuplicates(body map[string]any) {
 	visit(body, f.path, func(parent map[string]any, field string) {
 		list, _ := parent[field].([]any)
@@ -118,7 +118,7 @@ func (f flaw) dropDuplicates(body map[string]any) {
 	})
 }
 
-// restoreDuplicates replaces the flawed list in the merged object with the list from the desired object,
+// restoreDuplicates replaces the list at f.path in the merged object with the list from the desired object,
 // duplicates included. Entries that other field managers added are retained, at the end of the list.
 func (f flaw) restoreDuplicates(merged, desired map[string]any) {
 	var want []any

@@ -16,12 +16,13 @@ import (
 // floats, and from this value on a float prints with an exponent: 1e+06.
 const minExactInteger = 1_000_000
 
-// errNumberRange does not quote the number, which may be secret.
+// errNumberRange omits the number, which may be secret.
 var errNumberRange = errors.New("a number is out of range: put it in quotes")
 
 // Values parses chart values. Numbers become floats, as in Helm, except that integers with a magnitude of
-// 1,000,000 or more stay integers, so that they print without an exponent. If a template turns out to rely on
-// floats, the Chart function converts these integers too. The error may quote the input, including secrets.
+// 1,000,000 or more stay integers, so that they print without an exponent. The Chart function converts these
+// integers to floats later, if rendering shows that a template relies on floats. The error may contain parts of
+// the input, including secrets.
 func Values(text []byte) (map[string]any, error) {
 	values := map[string]any{}
 	useNumber := func(d *json.Decoder) *json.Decoder {
@@ -77,12 +78,12 @@ func convertNumbers(v any) (any, error) {
 		return i, nil
 	}
 	if err != nil && !strings.ContainsAny(n.String(), ".eE") {
-		return n, nil // too large for int64
+		return n, nil // an integer too large for int64 stays a json.Number, which loses no digits
 	}
 	return n.Float64()
 }
 
-// asFloats returns a copy of values in which all numbers are floats, except the listed integers.
+// asFloats returns a copy of values in which all numbers are floats, except the integers listed in `exact`.
 func asFloats(values map[string]any, exact []string) (map[string]any, error) {
 	var convert func(any) (any, error)
 	convert = func(v any) (any, error) {

@@ -34,8 +34,8 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 
 func (img image) volumeName() string { return "fairlead-base-" + img.SHA256 + ".qcow2" }
 
-// markerName returns the name of an empty volume that marks the upload as complete. A marker is needed because
-// libvirt cannot rename a volume after the upload.
+// markerName returns the name of an empty volume that marks the upload as complete. libvirt cannot rename a
+// volume, so the image is uploaded under its final name. Without the marker, a partial upload would look complete.
 func (img image) markerName() string { return "fairlead-base-" + img.SHA256 + ".complete" }
 
 func (h *host) ensureBase(ctx context.Context, img image) error {
@@ -99,8 +99,8 @@ func (s *session) uploadBase(img image, file io.ReaderAt, size int64) error {
 	marker := libvirt.StorageVol{Pool: pool.Name, Name: img.markerName()}
 	content := &progressReader{ctx: s.ctx, reader: io.NewSectionReader(file, 0, size), action: "uploading image " + img.Name, total: size}
 	return s.steps(
-		// Delete any stale marker, which would make the unfinished upload look complete. One is left behind if the
-		// image was deleted by hand.
+		// Delete any stale marker, which would make the unfinished upload look complete. A marker is left behind
+		// if the image was deleted by hand.
 		func() error { return ignore(s.StorageVolDelete(marker, 0), libvirt.ErrNoStorageVol) },
 		func() error { return s.upload(pool, img.volumeName(), content, uint64(size)) }, // #nosec G115 -- a file size
 		// The refresh makes libvirt read the virtual size from the qcow2 header.

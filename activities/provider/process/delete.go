@@ -88,8 +88,9 @@ func (p *Provider) remove(ctx context.Context, id provider.ID, ours func(provide
 	case !ours(r.Owner):
 		return nil
 	}
-	// Hold the lock files until the directory is gone. A process may have just been started and not have locked
-	// its file yet. While the file is held here, that process fails to lock it and exits.
+	// A proxy process holds a lock file in dir while it runs. stopAll stops the process and takes that lock. Keep
+	// the lock until the directory is gone, because a process that was just started may not have locked the file
+	// yet. Such a process then fails to get the lock, and exits.
 	release, err := stopAll(ctx, dir)
 	if err != nil {
 		return fmt.Errorf("stop the process of instance %s: %w", id.Name, err)
@@ -108,7 +109,7 @@ func stopAll(ctx context.Context, dir string) (release func(), err error) {
 	var releases []func() error
 	release = func() {
 		for _, r := range releases {
-			_ = r() // Nothing was written that could be lost.
+			_ = r() // This only closes the lock file, which has no data to lose.
 		}
 	}
 	for _, path := range paths {

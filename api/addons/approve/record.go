@@ -14,15 +14,16 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxWho is the maximum length of an approver's name in the history, in bytes.
+// maxWho is the maximum length of an approver's name in the Addon's sync history, in bytes.
 const maxWho = 253
 
 // signaturePurpose starts every signed message. The signing key has other uses, and this prefix prevents a hash
 // that was computed for one of them from passing as an approval's signature.
 const signaturePurpose = "fairlead add-on approval v1"
 
-// record is the value of the approved-by annotation. Anyone who may edit the Addon can write it, but only a
-// holder of the key can sign it.
+// record is the value of the approved-by annotation. It says who approved a plan (a preview of changes, identified
+// by its hash). Anyone who may edit the Addon can write the annotation, but only a holder of the signing key can
+// sign it.
 type record struct {
 	Plan string `json:"plan"`
 	Who  string `json:"who,omitempty"`
@@ -41,7 +42,8 @@ func newRecord(a *addons.Addon, plan string, r Request) (string, error) {
 	return string(data), nil
 }
 
-// readRecord parses the annotation. ok is false unless it refers to the plan in spec.approve.
+// readRecord parses the approved-by annotation. ok is true only if the annotation refers to the plan in
+// spec.approve.
 func readRecord(a *addons.Addon) (rec record, ok bool) {
 	err := json.Unmarshal([]byte(a.Annotations[addons.AnnotationApprovedBy]), &rec)
 	if err != nil || rec.Plan == "" || rec.Plan != a.Spec.Approve {

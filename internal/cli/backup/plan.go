@@ -33,8 +33,9 @@ type plan struct {
 	live map[id]*object
 	// own lists the cluster's Proxies, ProxyPools, Addons and GitSyncs. It omits GitSyncs that manage no Addon.
 	own []*object
-	// liveID is the target cluster's current ID. If a restore has set that ID, takeover records whether the
-	// restore finished.
+	// liveID is the ID with which the target cluster labels its proxy instances. A restore sets it to the ID in
+	// the backup, so that the cluster takes over the saved instances. takeover records whether that restore
+	// finished.
 	liveID   string
 	takeover kube.Takeover
 	// namespaces is the set of namespaces that exist in the cluster. It includes "", for cluster-scoped
@@ -130,8 +131,9 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 	case p.expendable(live):
 		p.replace = append(p.replace, o)
 	case o.GroupVersionKind() == kindSecret && !referenced && o.GetName() != setstore.KeySecret:
-		// Retain the live Secret. It is either configuration of the new installation, or a newer release history
-		// of an Addon that exists in the cluster.
+		// Retain the live Secret. No saved object refers to it, and it is not the key of the add-on data store. So
+		// it is either configuration of the new installation, or a newer release history of an Addon that exists
+		// in the cluster.
 		p.retain = append(p.retain, o)
 		if addon := o.GetLabels()[setstore.LabelHistory]; addon != "" {
 			p.warn("the release history of Addon %s (%s) differs from the backup and is retained. "+
@@ -161,8 +163,8 @@ func (p *plan) expendable(live *object) bool {
 // this is the wrong cluster.
 //
 // A live object that is not in the backup is a conflict, with two exceptions. A new member of a saved pool is
-// allowed. Any such object is allowed if `resumed` is true, which means that an earlier run restored objects from
-// this backup. Fairlead's workers may have created more objects since that run.
+// allowed. Any such object is allowed if `resumed` is true, which means that an earlier restore created objects
+// from this backup. Fairlead's workers may have created more objects since then.
 func (p *plan) checkLive(inBackup map[id]bool, resumed bool) {
 	for _, live := range p.own {
 		switch cluster := origin.Of(live).Cluster; {
@@ -182,7 +184,7 @@ func (p *plan) warn(format string, args ...any) {
 	p.warnings = append(p.warnings, fmt.Sprintf(format, args...))
 }
 
-// restored reports whether an earlier run created live from this backup.
+// restored reports whether the live object was created by an earlier restore of this backup.
 func (p *plan) restored(live *object) bool {
 	return live != nil && live.GetAnnotations()[annotationRestored] == p.id
 }
@@ -198,9 +200,9 @@ func (p *plan) replacedByPool(o *object) bool {
 // members that the backup lists for it. If the pool's members differ from the backup, the pool has changed them
 // since, and the restore must not undo that.
 //
-// Two kinds of pool qualify. One is the original pool, recognized by its saved UID. The other is a pool that an
-// earlier run restored from this backup. A restore creates the members before their pool, so that run had already
-// created all of them.
+// Two kinds of pool qualify. One is the original pool, recognized by its saved UID. The other is a pool that was
+// created by an earlier restore of this backup. A restore creates the members before their pool, so the pool's
+// existence proves that all members were created.
 func (p *plan) poolContinues(o *object) bool {
 	pool := p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}]
 	if pool == nil || o.GroupVersionKind() != kindProxy {

@@ -15,7 +15,8 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 )
 
-// checkSecrets warns about the add-ons' live Secrets that differ from the backup's stored renders.
+// checkSecrets compares the Secrets that each add-on deploys with the add-on's rendered manifests (its render) in
+// the backup, and warns about those that differ.
 func (p *plan) checkSecrets(ctx context.Context, c client.Reader) {
 	for _, a := range ofKind(p.Objects, kindAddon) {
 		if err := p.checkSecretsOf(ctx, c, a); err != nil {

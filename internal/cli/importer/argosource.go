@@ -245,8 +245,9 @@ func parseImage(text string) (image addons.Image) {
 	return image
 }
 
-// expandEnv replaces the variables of Argo CD's build environment. Unknown variables become empty, as they do
-// in Argo CD. It refuses the app if text uses ARGOCD_APP_REVISION* or KUBE_*.
+// expandEnv replaces the variables of Argo CD's build environment. Unknown variables become empty, as they do in
+// Argo CD. It marks the app as not importable if the text uses ARGOCD_APP_REVISION* or KUBE_*, because those
+// values change over time.
 func (c *sourceConverter) expandEnv(text string) string {
 	known := map[string]string{
 		"$": "$", "ARGOCD_APP_NAME": c.app.name, "ARGOCD_APP_NAMESPACE": c.spec.Destination.Namespace, "ARGOCD_APP_PROJECT_NAME": c.spec.Project,
@@ -272,7 +273,7 @@ func (c *sourceConverter) expandAll(m map[string]string) map[string]string {
 	return out
 }
 
-// merged applies the spec of overrides to source as a JSON merge patch.
+// merged returns `source` with the spec field of `overrides` applied as a JSON merge patch.
 func merged(a *app, source argoSource, overrides object) (out argoSource) {
 	var fields map[string]any
 	text, _ := json.Marshal(source) // cannot fail: source was decoded from JSON

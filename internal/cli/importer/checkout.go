@@ -25,8 +25,8 @@ var (
 type checkout struct {
 	dir   string
 	files fs.FS
-	// urls are the URLs of the repository's remotes. If the apps refer to the repository by a different URL, as
-	// with a mirror or a fork, guessURL may prepend that URL.
+	// urls are the URLs of the repository's remotes. If the Argo CD or Flux apps refer to the repository by a
+	// different URL, as with a mirror or a fork, guessURL may prepend that URL.
 	urls []string
 	// head holds the checked-out branch and commit.
 	head []string
@@ -54,7 +54,7 @@ func (l location) contains(other location) bool {
 	return l.in == other.in && (l.path == "." || strings.HasPrefix(other.path+"/", l.path+"/"))
 }
 
-// nearness counts the directories that the paths of l and other have in common.
+// nearness counts the leading directories that the two paths have in common.
 func (l location) nearness(other location) (n int) {
 	a, b := strings.Split(l.path, "/"), strings.Split(other.path, "/")
 	for l.in == other.in && n < min(len(a), len(b))-1 && a[n] == b[n] {
@@ -123,7 +123,8 @@ func (im *importer) repository(url, revision string) repository {
 // at returns the location of a path in the repository, which may begin with a slash.
 func (r repository) at(name string) location { return r.top.join("./" + name) }
 
-// gitSource returns the source for a folder of r. It omits the URL if the definitions will be committed to r.
+// gitSource returns an add-on's git source for a folder of repository r. It omits the URL if the generated add-on
+// definitions will be committed to r, because a definition's source defaults to its own repository.
 func (im *importer) gitSource(a *app, r repository, folder string) *addons.GitSource {
 	source := &addons.GitSource{Repo: r.url, Revision: r.revision}
 	if folder != "" {
@@ -159,9 +160,9 @@ func (c *checkout) mayBeAt(revision string) bool {
 	return revision == "" || len(c.head) == 0 || slices.Contains(c.head, revision)
 }
 
-// holdsOutput reports whether the definitions will be committed to checkout c, that is, whether --out is in c. If
-// --out is outside any working copy and c is the only checkout, it assumes that the user will move the definitions
-// into c.
+// holdsOutput reports whether the definitions will be committed to checkout c, that is, whether the output
+// directory (--out) is in c. If that directory is outside any working copy and c is the only checkout, it assumes
+// that the user will move the definitions into c.
 func (im *importer) holdsOutput(c *checkout) bool {
 	return im.outputCopy == c.dir || im.outputCopy == "" && len(im.checkouts) == 1
 }

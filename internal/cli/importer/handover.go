@@ -24,7 +24,8 @@ var bootstrap = ref{kindKustomization, fluxSystem, fluxSystem}
 
 var plainWord = regexp.MustCompile(`^[-A-Za-z0-9_./=,:@+]+$`)
 
-// handover builds the shell commands that move the imported apps of one cluster to Fairlead.
+// handover builds the shell commands that move the imported apps of one cluster to Fairlead. An app is a unit that
+// Argo CD, Flux or Helm deploys, such as an Application or a Helm release.
 type handover struct {
 	*options
 	cluster string
@@ -40,7 +41,7 @@ func (h *handover) script() string {
 		return ""
 	}
 	h.cluster = h.apps[first].cluster
-	h.apps = withAncestors(h.apps) // a parent may be in a different cluster from its children
+	h.apps = withAncestors(h.apps) // add the parent apps, which may belong to another cluster
 	section := func(title string, commands []string) {
 		if len(commands) > 0 {
 			h.lines = append(append(h.lines, "# "+title), commands...)
@@ -171,7 +172,8 @@ func (h *handover) handedOver(a *app) bool {
 	return !slices.ContainsFunc(a.reachable(), h.leavesObjects)
 }
 
-// leavesObjects reports whether a has objects of its own that this hand-over does not import.
+// leavesObjects reports whether app a has objects of its own that this hand-over does not import. An app that was
+// skipped without problems needs no add-on, so it leaves nothing behind.
 func (h *handover) leavesObjects(a *app) bool {
 	return !h.imports(a) && (a.skipped == "" || len(a.problems) > 0)
 }
@@ -186,7 +188,7 @@ func (h *handover) removal(a *app) string {
 		// Clear the strategy too. With deletionOrder: Reverse, the controller would delete the Applications
 		// despite --cascade=orphan.
 		return h.patch(a.ref, `{"metadata":{"finalizers":null},"spec":{"strategy":null}}`) + " && " + remove + " --cascade=orphan"
-	case kindKustomization: // Flux neither prunes nor uninstalls for a suspended object
+	case kindKustomization: // suspend first, so that Flux does not delete what the object deployed
 		return h.suspend(a.ref) + " && " + remove
 	case kindHelmRelease:
 		return h.suspend(a.ref) + " && " + remove + " && " + records

@@ -75,7 +75,7 @@ const (
 	recordFile = "servers.json"
 )
 
-// source is the content of recordFile.
+// source says where the servers came from. It is stored in recordFile.
 type source struct {
 	Kind string `json:"source"`
 	// Packages are the pinned conda-forge packages.
@@ -91,7 +91,7 @@ func (f Finder) recorded() (source, error) {
 	path := filepath.Join(f.StateDir, recordFile)
 	data, err := os.ReadFile(path) // #nosec G304 -- in the state directory
 	if errors.Is(err, fs.ErrNotExist) {
-		return source{Kind: fromBinDir}, nil // version 0.1.0 had no other source and wrote no record
+		return source{Kind: fromBinDir}, nil // Fairlead 0.1.0 always used BinDir and wrote no record
 	}
 	if err != nil {
 		return source{}, err

@@ -2,15 +2,17 @@ package traffic
 
 import "sync"
 
-// Limits on what a Meter tracks between two calls of Take. Traffic beyond them is still counted for its proxy,
-// but is not attributed to a site.
+// Limits on what a Meter tracks between two calls of Take. Traffic beyond them is still counted for its proxy, but
+// is not attributed to a host.
 const (
-	// meterHosts is the limit on distinct hosts. Events that are bans or rate limits are exempt.
+	// meterHosts is the limit on distinct hosts. An event that reports a ban or a rate-limited request may add its
+	// host beyond this limit.
 	meterHosts   = 2000
 	meterSamples = 20_000
 )
 
-// Meter sums events until they are taken. Its zero value is ready, and safe for concurrent use.
+// Meter sums traffic events by proxy and host, until Take returns and resets the sums. Its zero value is ready,
+// and safe for concurrent use.
 type Meter struct {
 	mu      sync.Mutex
 	samples []Sample
