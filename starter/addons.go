@@ -19,8 +19,8 @@ import (
 // dependencyIndex indexes Addons by their dependencies.
 const dependencyIndex = "spec.dependsOn"
 
-// AddAddons registers the Addon watch with mgr. Its permissions are in deploy/rbac/rendimiento-addons.yaml,
-// which installations without add-ons can omit.
+// AddAddons registers the Addon watch with mgr. The watch needs the permissions in
+// deploy/rbac/rendimiento-addons.yaml. Installations without add-ons can omit that file.
 func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) error {
 	err := mgr.GetFieldIndexer().IndexField(ctx, &addons.Addon{}, dependencyIndex, func(o client.Object) []string {
 		a, ok := o.(*addons.Addon)
@@ -42,8 +42,8 @@ func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) e
 
 func addonKind(s *Signaller) kind[*addons.Addon] {
 	return kind[*addons.Addon]{
-		// Wait long before repeating a signal, because the worker may only be busy: a backlog of a thousand
-		// add-ons takes minutes to clear.
+		// A signal is sent again if the status has not reflected it after this long. The wait is long because the
+		// worker may just be busy: a backlog of a thousand add-ons takes minutes to clear.
 		resend:    10 * time.Minute,
 		name:      "Addon",
 		newObject: func() *addons.Addon { return &addons.Addon{} },
@@ -76,7 +76,7 @@ func addonInputs(ctx context.Context, cache client.Reader, a *addons.Addon) (str
 func dependents(cache client.Reader) handler.TypedMapFunc[*addons.Addon, key] {
 	return func(ctx context.Context, a *addons.Addon) []key {
 		var list addons.AddonList
-		// A list from the cache fails only while the manager stops.
+		// The error can be ignored: listing from the cache fails only while the manager is stopping.
 		if err := cache.List(ctx, &list, client.MatchingFields{dependencyIndex: a.Name}, client.UnsafeDisableDeepCopy); err != nil {
 			return nil
 		}
@@ -88,8 +88,8 @@ func dependents(cache client.Reader) handler.TypedMapFunc[*addons.Addon, key] {
 	}
 }
 
-// AddonDrifted asks the workflow of an add-on to restore the objects in drift.Objects. If that list is empty, the
-// call is equivalent to AddonChanged.
+// AddonDrifted asks the workflow of an add-on to correct the drift of the objects in drift.Objects. If that list
+// is empty, the call is equivalent to AddonChanged.
 func (s *Signaller) AddonDrifted(ctx context.Context, drift wire.AddonDrift) error {
 	return s.signalWithStart(ctx, addonWorkflow(drift.Addon), wire.SignalChanged, wire.AddonDrift{Objects: drift.Objects})
 }

@@ -78,7 +78,7 @@ func (w *ValuesWatcher) handler(ctx context.Context, resource string) cache.Reso
 				changed(o)
 			}
 		},
-		UpdateFunc: func(old, now any) { // a relist reports every object as updated
+		UpdateFunc: func(old, now any) { // after a relist, this is also called for unchanged objects
 			if old.(metav1.Object).GetResourceVersion() != now.(metav1.Object).GetResourceVersion() {
 				changed(now)
 			}
@@ -104,7 +104,7 @@ func (w *ValuesWatcher) signal(ctx context.Context, secret bool, name cache.Obje
 }
 
 // refersTo reports whether spec names the Secret or ConfigMap in valuesFrom, substitute.from or decryption. It
-// ignores the source's credentials.
+// ignores references to the credentials of a git or chart repository.
 func (w *ValuesWatcher) refersTo(spec *addons.AddonSpec, secret bool, object cache.ObjectName) bool {
 	is := func(isSecret bool, namespace, name string) bool {
 		return isSecret == secret && object == cache.NewObjectName(cmp.Or(namespace, w.Namespace), name)

@@ -32,8 +32,8 @@ type clone struct {
 	dir     string
 	objects *objects
 	commits map[plumbing.Hash]commitNode
-	// files describes the packs and their indexes at the time they were verified, so that intact can detect
-	// changes.
+	// files describes the packs and their indexes at the time they were verified, so that the intact method can
+	// detect later changes.
 	files []fs.FileInfo
 	// lastFetched is the last request that was fetched. It counts as satisfied even if ancestors are missing,
 	// because a server whose own history is shallow has no more to send.
@@ -62,8 +62,9 @@ func openClone(dir string) (*clone, error) {
 	return c, c.readCommits(dir)
 }
 
-// withPack moves a newly fetched pack into the clone's directory, and returns the new snapshot. The parameter
-// incoming is the temporary repository that received the fetch. It has no pack if the server sent no objects.
+// withPack moves a newly fetched pack into the clone's directory, and returns the new snapshot. `incoming` is the
+// path of the temporary repository that received the fetch. That repository has no pack if the server sent no
+// objects.
 func (c *clone) withPack(incoming string, fetched request) (*clone, error) {
 	next := &clone{dir: c.dir, objects: newObjects(c.dir), commits: map[plumbing.Hash]commitNode{}, lastFetched: fetched}
 	maps.Copy(next.commits, c.commits)
@@ -153,8 +154,8 @@ func (c *clone) outgrown(capacity int64) bool {
 	return len(c.files) >= 2*maxPacks || total > max(capacity, 2*largest)
 }
 
-// frontier returns the "have" and "shallow" lists of a fetch: the clone's newest heads, and the commits with a
-// parent that the clone lacks.
+// frontier returns the two lists that a fetch sends to the server. The "have" list holds the clone's newest head
+// commits. The "shallow" list holds the commits that have a parent which is missing from the clone.
 func (c *clone) frontier() (heads, shallow []plumbing.Hash) {
 	missing := func(id plumbing.Hash) bool {
 		_, found := c.commits[id]

@@ -34,7 +34,8 @@ var errSuperseded = errors.New("another worker has the current download of the l
 // source is the result of reading a pool's list. Either list or err is set.
 type source struct {
 	list *proxylist.List
-	// wanted has the list's members by name. It is computed once per list and generation.
+	// wanted describes the Proxies (members) that the pool should have for this list, by name. It is computed when
+	// the list is parsed, and cached with it.
 	wanted map[string]listedMember
 	err    error
 	// revision identifies the content of the list. secretVersion is the resourceVersion of the list's Secret,
@@ -78,9 +79,10 @@ func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []
 	return s
 }
 
-// reload returns the list for the Step activity, which applies part of a plan. It never downloads the list. For a
-// URL, it returns the cached download that has the given revision, which is the one that the plan was made from.
-// For a Secret, it returns the current content and ignores the revision.
+// reload returns the list for the Step activity, which applies one batch of planned changes to the pool's members.
+// reload never downloads the list. For a URL, it returns the cached download, provided that it has the given
+// revision: the revision from which the changes were planned. For a Secret, it returns the current content and
+// ignores the revision.
 func (a *Activities) reload(ctx context.Context, pool *crawl.ProxyPool, revision string) source {
 	switch s := a.cached(pool); {
 	case pool.Spec.List.SecretRef != nil:

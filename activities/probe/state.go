@@ -14,12 +14,13 @@ const (
 	// startupInconclusive is the number of consecutive inconclusive probes after which startupEvery no longer
 	// applies, because the probe URL is down or rate-limiting.
 	startupInconclusive = 5
-	// confirmEvery is the probe interval after a client has reported that a proxy failed. It applies until a probe
-	// passes or the proxy is marked unhealthy.
+	// confirmEvery is the probe interval after a requested probe has failed. A probe is requested when a client
+	// says that the proxy failed. The interval applies until a probe passes or the proxy is marked unhealthy.
 	confirmEvery = time.Second
-	// detailEvery is the minimum time between reports of a target whose health is unchanged. The shorter
-	// warningEvery applies if a warning has appeared, changed or cleared. A warning is the verdict LeaksClient, or
-	// any inconclusive verdict.
+	// detailEvery is the minimum time between reports about a target (a probed proxy) whose health is unchanged. A
+	// report sends a probe result to the Proxy's workflow, which writes it to the status. The shorter warningEvery
+	// applies if a warning has appeared, changed or cleared. A warning is the verdict LeaksClient, or any
+	// inconclusive verdict.
 	detailEvery  = time.Minute
 	warningEvery = 10 * time.Second
 	// Each report costs about five Temporal actions, so reports without a change of health are also
@@ -66,8 +67,8 @@ type state struct {
 	inFlight, reporting bool
 	// throttled is the Throttled field of the last result.
 	throttled bool
-	// requested is true from a probe request until that probe starts. confirming is true from then until a
-	// probe passes.
+	// requested is true if an immediate probe was requested and has not started yet. confirming is true from the
+	// start of that probe until any probe passes; see confirmEvery.
 	requested, confirming bool
 
 	// dueAt is when the first probe is due, and lastProbe when the latest one started.
@@ -98,8 +99,9 @@ type state struct {
 	latencyReports, reasonReports *rate.Limiter
 }
 
-// newState returns the initial state of t, based on its published status. If the status has a verdict, the
-// first probe is delayed by a random part of the interval, so that a restart does not probe everything at once.
+// newState returns the initial state of t, based on its published status. If the status has a verdict, the first
+// probe is delayed by a random fraction (`jitter`) of the interval, so that a restart does not probe everything at
+// once.
 func newState(t Target, now time.Time, jitter float64) *state {
 	p := t.Published
 	s := &state{target: t, dueAt: now, sentResult: Result{Verdict: p.Verdict, Latency: p.Latency, ExitIP: p.ExitIP}}
@@ -160,8 +162,8 @@ func (s *state) record(r Result, now time.Time) {
 		return
 	}
 	s.count(r.Verdict, now)
-	// While health is unknown, Dead is expected, because the proxy is still starting. Any other failure is
-	// reported, to explain why the proxy is not healthy yet.
+	// While health is unknown, the verdict Dead (no valid response) is expected, because the proxy is still
+	// starting. Any other failure is reported, to explain why the proxy is not healthy yet.
 	explains := !s.health.known && !r.Verdict.OK() && r.Verdict != Dead
 	if explains || s.health == (health{known: true, healthy: r.Verdict.OK()}) {
 		s.evidence, s.evidenceAt = r, now
@@ -206,9 +208,9 @@ func (s *state) count(v Verdict, now time.Time) {
 	}
 }
 
-// tooSoon reports whether a failure must be ignored because it came less than an interval after the last
-// counted failure. This applies only to a Managed proxy whose health is still unknown. It keeps the fast
-// startup probes from marking the proxy unhealthy before it has started.
+// tooSoon reports whether a failure must be ignored because it came less than an interval after the last counted
+// failure. This applies only if Fairlead started the proxy (it is not External) and its health is still unknown.
+// Without this rule, the fast startup probes would mark the proxy unhealthy before it has booted.
 func (s *state) tooSoon(now time.Time) bool {
 	interval := s.target.Check.Interval
 	return !s.health.known && !s.target.External && s.failures > 0 && interval > startupEvery && now.Sub(s.lastFailure) < interval

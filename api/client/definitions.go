@@ -15,8 +15,8 @@ const gitTimeout = 75 * time.Second
 type Definition struct {
 	GitSync string `json:"gitSync"`
 	File    string `json:"file"`
-	// Version identifies the file's content. Pass it in an AddonPut or AddonPatch, which then fails if the file
-	// has changed.
+	// Version identifies the file's content. Pass it in an AddonPut or AddonPatch to make that request fail if the
+	// file has changed in the meantime.
 	Version string `json:"version"`
 	YAML    string `json:"yaml"`
 }
@@ -108,7 +108,8 @@ func (c *Client) RollbackAddon(ctx context.Context, name, commit string) (Commit
 	return c.commit(ctx, name, call{method: http.MethodPost, path: addonPath(name) + "/rollback", body: map[string]string{"commit": commit}})
 }
 
-// RefreshAddon reconciles an add-on now, and reports whether its status caught up within 10 seconds.
+// RefreshAddon requests an immediate reconcile of an add-on, and reports whether the reconcile updated the
+// add-on's status within 10 seconds.
 func (c *Client) RefreshAddon(ctx context.Context, name string) (current bool, err error) {
 	var result struct {
 		Current bool `json:"current"`

@@ -12,21 +12,24 @@ const (
 	budgetBuckets = int(budgetWindow/time.Second) + 1
 )
 
-// budget counts a target's grants in a sliding window of one minute.
+// budget limits the rate of lease grants for one target (a site that is crawled). It counts the grants in a
+// sliding window of one minute.
 type budget struct {
 	// perProxyPerMinute is not journaled. In a budget restored from the journal, it is infinite until SetBudgets
 	// is called.
 	perProxyPerMinute float64
-	// buckets is a ring buffer of grant counts, one per second. The field second is the engine time of the
-	// newest bucket, in seconds. total is the sum of the buckets, and last is the time of the latest grant.
+	// buckets is a ring buffer of grant counts, one per second. `second` is the time of the newest bucket, in
+	// seconds on the engine's clock. `total` is the sum of the buckets, and `last` is the time of the latest
+	// grant.
 	buckets [budgetBuckets]int
 	second  int64
 	total   int
 	last    instant
 }
 
-// SetBudgets replaces all budgets. A target that still has a budget retains its usage. Gateways learn which
-// targets have budgets only from a full snapshot (see Engine.Feed), so each call makes the engine send them one.
+// SetBudgets replaces all budgets. A target that still has a budget retains its usage. Each call resets the feed
+// of updates to the gateways (see Engine.Feed), so that they receive a full snapshot. Only a full snapshot lists
+// the targets that have budgets.
 func (e *Engine) SetBudgets(budgets []Budget) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -78,7 +81,7 @@ func (b *budget) delay(n int, proxies float64, now instant) time.Duration {
 		return 0
 	case limit >= 1:
 		return b.timeToFree(b.total+n-int(limit), now)
-	case limit > 0 && n == 1: // less than one grant per minute
+	case limit > 0 && n == 1: // the limit is below one grant per minute, so space the grants evenly
 		return time.Duration(min(float64(budgetWindow)/limit, -float64(never))) - (now - b.last)
 	}
 	return budgetWindow
@@ -126,7 +129,7 @@ func (e *Engine) spend(name string, now instant) (before instant) {
 	return before
 }
 
-// refund takes the grant of r out of its target's budget. It reverts spend.
+// refund reverts Engine.spend for the lease r, so that its grant no longer counts against the target's budget.
 func (e *Engine) refund(r *record, now instant) {
 	t := e.targets[r.target]
 	if t == nil || t.budget == nil {

@@ -25,15 +25,16 @@ type session struct {
 	// idleUntil is when the binding expires, if it has no leases.
 	idleUntil instant
 	alarm     alarm
-	// latest is the most recent lease. moved is set if nextExit has moved the session to another exit address
-	// since its last grant. It holds the reason, which the next grant returns in Grant.Moved. Neither field is
-	// journaled.
+	// latest is the most recent lease. `moved` is the reason why nextExit moved the session to another exit
+	// address, or "" if there was no such move since the last grant. The next grant returns it in Grant.Moved.
+	// Neither field is journaled.
 	latest *record
 	moved  string
 }
 
-// ReportSession is like Report, for the proxy that a client's session uses for rep.Target. The
-// default target is that of the session's latest lease. It returns the proxy, or ErrUnknownSession.
+// ReportSession is like Report, but identifies the proxy by a client's session instead of a lease. The report
+// applies to the proxy that the session uses for rep.Target. If rep.Target is empty, the target of the session's
+// latest lease is used. ReportSession returns the proxy, or ErrUnknownSession.
 func (e *Engine) ReportSession(_ context.Context, client, name string, rep Report) (Candidate, error) {
 	now, err := e.begin()
 	if err != nil {
@@ -118,8 +119,9 @@ func (e *Engine) bindingName(client, name, target string, p *proxy) string {
 	return s.id.name
 }
 
-// bind binds the session of r, if it has one, to p. It returns and clears the reason for an earlier move that
-// no grant has reported yet.
+// bind binds the session of the lease r to p. It does nothing if r has no session. If the session has moved to
+// another exit address since its last grant, bind returns the reason and clears it, so that it is reported only
+// once.
 func (e *Engine) bind(p *proxy, r *record) (moved string) {
 	if r.session == "" {
 		return ""
@@ -149,7 +151,8 @@ func (e *Engine) session(id sessionID) *session {
 	return s
 }
 
-// moveSession binds a session to p without a lease. It returns nil at the client's session limit.
+// moveSession binds a session to p without granting a lease. It returns nil if the binding would be new and the
+// client has reached its session limit.
 func (e *Engine) moveSession(id sessionID, p *proxy, now instant) *session {
 	if e.sessions[id] == nil && e.client(id.client).sessions >= maxSessions {
 		return nil
@@ -219,7 +222,7 @@ func (s *session) key() string { return keyOf(s.id.client, s.id.name) }
 func (s *session) change() Change {
 	b := appendText(appendText(newValue(), s.id.client), s.id.name)
 	b = appendNumber(append(b, s.proxy.encoded...), int64(s.idleUntil))
-	if s.exit > 0 { // omitted when 0, so that such records stay in the format of earlier releases
+	if s.exit > 0 { // omit 0, so that the record keeps the format of earlier Fairlead versions
 		b = appendNumber(b, int64(s.exit))
 	}
 	return Change{Kind: kindSession, Key: s.key(), Value: b}

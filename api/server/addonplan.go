@@ -58,7 +58,7 @@ type PlanItem struct {
 	Blocked string `json:"blocked,omitempty"`
 	// Owner is the tool or add-on that currently manages the object.
 	Owner string `json:"owner,omitempty"`
-	// Note is the reason why the object is retained.
+	// Note is the reason why the object is retained instead of pruned, if Action is keep.
 	Note string `json:"note,omitempty"`
 	// Adopts is true if an existing object is taken over.
 	Adopts bool `json:"adopts,omitempty"`

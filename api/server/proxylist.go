@@ -20,8 +20,8 @@ type proxyList struct {
 	Summary *proxySummary `json:"summary,omitempty"`
 }
 
-// proxySummary holds totals over the proxies that match the namespace, attr.* and healthy query parameters. Only
-// Matches also takes the other filters into account.
+// proxySummary holds totals over the proxies that match the namespace, attr.* and healthy query parameters. The
+// Matches field is the exception: it takes all filters into account.
 type proxySummary struct {
 	// Matches counts the proxies that pass the whole filter, on all pages.
 	Matches      int                 `json:"matches"`

@@ -107,8 +107,8 @@ func (l *lifecycle) checkUninstalled(ctx context.Context) error {
 }
 
 // checkJobs verifies that each hook that should have run succeeded exactly once, and that the other hooks created
-// no Job. It also verifies that no two Jobs of a hook have the same hook-run annotation, which would mean that one
-// execution of the hook created both.
+// no Job. It also verifies that no single execution of a hook created two Jobs. A Job's hook-run annotation
+// (j.run) identifies the execution.
 func (l *lifecycle) checkJobs(uninstalled bool) error {
 	created := l.cluster.jobsIn(l.name)
 	for _, h := range hookJobs {
@@ -136,7 +136,8 @@ func (l *lifecycle) checkJobs(uninstalled bool) error {
 	return nil
 }
 
-// checkContent verifies the data of the drifted ConfigMap and of the Secret.
+// checkContent verifies the data of the Secret "login" and of the ConfigMap "settings". The test's drift step
+// changes that ConfigMap's color, and the next sync must restore it.
 func (l *lifecycle) checkContent(ctx context.Context) error {
 	var settings corev1.ConfigMap
 	var login corev1.Secret
@@ -169,8 +170,8 @@ func (l *lifecycle) checkObjects(ctx context.Context, want []string) error {
 	return nil
 }
 
-// compare returns a violation unless the lists got and want have the same entries, without duplicates. The
-// parameters missing and extra give the kind of violation to report for an absent and for an unexpected entry.
+// compare returns a violation unless the lists got and want have the same entries, without duplicates. `missing`
+// is the kind of violation to report for an absent entry, and `extra` the kind for an unexpected one.
 func (l *lifecycle) compare(where string, want, got []string, missing, extra verdict) error {
 	lacks := slices.DeleteFunc(slices.Clone(want), func(o string) bool { return slices.Contains(got, o) })
 	more := slices.DeleteFunc(slices.Clone(got), func(o string) bool { return slices.Contains(want, o) })
@@ -188,7 +189,8 @@ func (l *lifecycle) compare(where string, want, got []string, missing, extra ver
 // listObjects returns the add-on's live objects, as Kind/name.
 func (l *lifecycle) listObjects(ctx context.Context) (all []string, err error) {
 	lists, err := discovery.ServerPreferredResources(l.kinds)
-	// Tolerate a failure to discover some API groups: a concurrent lifecycle may have just deleted its CRD.
+	// Tolerate a failure to discover some API groups: a concurrent lifecycle (the test of another add-on) may have
+	// just deleted its CRD.
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) {
 		return nil, fmt.Errorf("discover API resources: %w", err)
 	}

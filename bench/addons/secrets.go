@@ -21,8 +21,8 @@ import (
 
 const mergePatch = types.MergePatchType
 
-// searchSecrets looks for secrets in the add-on's workflow histories and Events. waitSynced and waitDeleted
-// check the Addon itself.
+// searchSecrets looks for leaked secrets in the add-on's workflow histories and Events. It skips the Addon object,
+// which waitSynced and waitDeleted already search.
 func (l *lifecycle) searchSecrets(ctx context.Context) error {
 	if err := l.searchHistories(ctx); err != nil {
 		return err
@@ -48,8 +48,9 @@ func (l *lifecycle) searchSecrets(ctx context.Context) error {
 	return nil
 }
 
-// searchHistories searches every run of the workflow. Temporal's list of runs is eventually consistent, so it
-// retries until the list is complete.
+// searchHistories searches every run of the add-on's workflow. Temporal's list of runs is eventually consistent,
+// so the search is repeated until the list is complete. A history links to other runs through continue-as-new or a
+// reset, and the list is incomplete if it lacks a linked run.
 func (l *lifecycle) searchHistories(ctx context.Context) error {
 	id := wire.AddonID(l.ref)
 	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
@@ -119,7 +120,7 @@ func (r *run) searchLogs() error {
 		return fmt.Errorf("list the logs: %w", err)
 	}
 	for _, path := range logs {
-		data, err := os.ReadFile(path) // #nosec G304 -- a file of this run
+		data, err := os.ReadFile(path) // #nosec G304 -- a log in the benchmark's own directory
 		if err != nil {
 			return fmt.Errorf("search the logs: %w", err)
 		}
@@ -132,8 +133,8 @@ func (r *run) searchLogs() error {
 	return nil
 }
 
-// cleanUp deletes the CRD and the values Secret, so that they do not slow down later lifecycles. The namespace
-// remains, because no namespace controller is running.
+// cleanUp deletes the CRD and the values Secret, so that they do not slow down the tests of later add-ons. The
+// namespace remains, because no namespace controller is running.
 func (l *lifecycle) cleanUp(ctx context.Context) error {
 	definitions := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 	values := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: systemNamespace, Name: l.name}}

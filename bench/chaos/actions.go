@@ -27,7 +27,7 @@ const portsUsed = 10
 // preconditionTimeout is how long a step waits for its precondition before it runs anyway.
 const preconditionTimeout = 10 * time.Second
 
-// actor runs the script of one Proxy object.
+// actor runs the script of one Proxy object: a random sequence of steps that edit or disrupt the Proxy.
 type actor struct {
 	*run
 	ref       wire.ProxyRef
@@ -77,7 +77,7 @@ func (a *actor) scheduleUndo(ctx context.Context, after time.Duration, undo func
 func editSpec(spec *crawl.ProxySpec, lifecycle int, st step) {
 	switch st.do {
 	case actEditPort:
-		if spec.GCP != nil { // Edit the disk instead: a VM with custom user data would still listen on the old port.
+		if spec.GCP != nil { // Edit the disk size instead of the port: a VM with custom user data would ignore a new port.
 			spec.GCP.DiskSizeGB = max(spec.GCP.DiskSizeGB, 10) + 1
 			return
 		}
@@ -165,8 +165,8 @@ func (a *actor) killProcess(reboot bool) error {
 func authSecret(lifecycle int) string { return fmt.Sprintf("auth-%04d", lifecycle) }
 func initSecret(lifecycle int) string { return fmt.Sprintf("init-%04d", lifecycle) }
 
-// writeSecrets writes new content to the lifecycle's auth and cloud-init Secrets. The content includes the
-// canary, a marker that must never appear in a workflow history or a log.
+// writeSecrets writes new content to the auth and cloud-init Secrets of this lifecycle (test case). The content
+// includes the canary, a marker that must never appear in a workflow history or a log.
 func (a *actor) writeSecrets(ctx context.Context, roll uint64) error {
 	edition := strconv.FormatUint(roll, 36)
 	for name, data := range map[string]map[string]string{

@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// attributeScriptID is the Proxy attribute that holds the script ID, such as "12.1" for the first Proxy of
-// lifecycle 12. The injector draws the Proxy's faults from this ID and the seed.
+// attributeScriptID is the Proxy attribute that holds the script ID, such as "12.1" for the first Proxy of test
+// case 12. This ID and the random seed determine which faults the Proxy gets.
 const attributeScriptID = "chaos"
 
 // injectedPermanent is the message of an injected permanent error.
@@ -27,12 +27,12 @@ const exitCrashed = 86
 // injector wraps a provider and injects faults drawn from the seed.
 type injector struct {
 	provider.Provider
-	name  string // in the providers file
+	name  string // the provider's name in the providers file
 	seed  uint64
 	calls *callLog
 	// live is an uncached client.
 	live client.Reader
-	// margin is how long before the attempt's deadline a delayed call must start.
+	// margin is the minimum time between the start of a delayed call (see runDelayed) and the call's deadline.
 	margin time.Duration
 
 	mu   sync.Mutex
@@ -79,8 +79,9 @@ func (p *injector) after(c call, err error) error {
 	return err
 }
 
-// runDelayed runs a delayed call in the background, within the attempt's deadline. The call is lost if the
-// worker dies first.
+// runDelayed makes a provider call in the background after c.Delay, to simulate a request that takes effect late.
+// It shortens the delay if necessary to meet the deadline of ctx. If the worker dies during the delay, the call is
+// never made.
 func (p *injector) runDelayed(ctx context.Context, c call, do func(context.Context) error) {
 	wait := c.Delay
 	deadline, ok := ctx.Deadline()
@@ -134,8 +135,9 @@ func (p *injector) create(ctx context.Context, c call, req provider.Request) (pr
 	return p.Provider.Create(ctx, req)
 }
 
-// checkLedger describes what is wrong with status.instances at the time of a Create, or returns "". It returns
-// an error if the API server is unavailable.
+// checkLedger verifies that the ledger, the Proxy's status.instances, records the instance that is about to be
+// created, with an attemptUntil no earlier than the call's deadline. It returns a description of the violation, or
+// "". It returns an error if the API server is unavailable.
 func (p *injector) checkLedger(ctx context.Context, req provider.Request, entry crawl.InstanceRecord) (string, error) {
 	ref := wire.ProxyRef{Namespace: req.Owner.Namespace, Name: req.Owner.Name, UID: req.Owner.UID}
 	e, problem, err := inLedger(ctx, p.live, ref, entry)

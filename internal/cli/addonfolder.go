@@ -12,9 +12,10 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// repository returns the files of the repository that holds the add-on's folder. A working copy is read with its
-// uncommitted changes. If --repo names a bare repository, or the files come from the definition's git.repo, they
-// are read at the definition's git.revision.
+// repository returns the files of the repository that holds the add-on's folder. It uses the first of these that
+// is available: the --repo flag (r.repo), the definition's git.repo, or the working copy that contains the
+// definition file. A bare repository and git.repo are read at the definition's git.revision. In the other cases,
+// the working copy is read with its uncommitted changes.
 func (r *renderOptions) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	dir := r.repo
 	switch {
@@ -63,7 +64,8 @@ func filesAtRevision(ctx context.Context, reader *git.Reader, repo, revision str
 	return reader.Files(ctx, repo, commit, nil)
 }
 
-// isWorkingCopy reports whether dir is the root of a git working copy. In a linked worktree, .git is a file.
+// isWorkingCopy reports whether dir is the root of a git working copy. It does not require .git to be a directory,
+// because .git is a file in a linked worktree.
 func isWorkingCopy(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, ".git"))
 	return err == nil

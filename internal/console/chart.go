@@ -133,8 +133,8 @@ func (m metric) describe(c counts) string {
 	return strings.Join(parts, ", ")
 }
 
-// draw returns the layer's SVG path. stacked holds the height of each column so far: a bar starts at that
-// height, and draw adds the bar's height to it.
+// draw returns the layer's SVG path. `stacked` holds the total height of the earlier layers' bars in each column.
+// Each new bar starts at that height, and draw adds the bar's height to the total.
 func (l layer) draw(points []counts, scale float64, stacked []float64) string {
 	var path strings.Builder
 	joined := false

@@ -13,8 +13,8 @@ import (
 // serverMetadata are the metadata fields that the API server writes.
 var serverMetadata = []string{"managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"}
 
-// normalize returns a copy of object for comparison. It omits the status, the metadata that the API server
-// writes, the ownership labels and annotations, and the ignored fields.
+// normalize returns a copy of object for comparison. It omits the status, the metadata that the API server writes,
+// the labels and annotations that mark the object's owner, and the ignored fields.
 func normalize(object map[string]any, ignored []pointer) map[string]any {
 	out := runtime.DeepCopyJSON(object)
 	delete(out, "status")
@@ -39,8 +39,8 @@ type change struct {
 	Live any
 }
 
-// compare returns the fields in which planned differs from live, sorted. A list whose length differs counts as
-// one field.
+// compare returns the fields that differ between the live and the planned object, sorted by path. A list whose
+// length differs counts as one field.
 func compare(live, planned map[string]any) []change {
 	var out []change
 	walk("", live, planned, func(c change) { out = append(out, c) })

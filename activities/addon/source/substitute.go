@@ -111,7 +111,7 @@ func (p *pipeline) expand(text string) (string, error) {
 
 func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	defer func() {
-		if recover() != nil { // envsubst does not check the bounds of ${VAR:offset:length}
+		if recover() != nil { // envsubst can panic if ${VAR:offset:length} is out of bounds
 			err = errors.New("invalid variable expression")
 		}
 	}()
@@ -131,8 +131,8 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	return out, err
 }
 
-// warnOfVariables warns about the first ${NAME} in the folder's objects, for an add-on without spec.substitute. It
-// skips CRDs, Secrets and objects that disable substitution.
+// warnOfVariables warns that the first ${NAME} in the folder's objects will not be substituted. It is called only
+// for an add-on without spec.substitute. It skips CRDs, Secrets and objects that disable substitution.
 func (p *pipeline) warnOfVariables() {
 	for _, o := range p.folder.Objects {
 		if substitutionDisabled(o) || manifest.IsDefinition(o.ID().GroupKind) || isSecret(o) {
@@ -145,8 +145,9 @@ func (p *pipeline) warnOfVariables() {
 	}
 }
 
-// findVariable returns "${NAME" for the first match of fluxVariable in value, or "" if there is none. It skips
-// commands and multi-line strings, which are usually shell scripts.
+// findVariable searches value recursively for the first match of fluxVariable. It returns the match up to the end
+// of the name, such as "${NAME", or "" if there is none. It skips multi-line strings and the fields "command" and
+// "args", which are usually shell scripts.
 func findVariable(value any) string {
 	var children []any
 	switch v := value.(type) {

@@ -95,7 +95,8 @@ func list(t *testing.T, p provider.Provider) map[string]provider.Instance {
 	return byUID
 }
 
-// unsupported reports whether the harness lacks an optional hook. It fails the test if no reason is given.
+// unsupported reports whether an optional function field of the Harness is missing, which the caller indicates
+// with set == false. If the field is missing and the Harness gives no reason, unsupported fails the test.
 func unsupported(t *testing.T, set bool, field, reason string) bool {
 	t.Helper()
 	switch {

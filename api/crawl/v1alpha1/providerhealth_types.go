@@ -38,7 +38,7 @@ type ProviderHealthStatus struct {
 	// type is the provider's type, such as gcp or kvm.
 	// +optional
 	Type string `json:"type,omitempty"`
-	// ready is True if all targets are ready.
+	// ready is True if all of the provider's targets, such as its KVM hosts or its GCP project, are ready.
 	// +optional
 	Ready metav1.ConditionStatus `json:"ready,omitempty"`
 	// summary is the number of ready targets out of the total, such as 1/2.

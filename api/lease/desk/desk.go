@@ -1,5 +1,5 @@
-// Package desk runs a lease engine while this process is the leader. It acquires the journal, opens an engine on
-// it, passes the proxies to the engine, and starts over if the engine stops.
+// Package desk runs a lease engine while this process is the leader. It becomes the only writer of the lease
+// journal, opens an engine on that journal, passes the proxies to the engine, and starts over if the engine stops.
 package desk
 
 import (
@@ -42,7 +42,8 @@ type Options struct {
 	Place lease.Place
 	// Engine configures each engine that the Desk opens.
 	Engine lease.Options
-	// Notify delivers a notice to the proxy's workflow. It may be nil.
+	// Notify signals a proxy's workflow that the proxy has reached its ban limit or has finished draining. It may
+	// be nil.
 	Notify func(context.Context, lease.Notice) error
 	Log    *slog.Logger
 }
@@ -70,9 +71,9 @@ type state struct {
 	engine *lease.Engine
 	// why is the reason that there is no engine.
 	why error
-	// leads makes Desk.Engine return lease.ErrUnavailable instead of directing requests to another leader. It is
-	// set while this process has won the election but is still loading its engine, and also after Run has
-	// returned.
+	// leads is true while this process has won the election but is still loading its engine. It is also true after
+	// Run has returned. In both cases, Desk.Engine returns lease.ErrUnavailable instead of directing requests to
+	// another leader.
 	leads bool
 }
 

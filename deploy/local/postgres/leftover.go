@@ -62,7 +62,7 @@ func waitDetached(ctx context.Context, data string) error {
 // leftoverSegment returns the ID of the shared memory segment that a killed server left. A clean shutdown
 // removes both the segment and postmaster.pid.
 func leftoverSegment(data string) (id int, found bool, err error) {
-	text, err := os.ReadFile(filepath.Join(data, "postmaster.pid")) // #nosec G304 -- of the data directory
+	text, err := os.ReadFile(filepath.Join(data, "postmaster.pid")) // #nosec G304 -- a fixed file name in the data directory
 	if errors.Is(err, os.ErrNotExist) {
 		return 0, false, nil
 	}

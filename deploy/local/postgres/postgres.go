@@ -18,7 +18,7 @@ import (
 
 const (
 	childName = "postgres"
-	// role is the superuser, with a generated password.
+	// role is the name of the database superuser. Its password is generated.
 	role = "fairlead"
 	// maintenanceDatabase is a database that always exists.
 	maintenanceDatabase = "postgres"
@@ -28,7 +28,8 @@ const (
 	startTimeout = time.Minute
 	pingTimeout  = 2 * time.Second
 	pollEvery    = 20 * time.Millisecond
-	// grace is how long the server waits for its clients to disconnect. Killing it after that loses no data.
+	// grace is how long the server may wait for its clients to disconnect during a shutdown. It is then killed,
+	// which loses no committed data.
 	grace = 5 * time.Second
 )
 
@@ -141,7 +142,7 @@ func (s *Server) execStatement(ctx context.Context, statement string) error {
 	if err != nil {
 		return fmt.Errorf("connect to the local PostgreSQL: %w", err)
 	}
-	defer func() { _ = conn.Close(ctx) }() // the statement has already completed
+	defer func() { _ = conn.Close(ctx) }() // a failure to close does not affect the completed statement
 	if _, err := conn.Exec(ctx, statement); err != nil {
 		return fmt.Errorf("%s: %w", statement, err)
 	}

@@ -20,7 +20,8 @@ import (
 
 const (
 	chartFile = "Chart.yaml"
-	// maxScanned is the size in bytes of the largest file that is searched for apps.
+	// maxScanned is the size in bytes of the largest file that is searched for apps, which are Argo CD
+	// Applications and ApplicationSets, and Flux Kustomizations and HelmReleases.
 	maxScanned = 32 << 20
 )
 
@@ -45,8 +46,9 @@ type scan struct {
 	noDigests bool
 }
 
-// readFiles scans the whole checkout of each -f argument, because an app's parents, sources and
-// variables may be anywhere in it.
+// readFiles reads the paths that were passed with -f (--filename). For a path in a git working copy, it scans the
+// whole working copy, because any file there may define an app's repositories, its variables or the parent apps
+// that deploy it.
 func (im *importer) readFiles(stdin io.Reader) error {
 	im.scan = scan{includes: map[location][]location{}, unreadable: map[location]error{}}
 	for _, name := range im.files {
@@ -89,7 +91,8 @@ func (im *importer) readArgument(name string, stdin io.Reader) error {
 	return err
 }
 
-// readAlone reads manifests that are in no checkout, such as the output of kubectl get.
+// readAlone reads manifests from standard input or from a file outside any git working copy, such as the output of
+// kubectl get.
 func (im *importer) readAlone(file location, r io.Reader) error {
 	text, err := io.ReadAll(r)
 	if err != nil {
@@ -99,7 +102,7 @@ func (im *importer) readAlone(file location, r io.Reader) error {
 	return im.scan.parse(file, text)
 }
 
-// checkout returns the checkout in dir, and scans it on first use.
+// checkout returns the checkout (a git working copy or a plain directory) at dir, and scans it on first use.
 func (im *importer) checkout(dir string) (*checkout, error) {
 	if i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.dir == dir }); i >= 0 {
 		return im.checkouts[i], nil
@@ -164,7 +167,7 @@ func (s *scan) addIncludes(file location, text []byte) {
 		PatchesStrategicMerge        []string
 		Patches                      []struct{ Path string }
 	}
-	_ = yaml.Unmarshal(text, &k) // kustomize reports a malformed file if an app uses it
+	_ = yaml.Unmarshal(text, &k) // if the file is malformed and an app uses it, kustomize reports the error later
 	names := slices.Concat(k.Resources, k.Bases, k.Components, k.PatchesStrategicMerge)
 	for _, patch := range k.Patches {
 		if patch.Path != "" {

@@ -45,14 +45,15 @@ type RefusedError string
 func (e RefusedError) Error() string { return string(e) }
 
 // Import holds the settings of one import. A setting with a zero value leaves the existing pool's setting
-// unchanged, except for Format.
+// unchanged. The exception is Format, which is always overwritten.
 type Import struct {
 	Namespace, Name          string
 	Scheme, Format, ProbeURL string
 	Attributes               map[string]string
 	MaxLeases                int32
 	Rotating                 *bool
-	// RotatingRemedy is the advice in the error for a list that needs a rotating pool, such as "pass --rotating".
+	// RotatingRemedy is advice such as "pass --rotating". It is appended to the error if the list needs a rotating
+	// pool and the pool is not one.
 	RotatingRemedy string
 	// Who is the API's caller, for the activity timeline. It may be empty.
 	Who string
@@ -172,7 +173,8 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion}, err
 }
 
-// annotate sets the pool's AnnotationBy, or removes it if value is nil. It also runs after ctx is canceled.
+// annotate sets the pool's AnnotationBy, or removes it if value is nil. It ignores the cancellation of ctx, so
+// that Store can still remove the annotation after a canceled write.
 func (i *Import) annotate(ctx context.Context, c client.Client, value *string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), annotateTimeout)
 	defer cancel()

@@ -45,9 +45,9 @@ func ParseFilter(query url.Values, now time.Time) (Filter, error) {
 	return f, nil
 }
 
-// Page returns the requested page of the entries that match f, newest first and without duplicates. Entries
-// with the same time keep their order, so the argument should already be newest first. Page modifies the slice
-// but not the entries.
+// Page returns the requested page of the entries that match f, newest first and without duplicates. Entries with
+// the same timestamp keep their order from the argument, so pass them newest first. Page modifies the slice but
+// not the entries.
 func (f Filter) Page(all []*api.Activity) api.ActivityPage {
 	all = slices.DeleteFunc(all, func(e *api.Activity) bool { return !f.matchesObject(e) || !f.matchesTime(e) || !f.matchesText(e) })
 	slices.SortStableFunc(all, func(a, b *api.Activity) int { return b.Time.Compare(a.Time) })

@@ -1,6 +1,6 @@
-// Package stop handles termination signals. It has almost no imports, so it is initialised
-// before the server's packages, and a signal during their initialisation still causes a
-// clean exit.
+// Package stop handles termination signals. It has almost no imports, so Go runs its init function before those of
+// the Temporal server's packages. A signal that arrives while they initialise is therefore caught, and still
+// causes a clean exit.
 package stop
 
 import (

@@ -16,9 +16,9 @@ import (
 // enough that infinite recursion reaches it before the memory limit.
 const maxStack = 32 << 20
 
-// Serve handles a Renderer's requests, and returns when in is closed, even during a render. Run it only in a
-// dedicated process, because it changes global state: it limits the stack size and disables the standard
-// logger, to which Helm writes chart values.
+// Serve handles the requests that the parent process's Renderer sends. It returns when its input is closed, even
+// during a render. Run it only in a dedicated process, because it changes global state: it limits the stack size
+// and disables the standard logger, to which Helm writes chart values.
 func Serve(in io.Reader, out io.Writer) error {
 	debug.SetMaxStack(maxStack)
 	log.SetOutput(io.Discard)
@@ -45,7 +45,8 @@ type server struct {
 	answers chan *answer
 }
 
-// serve replies to a request. A failed write is ignored: the parent has exited, and Serve will read EOF.
+// serve renders a chart and sends the reply. If the reply is too large, it sends an error instead. It ignores
+// write errors: they mean that the parent has exited, so the loop in Serve will read EOF and return.
 func (s *server) serve(r request, archive []byte) {
 	set, asked, err := s.render(r, archive)
 	out := message{Reply: &reply{Asked: asked}, Body: set}
