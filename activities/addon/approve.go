@@ -54,7 +54,7 @@ func requester(ctx context.Context) string {
 		if s := event.GetWorkflowExecutionSignaledEventAttributes(); s.GetSignalName() == wire.SignalSync {
 			who = append(who, s.GetIdentity())
 		}
-		if u := event.GetWorkflowExecutionUpdateAcceptedEventAttributes(); u != nil { // sync is the workflow's only update
+		if u := event.GetWorkflowExecutionUpdateAcceptedEventAttributes(); u != nil { // the only Temporal Update that the workflow accepts is a sync request
 			who = append(who, u.GetAcceptedRequest().GetMeta().GetIdentity())
 		}
 	}

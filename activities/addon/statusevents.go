@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Event reasons. An Event for a phase uses the phase as its reason.
+// Event reasons. An Event that reports the add-on's phase uses the phase's name as its reason instead.
 const (
 	eventSynced      = "Synced"
 	eventHealed      = "Healed"
@@ -58,7 +58,7 @@ func regeneratedEvent(i plan.Item) events.Event {
 }
 
 // syncEndEvents returns the Events for the end of a sync. A failed sync gets an Event here only if it starts a
-// rollback. Otherwise phaseEvents reports the failure with the phase that follows.
+// rollback. Any other failure is reported by phaseEvents, in the Event for the add-on's next phase.
 func syncEndEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	switch {
 	case end == nil:
@@ -84,9 +84,9 @@ func successEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []event
 	return []events.Event{events.Normal(eventSynced, text.Joined(end.Revision, end.Message))}
 }
 
-// phaseEvents returns an Event when the add-on enters a phase. Within a phase, it returns another when an
-// OutOfSync add-on gets a new plan, or when a failing or blocked add-on has a new cause. It never compares
-// messages, which can be reworded or contain per-request details.
+// phaseEvents returns an Event when the add-on enters a phase. If the phase is unchanged, it returns an Event only
+// when an OutOfSync add-on gets a new plan, or when a Blocked or Error phase has a new cause. It does not detect
+// changes by comparing status messages, which can be reworded or contain per-request details.
 func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	reason, entered := string(now.Phase), old.Phase != now.Phase
 	switch now.Phase {

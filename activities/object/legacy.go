@@ -10,11 +10,12 @@ import (
 )
 
 // adopt takes over a Proxy from the legacy operator, which managed Proxies before Fairlead. It adds the Proxy's
-// instance to the claim's ledger (the list of recorded instances).
+// instance to the ledger (the list of recorded instances) in `claim`, the snapshot of the Proxy that its workflow
+// receives.
 //
-// The legacy operator's status has a providerID, but no sequence number and no place (the instance's zone or
-// host). The instance's name derives from the Proxy's UID. Its place is unknown, so adopt adds an entry for every
-// possible place.
+// p.Foreign recognizes a status that the legacy operator wrote. Such a status does not record the instance's place
+// (its zone or host), so adopt adds an entry for every possible place. The instance's name derives from the
+// Proxy's UID.
 func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
 	if !p.Foreign() || p.Spec.Mode == crawl.ModeExternal {
 		return
@@ -32,7 +33,7 @@ func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Clai
 	}
 }
 
-// otherFinalizers returns finalizers without Fairlead's and the legacy operator's.
+// otherFinalizers returns a copy of the list without the finalizers of Fairlead and the legacy operator.
 func (a *Activities) otherFinalizers(finalizers []string) []string {
 	return slices.DeleteFunc(slices.Clone(finalizers), func(f string) bool {
 		return f == crawl.Finalizer || f == a.LegacyFinalizer

@@ -27,7 +27,8 @@ const (
 	writeTimeout     = 30 * time.Second
 )
 
-// change is one write to the API server. If object has a generated name, the name is set only after do has run.
+// change is one write to the API server, which the function `do` performs. If `object` uses generateName, it has
+// no name until `do` has run.
 type change struct {
 	object client.Object
 	do     func(context.Context) error
@@ -93,7 +94,8 @@ func (a *Activities) apply(ctx context.Context, pool *crawl.ProxyPool, step wire
 	return result
 }
 
-// write creates or updates a member. It writes the Secret first, so that the first probe can log in.
+// write creates or updates a member (one of the pool's Proxies). It writes the Secret with the member's
+// credentials first, so that the first health probe can log in to the proxy.
 func (a *Activities) write(ctx context.Context, m member) error {
 	if m.secret != nil {
 		var stored corev1.Secret
@@ -122,12 +124,13 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return a.update(ctx, want, stored, edit) })
 }
 
-// update reads the object into stored, calls edit, copies the labels and owner references of want, and patches
+// update reads the object into `stored`, calls edit, copies the labels and owner references of `want`, and patches
 // the difference. It fails if the object does not have the pool's label.
 //
-// It skips an object that is being deleted. This matters after a restore, when the garbage collector deletes
-// members whose owner reference has the pool's old UID. The member's workflow recognizes that case by the stale
-// reference, and retains the instance. If update corrected the reference, the workflow would delete the instance.
+// It skips an object that is being deleted. This matters after a restore from a backup, which gives the pool a new
+// UID. The garbage collector then deletes the members whose owner reference still has the old UID. Such a member's
+// workflow sees the stale reference, and retains the member's instance (such as its VM). If update corrected the
+// reference, the workflow would delete the instance.
 func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
 	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
 		return err

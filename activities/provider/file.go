@@ -16,15 +16,16 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// reservedNames cannot be provider names. Each provider has a periodic sweep, whose Temporal Schedule has the ID
-// "sweep/<name>". The built-in sweeps already use these names.
+// reservedNames cannot be provider names. Each provider has a sweep (a periodic check), whose Temporal Schedule
+// has the ID "sweep/<name>". Fairlead's built-in sweeps already use the reserved names in their IDs.
 var reservedNames = []string{"objects", "addons"}
 
 // entry is one provider as the providers file describes it.
 type entry struct {
 	Name string
 	Type string
-	// Settings is the block named after the type, as JSON; empty when left out.
+	// Settings is the entry's block of type-specific settings, as JSON. The block's key is the type, such as
+	// "gcp". Settings is empty if the block is omitted.
 	Settings json.RawMessage
 	// MaxUnavailable is nil for the default.
 	MaxUnavailable *intstr.IntOrString
@@ -49,7 +50,7 @@ func parseFile(data []byte, types []string) ([]entry, error) {
 		return nil, err
 	}
 	var file struct {
-		// Providers is a pointer to distinguish a truncated file from an empty list.
+		// Providers is a pointer to distinguish a missing list, as in a truncated file, from an empty list.
 		Providers *[]map[string]json.RawMessage `json:"providers"`
 	}
 	if err := unmarshalStrict(asJSON, &file); err != nil {
@@ -132,8 +133,8 @@ func label(i int, fields map[string]json.RawMessage) string {
 	return fmt.Sprintf("provider entry %d", i+1)
 }
 
-// DecodeSettings decodes a provider's settings block into the value that into points to. Unknown fields are
-// errors. If the block was omitted, the value is unchanged.
+// DecodeSettings decodes a provider's settings block into `into`, which must be a pointer. Unknown fields are
+// errors. If the block was omitted, `into` is unchanged.
 func DecodeSettings(settings json.RawMessage, into any) error {
 	if len(settings) == 0 {
 		return nil

@@ -53,7 +53,7 @@ type Registry struct {
 	clusterID   string // the ID last passed to SetCluster, or empty
 	applied     string // the last valid content
 	content     string // the last content that was parsed
-	contentErr  error  // the result of applying content
+	contentErr  error  // the error from applying `content`, or nil
 	loggedErr   string // the last error that was logged; empty after a recovery
 	providers   map[string]registered
 	subscribers []chan struct{}
@@ -67,7 +67,7 @@ type registered struct {
 // Load reads the providers file at path. builders maps each provider type to its Builder.
 func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry, error) {
 	r := &Registry{path: path, builders: builders, log: log, reloadInterval: reloadEvery}
-	content, err := os.ReadFile(path) // #nosec G304 -- the file the operator named
+	content, err := os.ReadFile(path) // #nosec G304 -- the administrator chose this path
 	if err != nil {
 		return nil, fmt.Errorf("read providers file: %w", err)
 	}
@@ -136,8 +136,9 @@ func (r *Registry) Type(name string) string {
 	return r.providers[name].Type
 }
 
-// MaxUnavailable returns how many of a provider's proxies may undergo a voluntary replacement at once. total is
-// the number of its proxies, to which a percentage applies. The result is at least 1.
+// MaxUnavailable returns how many of a provider's proxies may be taken out of service for replacement at once. If
+// the configured limit is a percentage, it applies to `total`, the number of the provider's proxies. The result is
+// at least 1.
 func (r *Registry) MaxUnavailable(name string, total int) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -216,7 +217,7 @@ func (r *Registry) logResult(err error) {
 	r.log.Error("the providers file cannot be used: keeping the previous providers", "error", problem)
 }
 
-// apply replaces the providers with those in content, atomically.
+// apply atomically replaces the providers with those in `content`, the text of a providers file.
 func (r *Registry) apply(content string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -17,9 +17,9 @@ import (
 const maxOrigins = 500
 
 // recordOrigins adds the origin annotation to Proxies that have an instance but lack the annotation, as happens
-// after an upgrade or a `kubectl replace`. The annotation records a Proxy's original UID and cluster ID, so that a
-// copy restored from a backup can be recognized. Both values are taken from the owner metadata of the listed
-// instance, which proves which cluster the instance belongs to.
+// after a Fairlead upgrade or a `kubectl replace`. The annotation records a Proxy's original UID and cluster ID,
+// so that a copy restored from a backup can be recognized. Both values come from the owner metadata that the
+// provider reports for the Proxy's instance, because that metadata proves which cluster the instance belongs to.
 func (p *Provider) recordOrigins(ctx context.Context, v view) error {
 	instances, written := v.instances(), 0
 	for _, proxy := range v.managed() {
@@ -42,7 +42,8 @@ func (p *Provider) recordOrigins(ctx context.Context, v view) error {
 	return nil
 }
 
-// retentionReason returns the reason why no orphan may be deleted now, or "" if deletion is allowed.
+// retentionReason returns the reason why no orphan (an instance without a Proxy) may be deleted now, or "" if
+// deletion is allowed.
 func (p *Provider) retentionReason(ctx context.Context) (string, error) {
 	if p.Orphans.Mode != Delete {
 		return "--orphans is " + string(p.Orphans.Mode), nil
@@ -51,8 +52,8 @@ func (p *Provider) retentionReason(ctx context.Context) (string, error) {
 	if takeover.HoldsOrphans(p.now()) {
 		return "a restore is unfinished, or finished less than 24 hours ago", nil
 	}
-	// kube.ClusterID reads the kube-system Namespace. A worker that runs with --cluster-id does not need
-	// permission to read it, so a denial does not block the deletion of orphans.
+	// kube.ClusterID reads the kube-system Namespace. A worker that runs with --cluster-id (p.Cluster) is not
+	// required to have permission for that read, so a Forbidden error does not block the deletion of orphans.
 	if p.Cluster != "" && apierrors.IsForbidden(err) {
 		return "", nil
 	}

@@ -8,21 +8,22 @@ import (
 )
 
 const (
-	// renewalsPerTTL is how often a lease is renewed within its TTL. It leaves time to retry a failed renewal.
+	// renewalsPerTTL is how many times a lease is renewed within its TTL. Renewing early leaves time to retry a
+	// failed renewal.
 	renewalsPerTTL = 3
 	// attemptsPerTTL limits one renewal attempt to TTL/attemptsPerTTL, so that a hung attempt leaves time for
 	// another.
 	attemptsPerTTL = 5
-	// maxMargin is the upper limit of the safety margin. The client treats a lease as expired slightly before the
-	// server does, so that requests in flight have time to finish.
+	// maxMargin is the most by which the client shortens a lease's TTL as a safety margin. The client treats a
+	// lease as expired slightly before the server does, so that requests in flight have time to finish.
 	maxMargin = 2 * time.Second
 )
 
 // localTTL returns ttl minus a safety margin. The margin is a tenth of ttl, up to maxMargin.
 func localTTL(ttl time.Duration) time.Duration { return ttl - min(ttl/10, maxMargin) }
 
-// Renew extends the lease to ttl from now and uses ttl for later renewals; 0 keeps the current
-// TTL. A Lease renews itself in the background, so call Renew only to change the TTL.
+// Renew extends the lease so that it expires ttl from now, and uses ttl for later renewals. A ttl of 0 means the
+// current TTL. A Lease renews itself in the background, so call Renew only to change the TTL.
 func (l *Lease) Renew(ctx context.Context, ttl time.Duration) (Renewal, error) {
 	if ttl == 0 {
 		ttl = l.snapshot().ttl
@@ -47,7 +48,8 @@ func (l *Lease) renew(ctx context.Context, ttl time.Duration, op call) (Renewal,
 	return renewal, nil
 }
 
-// renewLoop renews the lease until it ends, retrying failures until it expires.
+// renewLoop renews the lease until the lease ends. It retries a failed renewal for as long as the lease has not
+// expired.
 func (l *Lease) renewLoop() {
 	defer close(l.renewerDone)
 	var failed error

@@ -13,12 +13,14 @@ import (
 
 const (
 	scanEvery = 200 * time.Millisecond
-	// orphanGrace is how long a process may run without its directory. If an instance is deleted while its
-	// process is starting, the process runs briefly before it notices the deletion and exits.
+	// orphanGrace is how long a proxy process may run after its instance's state directory is deleted. If an
+	// instance is deleted while its process is starting, the process runs briefly before it notices the deletion
+	// and exits.
 	orphanGrace = 3 * time.Second
 )
 
-// scan checks the directories and processes periodically until ctx is done.
+// scan periodically checks the providers' instances and the proxy processes for leaks and duplicates, until ctx is
+// done.
 func (o *observer) scan(ctx context.Context) error {
 	for {
 		if err := errors.Join(o.scanInstances(ctx), o.scanProcesses()); err != nil {
@@ -76,7 +78,7 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 	return unverified
 }
 
-// verify checks that an instance is in its object's ledger. If the entry is missing, the instance may simply have
+// verify checks that an instance is in its Proxy's ledger. If the entry is missing, the instance may simply have
 // been deleted since the scan. verify therefore reads the instance again, and reports a leak only if it still
 // exists.
 func (o *observer) verify(ctx context.Context, i instance) {
@@ -96,9 +98,10 @@ func (o *observer) verify(ctx context.Context, i instance) {
 	}
 }
 
-// verifyUnchecked checks that each Create made while the API server was down had a ledger entry. A ledger cannot
-// change during the outage. So either the observer has already seen the entry, or the entry must be in the ledger
-// when the API server is back.
+// verifyUnchecked checks the provider Create calls that were made while the API server was down. Each must have
+// had a ledger entry at the time of the call. The check can be made afterwards, because a ledger cannot change
+// during the outage: either the observer has already seen the entry, or the entry must be in the ledger when the
+// API server is back.
 func (o *observer) verifyUnchecked(ctx context.Context) {
 	o.mu.Lock()
 	todo := o.unchecked
@@ -128,8 +131,8 @@ func (o *observer) tryVerifyCreate(ctx context.Context, c call) bool {
 	return err == nil
 }
 
-// scanProcesses reports a violation if an object has two processes. It also reports a process that outlives its
-// directory by more than orphanGrace, because the provider can no longer find that process.
+// scanProcesses reports a violation if a Proxy has two processes. It also reports a process that outlives its
+// state directory by more than orphanGrace, because without the directory the provider cannot find the process.
 func (o *observer) scanProcesses() error {
 	all, err := readProcesses(o.owner)
 	if err != nil {

@@ -101,7 +101,8 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 	if err := g.files.defaultCA(env.StateDir); err != nil {
 		return err
 	}
-	// If the API or another process uses the default port, fall back to a free one.
+	// If --gateway-address is not given, fall back to a free port when the default one is in use. If the API is
+	// configured to use the default port, choose a free one at once.
 	const freePort = "127.0.0.1:0"
 	var fallback []string
 	if !c.flags.Changed(flagGatewayAddress) {
@@ -171,7 +172,8 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	}
 	for _, address := range append([]string{s.address}, fallback...) {
 		var l net.Listener
-		// Idle timeouts make TCP keep-alive unnecessary, and it costs four system calls per connection.
+		// Disable TCP keep-alive, which costs four system calls per connection. The gateway's idle timeouts
+		// already close dead connections.
 		if l, err = (&net.ListenConfig{KeepAlive: -1}).Listen(ctx, "tcp", address); err == nil {
 			return proxy, l, nil
 		}

@@ -44,7 +44,7 @@ func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 	s.oidc.AddFlags(f)
 }
 
-// withConsole serves the console in front of api.
+// withConsole returns a handler that serves the console, and passes API requests on to `api`.
 func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	s := r.console
 	if err := checkHTTPURL("temporal-ui-url", s.TemporalUI); err != nil {
@@ -83,7 +83,8 @@ func (r *runner) gitSource(reader *git.Reader) *checkout.Source {
 // temporaryGitReader returns a git reader whose cache directory is created on first use and removed at exit.
 func (r *runner) temporaryGitReader() *git.Reader {
 	dir := filepath.Join(os.TempDir(), "fairlead-git-"+rand.Text())
-	// Add fails only once the manager is stopping, when there is nothing to remove.
+	// Ignore the error: Add fails only if the manager is already stopping, and then there is no directory to
+	// remove.
 	_ = r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		<-ctx.Done()
 		_ = os.RemoveAll(dir)

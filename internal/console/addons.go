@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// addon is the data of an add-on's page: the response of GET /v1/addons/{name}, plus the pending plan and the
-// objects.
+// addon is the data of an add-on's page: the response of GET /v1/addons/{name}, plus the pending plan (Changes)
+// and the add-on's Kubernetes objects (Inventory).
 type addon struct {
 	client.AddonDetails
 	Spec     addons.AddonSpec     `json:"spec"`
@@ -99,7 +99,8 @@ func addonDetail(r *request) error {
 		Addon       *addon
 		GitProblems map[string]string
 	}
-	// An add-on that was just committed does not exist yet. Its page polls until it does.
+	// unknown_addon is not an error here: an add-on that was just committed to git does not exist in the cluster
+	// yet. Its page polls until it does.
 	err := r.get("/v1"+r.objectPath(), &data.Addon)
 	if err != nil && httpErrorOf(err).Code != "unknown_addon" {
 		return err
@@ -117,8 +118,8 @@ func addonDetail(r *request) error {
 	return r.show("addon", r.PathValue("name"), data, nil)
 }
 
-// gitProblems returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync
-// name. If the add-on does not exist, any GitSync may be the cause.
+// gitProblems returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync name.
+// If the add-on does not exist yet (`a` is nil), its GitSync is unknown, so all GitSyncs are checked.
 func (r *request) gitProblems(a *addon) (map[string]string, error) {
 	if a != nil && a.GitSync == "" {
 		return nil, nil

@@ -14,7 +14,8 @@ import (
 // tunnelUnit is the granularity, in bytes, at which an open tunnel adds its traffic to the statistics.
 const tunnelUnit = 256 << 10
 
-// usage is one request or tunnel through one proxy, for the statistics and the access log.
+// usage holds the measurements of one attempt, which is a request or tunnel through one proxy. They go to the
+// statistics and the access log.
 type usage struct {
 	started time.Time
 	// result is empty for an attempt that was canceled.
@@ -79,7 +80,8 @@ type tunnelUsage struct {
 	slot     *slots.Slot
 }
 
-// transfer counts n bytes, and adds each completed tunnelUnit to the statistics. It may be called concurrently.
+// transfer adds n bytes to the tunnel's total for one direction. Each time that total reaches a multiple of
+// tunnelUnit, it adds one tunnelUnit to the statistics. It may be called concurrently.
 func (t *tunnelUsage) transfer(toTarget bool, n int) {
 	var e traffic.Event
 	total, field := &t.received, &e.Received
@@ -92,7 +94,7 @@ func (t *tunnelUsage) transfer(toTarget bool, n int) {
 	}
 }
 
-// finish counts the remaining bytes, and logs the tunnel.
+// finish adds the bytes after the last full tunnelUnit to the statistics, and logs the tunnel.
 func (t *tunnelUsage) finish() {
 	t.failover.addTraffic(t.slot, &traffic.Event{Sent: t.sent.Load() % tunnelUnit, Received: t.received.Load() % tunnelUnit})
 	t.failover.logAccess("tunnel", t.slot, &t.usage, 0)

@@ -41,7 +41,8 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil {
 			return err
 		}
-		// Nothing may yield between this drain and the return, or a signal would be lost with the run.
+		// Read the pending signals. The workflow must not block between here and the return: a signal that arrived
+		// meanwhile would be unread, and lost when the run ends.
 		r.inbox.drain(r)
 		if done {
 			return nil
@@ -65,8 +66,8 @@ type run struct {
 	// same, but only after the current steps have finished.
 	dirty, reclaimLater bool
 	// replanned is true once this run has scheduled an extra reconcile after a sync. That reconcile is needed when
-	// the sync may have made the preview outdated, for example by changing CRDs (see Work.Defined). A run schedules
-	// at most one, to avoid a loop.
+	// the sync may have outdated the preview (the computed changes to the cluster), for example by changing CRDs.
+	// A run schedules at most one, to avoid a loop.
 	replanned bool
 	// superseded is true if, since the status was last published, an activity has failed because its input was
 	// outdated (wire.FailureSuperseded) or referred to missing data (wire.FailureLost). Only the first such
@@ -74,11 +75,11 @@ type run struct {
 	superseded bool
 	// neverClaimed is true until the workflow has read the Addon for the first time.
 	neverClaimed bool
-	// syncRequests are the signalled sync requests that are not written to the Addon yet.
+	// syncRequests are the sync requests that arrived as signals and are not written to the Addon yet.
 	syncRequests []wire.SyncInput
-	// drifted names the objects to heal.
+	// drifted names the objects that differ from what was applied. The heal method restores them.
 	drifted []string
-	// health is a polled health change that is not published yet.
+	// health is a change in the objects' health that polling has found, and that is not published yet.
 	health *wire.AddonHealth
 }
 
@@ -128,8 +129,8 @@ func (r *run) historyFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
 }
 
-// runSteps runs steps until Next returns Park or another claim is needed. It reports whether the workflow is
-// done.
+// runSteps runs steps until Next returns Park (there is nothing to do for now) or another claim is needed. It
+// reports whether the workflow is done.
 func (r *run) runSteps(ctx workflow.Context, claim wire.AddonClaim) (done bool, err error) {
 	for !r.dirty {
 		if r.historyFull(ctx) {
@@ -221,7 +222,8 @@ func (r *run) handleFailure(ctx workflow.Context, err error, claim wire.AddonCla
 		r.recordFailure(ctx, app.Message(), claim)
 		return nil
 	case app == nil && errors.As(err, &timeout):
-		// The text of err contains event IDs, which would make each repeat look like a new failure.
+		// Record a fixed message instead of err's text. That text contains Temporal event IDs, which would make
+		// each repeat look like a new failure.
 		why := " (" + timeout.TimeoutType().String() + ")"
 		r.recordFailure(ctx, "the step timed out or no worker was available"+why, claim)
 		return nil
@@ -240,7 +242,7 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 	}
 	r.dirty = true
 	if kind := failureType(err); (kind == wire.FailureSuperseded || kind == wire.FailureLost) && !r.superseded {
-		r.superseded = true // The first conflict is probably a race, so retry at once. A repeated one backs off.
+		r.superseded = true // The first such failure is probably a race, so retry at once. Later ones wait.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed; reading the object again", "error", err)

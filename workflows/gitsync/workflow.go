@@ -53,8 +53,9 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 // the report instead of as an error. The workflow then stays alive and polls, and its next run retries the sync.
 func sync(ctx workflow.Context, ref wire.GitSyncRef) (report wire.GitSyncReport, err error) {
 	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
-		// A run that started before Version was introduced fetches and applies in one activity. That activity
-		// returns a wire.GitSyncResult, whose fields are a subset of wire.GitSyncReport's.
+		// A run that started before the Version constant existed has DefaultVersion. It fetches and applies in one
+		// activity. That activity returns a wire.GitSyncResult, which decodes into `report` because its fields are
+		// a subset of wire.GitSyncReport's.
 		err = workflow.ExecuteActivity(withSummary(ctx, ""), wire.ActivityGitSync, ref).Get(ctx, &report)
 		return report, err
 	}

@@ -24,13 +24,13 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 		return withProviderError(s, v)
 	}
 	v := decideCurrent(s, want, cur, now)
-	banned := s.planAtLeast6() && v.reason == wire.ReasonBanned // Do not retain a banned address for the replacement.
+	banned := s.planAtLeast6() && v.reason == wire.ReasonBanned // the replacement must not reuse a banned IP address
 	v.step.Retain = v.step.Kind == Delete && !s.planAtMost4() && !banned
 	return withProviderError(s, v)
 }
 
-// decideProblem keeps a running instance in service while the desired state
-// cannot be acted on.
+// decideProblem handles a problem that prevents acting on the Proxy's spec, such as a missing Secret. It creates
+// and deletes nothing, so a running instance stays in service.
 func decideProblem(s State, cur *Record, p *wire.Problem) decision {
 	v := decision{wire.PhaseFailed, p.Reason, verbatim(p.Message), Step{Kind: Park}}
 	switch {
@@ -58,9 +58,9 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decisio
 	case cur.Deleting:
 		return retire(s, want, cur, now, why)
 	case hashVersion(cur.Hash) != hashVersion(want.Hash):
-		// Spec hashes of different versions cannot be compared, so a mismatch does not mean that the spec changed.
-		// The Enter step records the new hash for the instance and makes another Create due. That Create finds the
-		// existing instance and adopts it.
+		// The two spec hashes were computed with different versions of the hash formula, so a mismatch does not
+		// mean that the spec changed. Keep the instance: the Enter step writes the new hash to the instance's
+		// record, and schedules a Create. That Create finds the existing instance and adopts it.
 		adopted := withAttemptDeadline(cur.Entry, s.Trouble != nil, now)
 		adopted.Hash = want.Hash
 		return decision{step: Step{Kind: Enter, Entry: adopted}}
@@ -85,8 +85,9 @@ func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message 
 	return msg
 }
 
-// attemptUntil returns the time until which a Create attempt for r may be running. The deletion of r is not
-// confirmed before then.
+// attemptUntil returns the time until which a Create attempt for r may be running. Such an attempt could recreate
+// the instance, so the deletion of r is not confirmed before then. If the next Create has not been sent yet
+// (r.Fresh), only earlier attempts count, and their deadline is LostUntil.
 func (s *State) attemptUntil(r *Record) time.Time {
 	if r.Fresh {
 		return r.LostUntil
@@ -126,7 +127,8 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	case wire.StateGone:
 		if cur.AttemptUntil.After(now) {
 			// The instance was not found, but an earlier Create whose result never arrived may still succeed.
-			// Create again: the name is the same, so both calls yield the same instance.
+			// Schedule another Create with an Enter step. Both calls use the same name, so they yield the same
+			// instance.
 			return decision{step: Step{Kind: Enter, Entry: withAttemptDeadline(cur.Entry, false, now)}}
 		}
 		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
@@ -148,9 +150,9 @@ func removalStep(s State, r *Record) Step {
 	}
 	if r.Fresh {
 		// The Vanish step does not confirm a deletion before AttemptUntil, because a Create may be running until
-		// then. Here AttemptUntil covers a Create that is due but has not been sent (r.Fresh), so there is no need
-		// to wait for that call. Wait only until LostUntil, the deadline of earlier Create calls whose result
-		// never arrived.
+		// then. r.Fresh means that AttemptUntil was set for a Create that has not been sent, so there is no need
+		// to wait that long. Wait only until LostUntil, the deadline of earlier Create calls whose result never
+		// arrived.
 		unsent := *r
 		unsent.AttemptUntil = r.LostUntil
 		r = &unsent
@@ -161,7 +163,8 @@ func removalStep(s State, r *Record) Step {
 	return step(s, Delete, r)
 }
 
-// decideRefresh reads the instance's state without taking it out of service.
+// decideRefresh returns a Get step, which reads the instance's state from the provider. An instance that is
+// serving stays in service meanwhile.
 func decideRefresh(s State, cur *Record) decision {
 	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgChecking, cur.Name), step(s, Get, cur)}
 	if s.serving(cur) {
@@ -174,7 +177,8 @@ func step(s State, k StepKind, r *Record) Step {
 	return Step{Kind: k, Entry: r.Entry, Quiet: s.Trouble != nil}
 }
 
-// withProviderError reports the provider's last failure while the call is retried.
+// withProviderError adds the last failed provider call (s.Trouble) to the decision, so that the status shows the
+// failure while the call is retried.
 func withProviderError(s State, v decision) decision {
 	switch v.step.Kind {
 	case Enter, Park, Drain, Rest, Count, Condemn, AwaitTurn: // These do not call the provider.

@@ -11,8 +11,9 @@ func (f *Fetcher) tableOfContents(digest string) (blocks map[string]*block, err 
 	if cached, ok := f.tocs.Get(digest); ok {
 		return cached.(map[string]*block), nil
 	}
-	// Open the file here instead of using the caller's handle. Concurrent callers share one run of this function,
-	// and the caller that started it may be cancelled and close its handle while the others still wait.
+	// Open the index by its digest instead of taking an open file from the caller. Concurrent callers share one
+	// run of this function. The caller that started the run may be cancelled and close its file while the others
+	// still wait.
 	file, err := f.files.open(digest)
 	if errors.Is(err, errNotStored) {
 		return nil, errThrashing

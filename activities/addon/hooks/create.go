@@ -24,8 +24,9 @@ import (
 // not delete the Job before its result is recorded. Runner.finish restores the rendered TTL afterwards.
 const minJobTTL = time.Hour
 
-// For a hook that sets generateName, the object's name is the generateName prefix followed by a hash of the run
-// ID. maxName bounds the whole name, as Kubernetes requires for a Job, and maxNamePrefix bounds the prefix.
+// If a hook sets generateName, its object is named with that prefix followed by a hash of the run ID, which
+// identifies one execution of the hook. maxName bounds the whole name, as Kubernetes requires for a Job, and
+// maxNamePrefix bounds the prefix.
 const maxName, maxNamePrefix = 63, 55
 
 // maxRunID bounds a run ID, in bytes.
@@ -48,7 +49,7 @@ func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured,
 	case live == nil:
 	case !h.isCreatorOf(live):
 		err, live = r.deleteExisting(ctx, h, live), nil
-	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live): // wait until it is deleted, then recreate it
+	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live): // this run's object is being deleted: wait, then recreate it
 		err, live = r.waitDeleted(ctx, live), nil
 	}
 	if err != nil {
@@ -106,12 +107,12 @@ func ttlOf(o *unstructured.Unstructured) (int64, bool) {
 	return ttl, ok && isJob(o)
 }
 
-// isCreatorOf reports whether this run created live.
+// isCreatorOf reports whether this run of the hook created the object `live`.
 func (h Ran) isCreatorOf(live *unstructured.Unstructured) bool {
 	return live.GetAnnotations()[addons.AnnotationHookRun] == h.Run
 }
 
-// live reads o, and returns nil if it does not exist.
+// live reads o from the cluster, and returns nil if it does not exist.
 func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(o.GroupVersionKind())

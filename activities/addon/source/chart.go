@@ -54,8 +54,8 @@ func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSou
 	}, err
 }
 
-// checkVersion rejects an archive whose chart version is not want. This catches a spec whose version was
-// changed without updating its pinned digest: the cache is keyed by digest, and would return the old chart.
+// checkVersion rejects an archive whose chart version is not `want`. This catches a spec whose version was changed
+// without updating its pinned digest: the cache is keyed by digest, and would return the old chart.
 func checkVersion(archive []byte, want string) error {
 	got, err := render.ArchiveVersion(archive)
 	if err == nil && strings.TrimPrefix(got, "v") != strings.TrimPrefix(want, "v") {
@@ -101,14 +101,14 @@ type rendering struct {
 	addon *addons.Addon
 	*pipelineOutput
 	req render.Request
-	// inputDigest identifies the release. It is a digest of the chart, values, release name, namespace and
+	// inputDigest is a digest of the Helm release's inputs: the chart, values, release name, namespace and
 	// spec.helmVersion.
 	inputDigest string
-	// additionsHash is a hash of the folder's objects, spec.images and spec.namespaceMetadata, or "" if there are
-	// none.
+	// additionsHash is a hash of what the add-on adds to the chart's output: the objects of its manifest folder,
+	// spec.images and spec.namespaceMetadata. It is "" if the add-on has none of these.
 	additionsHash string
 	// stored holds the last known copies of the release's Secrets and ConfigMaps. If one is missing from the
-	// cluster, the chart's lookup calls get the copy instead. See upgradeStored.
+	// cluster, Helm's lookup function returns the copy instead. See upgradeStored.
 	stored []manifest.Object
 }
 
@@ -143,15 +143,16 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 	return r, err
 }
 
-// renderOnce renders the chart as the given release revision. base is an earlier render of that release, or the
-// zero value.
+// renderOnce renders the chart as the given revision of the Helm release. `base` is an earlier render of that
+// release, or the zero value. If it is set, the chart sees the release's own objects and APIs as `base` recorded
+// them.
 func (r *rendering) renderOnce(ctx context.Context, release kept.Release, base kept.Render) (kept.Render, error) {
 	out, _, err := r.execute(ctx, release, r.newView(base))
 	return out, err
 }
 
-// execute runs the templates. It returns the finished render, and the chart's raw output before the spec's
-// options were applied.
+// execute runs the chart's templates. It returns two forms of the output: the finished render, to which the spec's
+// options (such as patches) are applied, and the chart's raw output without them.
 func (r *rendering) execute(ctx context.Context, release kept.Release, view *view) (kept.Render, manifest.Set, error) {
 	req := r.req
 	req.Revision, req.Upgrade = release.Revision, release.Upgrade
@@ -173,9 +174,9 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 	return out, output, err
 }
 
-// digest hashes the release's inputs, and the cluster's version and APIs. For the APIs that the release itself
-// defines, it uses the state recorded in own.APIs instead of the cluster's, so that installing them does not
-// change the digest.
+// digest hashes the release's inputs, the Kubernetes version and the APIs that the cluster serves. An API that the
+// release itself defines, for example with a CRD, counts as served only if own.APIs says so. That map was recorded
+// at the release's first render, so installing the CRD does not change the digest.
 func (r *rendering) digest(own kept.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)

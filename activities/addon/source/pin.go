@@ -16,8 +16,8 @@ import (
 // every commit that could change the add-on's rendered objects. Content builds the folder without a cluster,
 // decryption keys or the network, so it fails for a kustomization with remote resources or helmCharts.
 //
-// A GitSync uses the fingerprint to decide which commit to pin an Addon to, so the result for an existing spec
-// must stay the same across Fairlead releases.
+// A GitSync compares fingerprints to decide which commit to pin an Addon to. The same spec and files must
+// therefore give the same fingerprint in every Fairlead version.
 func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (content []byte, _ error) {
 	chartDir, dir, err := layout(spec.Source, repository)
 	if err != nil {

@@ -12,7 +12,8 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// labelLegacyUID is the label with which the legacy operator marked its pods.
+// labelLegacyUID is the label that the legacy operator, Fairlead's predecessor, put on its pods. Its value is the
+// UID of the pod's Proxy.
 const labelLegacyUID = "proxy-operator-uid"
 
 // adoptable reports whether o was created by the legacy operator and has not been adopted yet. The name of o
@@ -22,8 +23,9 @@ func adoptable(o client.Object) bool {
 	return l[labelLegacyUID] != "" && l[labelUID] == "" && o.GetName() == provider.InstanceName(l[labelLegacyUID])
 }
 
-// adopt labels a legacy pod as the instance of req. The spec that the pod was created from is unknown, so adopt
-// assumes that the pod is up to date, and writes req.Hash to the pod's spec-hash annotation.
+// adopt gives a legacy pod the labels and annotations of a pod created for req. The spec that the pod was created
+// from is unknown, so adopt assumes that the pod is up to date: the annotations include req.Hash, the hash of the
+// current spec.
 func (p *Provider) adopt(ctx context.Context, req provider.Request, pod *corev1.Pod) error {
 	before := pod.DeepCopy()
 	meta := p.objectMeta(req)

@@ -16,9 +16,9 @@ import (
 // maxBytes limits the size of a file, because Kubernetes cannot store a larger object.
 const maxBytes = 1 << 20
 
-// document holds a file that was parsed twice. The fields json and value hold its content as Helm and kubectl read
-// it: by the rules of YAML 1.1, where an unquoted yes is a boolean. The field node holds its syntax tree, which has
-// the line numbers.
+// document holds a file that was parsed twice. The fields `json` and `value` hold its content as Helm and kubectl
+// read it: by the rules of YAML 1.1, where an unquoted yes is a boolean. The field `node` holds its syntax tree,
+// which has the line numbers.
 type document struct {
 	json  []byte
 	value any

@@ -7,13 +7,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Annotations that act on an Addon's release. A GitSync preserves them.
+// Annotations that act on an Addon's release. A GitSync preserves them when it updates the Addon from git.
 const (
-	// AnnotationRollbackTo requests a rollback to this number in status.releases. The rollback waits for
-	// approval of its plan. The annotation is removed when the rollback succeeds; until then, the add-on does
-	// not sync its source.
+	// AnnotationRollbackTo requests a rollback. Its value is the number of a revision in status.releases. The
+	// rollback waits for approval of its plan. The annotation is removed when the rollback succeeds; until then,
+	// the add-on does not sync its source.
 	AnnotationRollbackTo = "rendimiento.ai/rollback-to"
-	// AnnotationEject set to "true" makes a deletion hand the release over to Helm.
+	// AnnotationEject, if set to "true", hands the release over to Helm when the Addon is deleted.
 	AnnotationEject = "rendimiento.ai/eject"
 )
 
@@ -25,7 +25,8 @@ type ReleaseRecord struct {
 	// number identifies the revision. As in Helm, failed upgrades and rollbacks get a number too.
 	// +required
 	Number int32 `json:"number"`
-	// revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a commit.
+	// revision is the version of the source that was synced: a chart's name and version, such as longhorn-1.10.2,
+	// or a commit.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`
@@ -55,7 +56,7 @@ type ReleaseRecord struct {
 
 // RollbackStatus describes a rollback that makes the add-on's objects differ from its source.
 type RollbackStatus struct {
-	// revision is the number in status.releases that was restored.
+	// revision is the number of the restored revision in status.releases.
 	// +required
 	Revision int32 `json:"revision"`
 	// sourceHash identifies the source content that the rollback undid. That content is applied again only on
@@ -83,7 +84,7 @@ func (s *AddonStatus) ReleaseHistory() []ReleaseRecord {
 		Number: max(s.ReleaseRevision, 1), Outcome: OutcomeSucceeded, At: s.LastSynced, Hash: s.AppliedHash, Render: s.Sets.Render,
 		Healthy: s.Health != nil && s.Health.Status == HealthHealthy,
 	}
-	for _, e := range s.History { // status.revision is not used, because it may describe a pending plan
+	for _, e := range s.History { // use the last successful sync: status.revision may be that of a pending plan
 		if e.Outcome == OutcomeSucceeded {
 			applied.Revision = e.Revision
 		}
@@ -122,5 +123,6 @@ func (a *Addon) RollbackRequest() (number int32, requested bool) {
 	return int32(n), true
 }
 
-// Ejects reports whether deleting the Addon hands its release over to Helm. An uninstall takes precedence.
+// Ejects reports whether deleting the Addon hands its release over to Helm. It is false if the Addon is also
+// annotated to be uninstalled.
 func (a *Addon) Ejects() bool { return a.Annotations[AnnotationEject] == "true" && !a.Uninstalls() }

@@ -49,7 +49,7 @@ type ProxyPoolList struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.list) || !(has(self.template.spec.provider) || has(self.template.spec.port) || has(self.template.spec.cloudInit) || has(self.template.spec.kubernetes) || has(self.template.spec.gcp) || has(self.template.spec.kvm))",message="provider, port, cloudInit, kubernetes, gcp and kvm do not apply to a pool with a list"
 // +kubebuilder:validation:XValidation:rule="!has(self.template.spec.mode) || (self.template.spec.mode == 'External') == has(self.list)",message="template.spec.mode must be Managed with replicas and External with a list"
 type ProxyPoolSpec struct {
-	// replicas is the number of Managed proxies to run. With autoscale, Fairlead sets it.
+	// replicas is the number of Managed proxies to run. If autoscale is set, Fairlead writes this field.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=20000
 	// +optional
@@ -63,8 +63,9 @@ type ProxyPoolSpec struct {
 	// +optional
 	List *PoolListSource `json:"list,omitempty"`
 
-	// template describes the members. A change to provider, port, authSecretRef, cloudInit, kubernetes, gcp or
-	// kvm replaces Managed members in a rolling update. Other changes apply in place.
+	// template describes the pool's members, which are Proxy objects. A change to provider, port, authSecretRef,
+	// cloudInit, kubernetes, gcp or kvm replaces Managed members in a rolling update. Other changes apply in
+	// place.
 	// +kubebuilder:default={}
 	// +optional
 	Template ProxyTemplate `json:"template,omitzero"`
@@ -213,7 +214,8 @@ type ProxyPoolStatus struct {
 	// observedGeneration is the metadata.generation that this status describes.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// observedInputs is a hash of the spec, Secret version and member states last reconciled.
+	// observedInputs is a hash of what the last reconcile read: the spec, the state of the members, and the
+	// versions of the Secrets that hold the pool's list and probe results.
 	// +optional
 	ObservedInputs string `json:"observedInputs,omitempty"`
 	// desiredReplicas is spec.replicas, or the number of entries in the list.
@@ -249,8 +251,8 @@ type PoolListStatus struct {
 	// revision is the Secret's resourceVersion, or a digest of the downloaded entries.
 	// +optional
 	Revision string `json:"revision,omitempty"`
-	// sequence increases whenever the revision changes. It keeps a worker from applying a
-	// download that another worker has superseded.
+	// sequence increases whenever the revision changes. A worker uses it to detect that another worker has applied
+	// a newer download of the list, and then discards its own.
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`
 	// readAt is the time of the last accepted download, or when this revision of the Secret was first read.

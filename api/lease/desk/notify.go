@@ -20,16 +20,17 @@ const (
 	maxRetry   = 30 * time.Second
 )
 
-// noticeKey deduplicates notices. Only the newest for each key is delivered.
+// noticeKey identifies a notice by its proxy and its kind; see deliverNotices. Of the pending notices with the
+// same key, only the newest is delivered.
 type noticeKey struct {
 	uid    string
 	banned bool
 }
 
-// deliverNotices passes the engine's notices to d.Notify until ctx is done or the engine stops. A notice tells a
-// proxy's workflow that the proxy has reached its ban limit, or is draining and has no leases left. Failed
-// deliveries are retried, because only the engine knows that a proxy has reached its ban limit. Lease
-// requests never wait for a delivery.
+// deliverNotices passes the lease engine's notices to d.Notify until ctx is done or the engine stops. A notice
+// informs a proxy's workflow that the proxy has reached its limit of ban reports, or is draining and has no leases
+// left. Failed deliveries are retried, because the workflow has no other way to learn that the limit was reached.
+// Lease requests never wait for a delivery.
 func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
 	if d.Notify == nil {
 		return
@@ -63,7 +64,8 @@ func (d *Desk) deliverNotices(ctx context.Context, e *lease.Engine) {
 	}
 }
 
-// dropRemoved discards the notices of removed proxies, which bounds pending by the size of the fleet.
+// dropRemoved discards the notices of proxies that are no longer in d.fleet, so that `pending` cannot grow without
+// limit.
 func (d *Desk) dropRemoved(pending map[noticeKey]lease.Notice) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -69,7 +69,7 @@ func Main(m *testing.M) int {
 }
 
 // Dir returns the directory of server executables. It is $FAIRLEAD_BIN if that is set. Otherwise it is
-// .bin/prebuilt in the module root, with .bin as the fallback.
+// .bin/prebuilt in the module root, or .bin if .bin/prebuilt does not exist.
 func Dir(t testing.TB) string {
 	t.Helper()
 	if dir := os.Getenv(binEnv); dir != "" {

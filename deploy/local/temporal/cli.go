@@ -29,7 +29,8 @@ func (o Options) cliCommand() []string {
 		// worker has started. By default, the server starts only ten of these workers per second.
 		"--dynamic-config-value=worker.perNamespaceWorkerStartRate=1000",
 	}
-	// The default of 20 polls a second delays each task by up to 50 ms.
+	// Raise the poll rate of the server's internal task queues. The default of 20 polls a second delays each task
+	// by up to 50 ms.
 	for _, queue := range []string{"transfer", "timer", "visibility", "outbound"} {
 		line = append(line, "--dynamic-config-value=history."+queue+"ProcessorMaxPollRPS=2000")
 	}

@@ -24,11 +24,11 @@ const (
 	flagClusterID = "cluster-id"
 
 	requestTimeout = time.Minute
-	// apiRetries is how long an unavailable API is retried.
+	// apiRetries is how long a request is retried while Fairlead's HTTP API is unavailable.
 	apiRetries = 3 * time.Second
 )
 
-// servers locates the Kubernetes API and Fairlead's own.
+// servers holds the settings for connecting to the Kubernetes API and to Fairlead's HTTP API.
 type servers struct {
 	kubeconfig string
 	api        cli.Connection
@@ -133,7 +133,7 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	return nil
 }
 
-// check validates the arguments and returns the recipients.
+// check validates the arguments and returns the age public keys (recipients) to encrypt the file to.
 func (o *backupOptions) check(path string) (recipients []age.Recipient, err error) {
 	switch info, err := os.Lstat(path); {
 	case path == "-", err == nil && !info.Mode().IsRegular():

@@ -23,7 +23,8 @@ import (
 
 const valuesKey = "values.yaml"
 
-// format sets the text of each of the app's definitions, and refuses the app if one is invalid.
+// format generates the YAML text of each of the app's add-on definitions. If one is invalid, it refuses the app,
+// which excludes the app from the import.
 func (a *app) format() {
 	for _, d := range a.addons {
 		text, err := d.marshal()
@@ -89,8 +90,9 @@ func gitFieldsOf(git *addons.GitSource) *gitFields {
 
 func (d *addon) privateName() string { return d.Name + "-imported-values" }
 
-// checkFiles refuses the app if one of its definitions would replace or duplicate another in dir. Importing
-// again is allowed: a file that an earlier import wrote for the same app is retained.
+// checkFiles refuses the app if one of its definitions would overwrite a file in dir, or duplicate an add-on that
+// dir already defines. The exception is a file that an earlier import wrote for the same app, which is recognized
+// by its first line ("Imported from ..."). Such a file is accepted and left unchanged.
 func (a *app) checkFiles(dir string, defined map[string]string) {
 	for _, d := range a.addons {
 		d.file = filepath.Join(dir, d.Name+".yaml")

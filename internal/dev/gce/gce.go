@@ -70,8 +70,8 @@ type Fault struct {
 	Reason string
 	// LoseReply executes the request and closes the connection without replying.
 	LoseReply bool
-	// Delay and Hold keep the operation pending, with no visible effect: first until Hold is closed, if it is
-	// set, and then for Delay.
+	// Delay and Hold postpone the operation that the request starts. The operation first waits until Hold, if set,
+	// is closed, and then waits for Delay. Meanwhile it is pending and changes no resource.
 	Delay time.Duration
 	Hold  <-chan struct{}
 	// OperationError fails the operation with this code, for example Stockout.
@@ -136,7 +136,7 @@ func (e *Emulator) Settings() string {
 // it. Calls to f are serialized, and f must not call the emulator.
 func (e *Emulator) SetFaults(f func(Call) Fault) { e.locked(func() { e.faults = f }) }
 
-// Observe reports every exchange to f, under the same rules as SetFaults.
+// Observe reports every exchange to f; nil clears it. Calls to f are serialized, and f must not call the emulator.
 func (e *Emulator) Observe(f func(Exchange)) { e.locked(func() { e.observer = f }) }
 
 // SetUnreachable starts or ends a zone outage. During an outage, requests to the zone fail with 503. The

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// maxAttributeBytes is the longest value that a lease selector can match.
+	// maxAttributeBytes limits the value of a proxy's attribute. A lease selector cannot match a longer value.
 	maxAttributeBytes = 253
 	// maxCodeBytes is the maximum length of a short code, such as a country code. A value this short is assumed
 	// not to be a password.
@@ -27,13 +27,13 @@ type table struct {
 	// portScheme is "socks5" if the port is read from a column whose heading names a SOCKS port, and otherwise "".
 	portScheme string
 	// byProtocol is true if every heading is a protocol, as in "http,socks5". Each cell then holds a complete
-	// proxy entry, and its heading is the default scheme.
+	// proxy entry, whose scheme defaults to the heading of its column.
 	byProtocol bool
-	// keys has the JSON key of each column, and is nil for other layouts.
+	// keys has the JSON key of each column. It is nil if the list is not JSON.
 	keys []string
 }
 
-// parseHeader returns nil unless line is a CSV header.
+// parseHeader returns the layout that a CSV header describes, or nil if line is not a CSV header.
 func parseHeader(line, defaultScheme string) *table {
 	if strings.ContainsAny(line, ":@") && !strings.Contains(strings.ToLower(line), ":port") {
 		return nil
@@ -99,8 +99,9 @@ func (r row) cell(i int) string {
 	return r[i]
 }
 
-// parseRow parses one row into an entry. A non-empty cell that may hold a credential does not become an attribute.
-// parseRow calls the `withheld` function with the column of each such cell.
+// parseRow parses one row into an entry. Cells other than the address, scheme and login become the entry's
+// attributes, unless they may hold a credential. parseRow calls the `withheld` function with the column of each
+// cell that it leaves out for that reason.
 func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, error) {
 	if r == nil {
 		return item{}, errors.New("a quoted cell does not end on this line")
@@ -136,7 +137,8 @@ func (t *table) address(r row) (item, error) {
 	return parseItem(r.cell(t.host))
 }
 
-// completeFrom takes a missing login from a cell that repeats the entry as a connection string.
+// completeFrom fills in a missing login from a cell that repeats e's address as a connection string, such as
+// user:password@host:port.
 func (e *item) completeFrom(r row) {
 	for _, cell := range r {
 		if e.Username != "" || !strings.Contains(cell, ":") {
@@ -148,7 +150,8 @@ func (e *item) completeFrom(r row) {
 	}
 }
 
-// clearRepeats empties the unrecognized cells that only repeat the address of e, and thus hold no login.
+// clearRepeats empties each cell of an unrecognized column that only repeats the address of e, so that the cell is
+// not mistaken for a possible login.
 func (t *table) clearRepeats(r row, e item) {
 	for i, k := range t.kinds {
 		if k != unrecognized || !strings.Contains(r.cell(i), ":") {
@@ -160,7 +163,9 @@ func (t *table) clearRepeats(r row, e item) {
 	}
 }
 
-// impliedScheme finds a protocol in a column of any name, or in flags such as socks5=true.
+// impliedScheme infers a row's scheme without a scheme column. It returns the first cell whose value is a
+// protocol. Failing that, it returns a comma-separated list of the protocols that have a column of their own with
+// a true value, as in socks5=true.
 func (t *table) impliedScheme(r row) string {
 	var flagged []string
 	for i, name := range t.names {
@@ -212,8 +217,8 @@ func isFlag(value string) bool {
 }
 
 // attributes returns the row's remaining columns as attributes. Attributes are visible to every API client, so
-// an unrecognized column becomes one only if the login is known to be elsewhere or the value cannot be a
-// credential.
+// they must not contain credentials. A cell of an unrecognized column therefore becomes an attribute only if the
+// login is known to be in other columns, or if the value cannot be a credential.
 func (t *table) attributes(r row, password string, loginKnown bool, withheld func(*table, int)) (map[string]string, error) {
 	attributes := map[string]string{}
 	for i, name := range t.names {
@@ -232,8 +237,9 @@ func (t *table) attributes(r row, password string, loginKnown bool, withheld fun
 	return attributes, nil
 }
 
-// withholds reports whether a value in a column of kind k may be a credential. Exports often
-// repeat the login in a connection string.
+// withholds reports whether a value in a column of kind k may be a credential, and so must not become an
+// attribute. It checks even columns with harmless headings, because vendors' lists often repeat the login in a
+// connection string.
 func (k kind) withholds(value, password string, loginKnown bool) bool {
 	switch {
 	case k == confidential, strings.Contains(value, "://"), strings.ContainsAny(value, ":@") && hasLogin(value):

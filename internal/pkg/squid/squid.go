@@ -58,7 +58,7 @@ type Config struct {
 	Access
 	Name string
 	Port int32
-	// UsersFile is the path of the password file. Empty requires no login.
+	// UsersFile is the path of the password file. If it is empty, the proxy requires no login.
 	UsersFile string
 	// Container makes Squid log to standard output and standard error, and write no files.
 	Container bool
@@ -87,8 +87,9 @@ func Users(c *secrets.Credentials) (string, error) {
 
 // UserData returns req.UserData unchanged if it is set, and otherwise a script that installs Squid.
 //
-// public means that the VM may get a public address. UserData then returns provider.ErrPermanent if the script
-// would create an open proxy: one without a login, whose allowed clients are empty or include a /0.
+// `public` means that the VM may get a public address. UserData then returns provider.ErrPermanent if the script
+// would create an open proxy. A proxy is open if it has no login, and access.AllowedClients is empty or includes a
+// /0.
 func UserData(req provider.Request, access Access, public bool) ([]byte, error) {
 	if req.UserData != nil {
 		return req.UserData, nil

@@ -24,8 +24,9 @@ const (
 	addressRetryInterval = 20 * time.Millisecond
 )
 
-// Run serves until ctx is canceled, then gives open requests and tunnels StopGrace to finish. If LockFile is
-// set, Run locks it before binding the socket, and marks the process as listening afterwards.
+// Run serves until ctx is canceled, then gives open requests and tunnels o.StopGrace to finish. If o.LockFile is
+// set, Run reports its state to other processes through two locks on that file. It takes the first before binding
+// the socket, to show that it is running, and the second afterwards, to show that it is listening.
 func Run(ctx context.Context, o Options) error {
 	if o.LockFile == "" {
 		return run(ctx, o, func() error { return nil })
@@ -49,7 +50,7 @@ func run(ctx context.Context, o Options, listening func() error) error {
 	if err != nil {
 		return fmt.Errorf("serve on %s: %w", o.Listen, err)
 	}
-	// Log first: once the process is marked as listening, it may be stopped and its log read.
+	// Log before calling `listening`. After that call, another process may stop this one and read its log.
 	log.Info("proxy listens", "address", o.Listen, "dialFrom", o.DialFrom, "auth", p.auth != nil)
 	if err := listening(); err != nil {
 		return errors.Join(err, listener.Close())
