@@ -48,7 +48,8 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if in.Ended != nil {
 		a.attributeSync(ctx, o, old, &status)
 	}
-	// Save the history before the status. Once the status is stored, a retry of Publish skips this function.
+	// Save the release history, which outlives the Addon, before writing the status. Once the status is stored, a
+	// retry of Publish skips this function.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {
 		return err
 	}
@@ -56,7 +57,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if err := a.write(ctx, o, in.Addon); err != nil {
 		return err
 	}
-	// Only the attempt that stores a status records its Events.
+	// Record the Events only after the status is stored, so that a retry of Publish does not repeat them.
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
 	// Evicting old sets is expensive: the API server scans the Secrets of all add-ons. Evict only if the new
@@ -104,7 +105,7 @@ func (a *Activities) write(ctx context.Context, o *addons.Addon, ref wire.AddonR
 		return fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, ref)
 	case apierrors.IsInvalid(err), apierrors.IsRequestEntityTooLargeError(err):
 		return fmt.Errorf("write the status of Addon %s: %w: %w", ref, err, outcome.ErrPermanent)
-	case err != nil: // after a conflict, the retry reads and checks again
+	case err != nil: // includes a conflict: Temporal retries Publish, which reads the Addon again
 		return fmt.Errorf("write the status of Addon %s: %w", ref, err)
 	}
 	return nil
@@ -125,7 +126,8 @@ func appendRuns(old []addons.HookRun, ran []wire.AddonHookRun) []addons.HookRun 
 	return out
 }
 
-// appendHistory returns the sync history with an entry for end, unless end is nil.
+// appendHistory returns `old` followed by an entry for the sync that has just ended. `end` is nil if no sync has
+// ended.
 func appendHistory(old []addons.HistoryEntry, end *wire.AddonSyncEnd) []addons.HistoryEntry {
 	if end == nil {
 		return old

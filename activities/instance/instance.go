@@ -28,8 +28,8 @@ import (
 // heartbeatEvery is well under the heartbeat timeout of Create and Delete.
 const heartbeatEvery = 5 * time.Second
 
-// callTimeout is shorter than an activity attempt, so that Create and Delete have time to return the provider's
-// error.
+// callTimeout limits a provider call. It is shorter than the timeout of an activity attempt, so that Create and
+// Delete have time to return the provider's error.
 const callTimeout = wire.CreateAttempt - time.Second
 
 // Activities manages the instances of one provider.
@@ -41,8 +41,8 @@ type Activities struct {
 	ClusterID string
 }
 
-// Prepare runs the provider's slow preparation. Its progress appears as the
-// heartbeat details in the Temporal UI.
+// Prepare runs the slow work that the provider needs before Create, such as uploading a base image. Its progress
+// appears as the heartbeat details in the Temporal UI.
 func (a *Activities) Prepare(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	req, err := a.request(ctx, in)
 	if err != nil {
@@ -93,8 +93,8 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 func attemptDeadline(ctx context.Context, e wire.Entry) time.Time {
 	info := activity.GetInfo(ctx)
 	deadline := info.StartedTime.Add(callTimeout)
-	// The workflow assumes that no create call runs after e.AttemptUntil. Stop AttemptSlack earlier than that, to
-	// allow for clock skew.
+	// The workflow assumes that no create call runs after e.AttemptUntil. To allow for clock skew, the call must
+	// stop earlier than that, by the margin wire.AttemptSlack.
 	if latest := e.AttemptUntil.Add(-wire.AttemptSlack); !e.AttemptUntil.IsZero() && latest.Before(deadline) {
 		return latest
 	}

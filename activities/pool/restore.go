@@ -16,8 +16,8 @@ import (
 // ensureFinalizer adds the finalizer and the origin annotation to a pool, in memory. The annotation records the
 // pool's UID. A pool that is restored from a backup gets a new UID, so the mismatch reveals the restore.
 //
-// A pool that has the finalizer but neither the annotation nor a status was also restored, from a release that
-// did not set the annotation. Its original UID is recorded as unknown.
+// A pool that has the finalizer but neither the annotation nor a status was also restored. Its backup comes from a
+// Fairlead version that did not set the annotation, so its original UID is recorded as unknown.
 func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
 	switch {
@@ -29,9 +29,10 @@ func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	return origin.Set(pool, pool.UID, "")
 }
 
-// awaitRestore sets s.restoring if the pool was restored from a backup and must still wait for its members to be
-// restored too. Creating new members meanwhile would duplicate their instances. When the wait ends, awaitRestore
-// writes the pool's own UID to its origin annotation, so that the pool no longer counts as restored.
+// awaitRestore sets s.restoring if the pool was restored from a backup and must still wait for its member Proxies
+// to be restored too. A new member created meanwhile would duplicate the instance of a member that is yet to be
+// restored. When the wait ends, awaitRestore writes the pool's own UID to its origin annotation, so that the pool
+// no longer counts as restored.
 func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	if !origin.IsCopy(s.pool) || deleting(s.pool) {
 		return nil

@@ -13,7 +13,7 @@ var (
 	// ErrTransient means that a retry may succeed.
 	ErrTransient = errors.New("transient failure")
 	// ErrQuotaExceeded means that the place (the zone, host or namespace) is out of quota or capacity. The
-	// workflow tries the next place, and tries the full one again after five minutes.
+	// workflow moves on to the next place, and may retry the exhausted place after five minutes.
 	ErrQuotaExceeded = errors.New("quota exceeded")
 	// ErrPermanent means that a retry cannot succeed until the Proxy, its Secrets or the providers file
 	// changes.

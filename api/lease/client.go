@@ -77,7 +77,8 @@ type keyedGrant struct {
 	fingerprint string
 	// waiting is the number of leases requested while the request is queued, and 0 once it is granted.
 	waiting int
-	// replayed is set once a retry has received this result. From then on, Undo leaves the grant in place.
+	// replayed is set once a retry has received this result. From then on, Engine.Undo, which reverts a grant that
+	// could not be delivered, leaves this grant in place.
 	replayed bool
 	records  []*record
 	moved    string

@@ -28,8 +28,8 @@ func refOf(c lease.Candidate) wire.ProxyRef {
 	return wire.ProxyRef{Namespace: namespace, Name: name, UID: c.UID}
 }
 
-// serving reports whether p can carry traffic. A draining proxy is not Ready, but still serves
-// its leaseholders.
+// serving reports whether p can carry traffic. A draining proxy is not Ready but still serves its leaseholders, so
+// its Healthy condition is checked instead.
 func serving(p *crawl.Proxy) bool {
 	host, _ := addressOf(p)
 	if r := probestate.Override(p); r != nil {
@@ -42,8 +42,8 @@ func serving(p *crawl.Proxy) bool {
 	return host != "" && p.Status.IsTrue(condition)
 }
 
-// passesProbes reports whether the prober last found p healthy. The prober's result may be newer than the
-// status.
+// passesProbes reports whether the prober last found p healthy. If the status does not reflect that result yet,
+// probestate.Override returns the result from an annotation.
 func passesProbes(p *crawl.Proxy) bool {
 	if r := probestate.Override(p); r != nil {
 		return r.Healthy

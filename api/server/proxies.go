@@ -44,8 +44,8 @@ type proxyDetails struct {
 	proxyView
 
 	Cooldowns []cooldownView `json:"cooldowns"`
-	// Bans counts the bans reported for the proxy's address within spec.replacement.bans.window. It stops at
-	// the ban limit, and is 0 if no limit is set.
+	// Bans counts the bans reported for the proxy's address within spec.replacement.bans.window. The count is
+	// capped at spec.replacement.bans.count, and is 0 if that limit is not set.
 	Bans int `json:"bans"`
 }
 
@@ -73,7 +73,7 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 	return v
 }
 
-// setCooldowns fills in CoolingDown and ActiveCooldowns. It sorts active in place.
+// setCooldowns fills in CoolingDown and ActiveCooldowns. It sorts its argument in place.
 func (v *proxyView) setCooldowns(active []lease.Cooldown) {
 	slices.SortFunc(active, func(a, b lease.Cooldown) int {
 		return cmp.Or(b.Until.Compare(a.Until), cmp.Compare(a.Target, b.Target))

@@ -23,7 +23,8 @@ const (
 type scheduledOutage struct {
 	after  time.Duration
 	outage outage
-	// duration is how long a server stays down. A second starter runs five times as long.
+	// duration is how long a killed server stays down. For secondStarter, the additional starter runs for five
+	// times this duration.
 	duration time.Duration
 }
 
@@ -45,7 +46,8 @@ func nthOutage(seed uint64, n int) scheduledOutage {
 	return o
 }
 
-// injectOutages injects firstOutages, and then further outages until all lifecycles have started.
+// injectOutages injects firstOutages, and then further outages until all lifecycles have started. A lifecycle is
+// one test case, which takes a Proxy from creation to deletion.
 func (r *run) injectOutages(ctx context.Context) error {
 	for n := 0; ; n++ {
 		o := nthOutage(r.seed, n)

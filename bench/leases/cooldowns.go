@@ -41,8 +41,9 @@ func byPair(cooldowns []*cooldown, clearances []*clearance) map[pair]*pairHistor
 	return pairs
 }
 
-// certainCooldowns returns the cooldowns that the API must list for a proxy. `within` is the time span of the
-// request that reads the list. A cooldown is included only if it certainly existed for that whole span.
+// certainCooldowns returns the cooldowns that the API must list for a proxy. `within` spans the request that reads
+// the list, from when it was sent (`sent`) to when its response arrived (`got`). A cooldown is included only if it
+// certainly existed for that whole span.
 func (l *ledger) certainCooldowns(proxy string, within span) (all []*cooldown) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,7 +61,7 @@ func (l *ledger) certainCooldowns(proxy string, within span) (all []*cooldown) {
 	return all
 }
 
-// pairHistory holds the operations that affect the cooldowns of one pair.
+// pairHistory holds the operations that affect the cooldowns of one proxy for one target.
 type pairHistory struct {
 	grants     []*grant
 	cooldowns  []*cooldown

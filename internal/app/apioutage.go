@@ -11,9 +11,9 @@ import (
 	"example.com/fairlead/api/server"
 )
 
-// serveWithoutKubernetes serves a reduced API until ctx is canceled. That API only renews and releases the
-// leases in the lease store. It is used while Kubernetes is unavailable at startup, when no manager can be
-// created.
+// serveWithoutKubernetes serves a reduced API until ctx is canceled. That API only renews and releases the leases
+// in the lease store. It is used while Kubernetes is unavailable at startup, because the controller-runtime
+// manager that the full API needs cannot be created then.
 func (r *runner) serveWithoutKubernetes(ctx context.Context) error {
 	api, d, err := r.newAPI(server.Options{Secrets: r.live})
 	if err != nil {
@@ -28,8 +28,8 @@ func (r *runner) serveWithoutKubernetes(ctx context.Context) error {
 		secure = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	}
 	var delay time.Duration
-	// With PostgreSQL, the replicas elect a leader that handles all leases. Join the election late, so that a
-	// replica that has cached the Proxies, and can therefore grant new leases, wins it.
+	// With PostgreSQL, the replicas elect a leader that handles all leases. This replica cannot grant new leases,
+	// because it has not read the Proxies. It joins the election late, so that a replica that can grant them wins.
 	if r.api.leases.postgresFile != "" {
 		delay = 2 * r.api.leases.leaderLease
 	}

@@ -1,5 +1,5 @@
-// Package gateway is a forward proxy in front of leased proxies. It serves HTTP, CONNECT and
-// SOCKS5 on one port, reserves capacity with each client's own token, and stores nothing.
+// Package gateway is a forward proxy in front of leased proxies. It serves HTTP, CONNECT and SOCKS5 on one port,
+// leases the proxies from the HTTP API with each client's own token, and stores nothing.
 package gateway
 
 import (
@@ -45,7 +45,8 @@ type Options struct {
 	MaxConnections int
 	// TLS, if set, is required of all clients.
 	TLS *tls.Config
-	// Authority, if set, enables interception.
+	// Authority, if set, enables the interception of HTTPS. It issues the certificates that the gateway presents
+	// in place of the targets' own.
 	Authority *authority.Authority
 	// TargetRoots holds the CAs that verify the targets' certificates. Nil uses the system's roots.
 	TargetRoots *x509.CertPool
@@ -53,7 +54,7 @@ type Options struct {
 	Networks Networks
 	// Statistics sends traffic counts to the API.
 	Statistics bool
-	// AccessLog, if set, gets a line for each attempt and tunnel.
+	// AccessLog, if set, gets a line for each tunnel and for each attempt to send a request through a proxy.
 	AccessLog *accesslog.Log
 	// Clock measures the age of leases and the idle time of tunnels.
 	Clock   clock.PassiveClock

@@ -13,7 +13,7 @@ import (
 // maxBanTries limits the replacements when the provider keeps reassigning a banned address.
 const maxBanTries = 3
 
-// Suspicion tracks a possible ban of the address. It starts when the API sends a lease signal (see
+// Suspicion tracks a possible ban of the proxy's IP address. It starts when the API sends a lease signal (see
 // recordLeaseSignal). The workflow then queries the API for the number of ban reports, which confirms or dismisses
 // the ban.
 type Suspicion struct {
@@ -21,7 +21,7 @@ type Suspicion struct {
 	Until time.Time `json:"until,omitzero"`
 	// Again means that another lease signal arrived during the query.
 	Again bool `json:"again,omitempty"`
-	// Counted is the number of ban reports, once that has reached the limit.
+	// Counted is the number of ban reports. It stays 0 until that number reaches the Proxy's ban limit.
 	Counted int `json:"counted,omitempty"`
 	// Targets names the targets that banned the address.
 	Targets string `json:"targets,omitempty"`
@@ -36,7 +36,7 @@ func (s *State) recordLeaseSignal() bool {
 		return true
 	case s.Bans == nil, s.bansPublished():
 		return false
-	case s.Suspicion != nil: // A count is already pending, so this signal needs no reconcile of its own.
+	case s.Suspicion != nil: // A query for ban reports is already pending, so no further reconcile is needed.
 		s.Suspicion.Again = true
 		return false
 	}
@@ -146,7 +146,8 @@ func (s *State) hasAddress(cur *Record, address string) bool {
 	return address == cur.Seen.Host || address == s.exitAddress(cur)
 }
 
-// decideEndpoint handles an External proxy. It reports a ban once per address.
+// decideEndpoint handles an External proxy, which has no instance to replace. A ban is only reported in the
+// status, once per address.
 func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
 	v := decision{healthPhase(s.healthOf(0)), wire.ReasonExternal, message{}, Step{Kind: Park}}
 	if want.Bans == nil {

@@ -13,8 +13,8 @@ import (
 // maxWholeIndex bounds an index that is parsed in memory, which takes many times its size.
 const maxWholeIndex = 32 << 20
 
-// wholeIndex holds the releases of every chart in an index. It is nil if the index is invalid or larger than
-// maxWholeIndex.
+// wholeIndex maps each chart in a Helm repository's index to the entries of its versions. It is nil if the index
+// is invalid or larger than maxWholeIndex.
 type wholeIndex map[string][]release
 
 // parseWhole is the fallback for an index that the streaming scanner rejected with scanErr. It loads the whole

@@ -119,8 +119,10 @@ func (in inspector) checkField(name string, content any) error {
 // remotePath matches the paths that kustomize treats as git repositories.
 var remotePath = regexp.MustCompile(`(?i)^(git::|ssh://|https?://|file://|github\.com[/:]|[a-z][a-z0-9-]*@)`)
 
-// requireLocal rejects a remote path. It also rejects a path that leaves the kustomization's repository, unless
-// it points to content that was downloaded or generated for this build (see buildFS.granted).
+// requireLocal rejects a remote path. It also rejects a path that leaves the kustomization's repository, unless it
+// points to content that was downloaded or generated for this build (see buildFS.granted). It always rejects an
+// absolute path below mount or remoteMount, the directories in which kustomize sees the repository and remote
+// content.
 //
 // Some fields hold either a path or inline content, such as a patch. A name with several lines may be inline
 // content, so it need not form a valid path in the repository.

@@ -15,7 +15,8 @@ import (
 // maxMessage bounds a health message, in bytes.
 const maxMessage = 600
 
-// resultMessage returns the kstatus message, followed by the controller's if that differs.
+// resultMessage returns the message of a kstatus result. If the result's first condition has a different message,
+// which comes from the object's controller, that message is appended.
 func resultMessage(result *status.Result) string {
 	message := result.Message
 	if len(result.Conditions) == 0 {

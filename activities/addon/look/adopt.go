@@ -61,8 +61,8 @@ func (l *Looker) helmRelease(ctx context.Context, a *addons.Addon, render kept.R
 	return out, nil
 }
 
-// appendLive appends an inventory entry for each object in set whose live Helm annotations still name the given
-// release. The parameter seen holds the IDs to skip, and every ID that is checked is added to it.
+// appendLive appends an inventory entry for each object in `set` whose live Helm annotations still name the Helm
+// release `of`. It skips the IDs in `seen`, and adds the others to `seen`.
 func (l *Looker) appendLive(ctx context.Context, to kept.Inventory, set manifest.Set, of kept.Release, seen map[manifest.ID]bool) (kept.Inventory, error) {
 	for _, o := range set.Objects {
 		if seen[o.ID()] {
@@ -119,14 +119,15 @@ func (h helmRelease) report(out *Look) {
 	}
 }
 
-// runsWithoutHistory reports whether the add-on has no release history, yet objects with its label already exist.
-// Objects that survive an uninstall do not count.
+// runsWithoutHistory reports whether the Addon's status records no sync, yet objects with the add-on's label
+// already exist. Objects that survive an uninstall do not count.
 func runsWithoutHistory(a *addons.Addon, l *Look) bool {
 	return unsynced(a) && running(l, labelled)
 }
 
-// labelled reports whether the object exists and already belongs to this add-on. That is the case if it is not
-// shared, is not being adopted, and is not being handed over by another add-on.
+// labelled reports whether the object exists and already belongs to this add-on, which means that it has the
+// add-on's label or is in its inventory. A plan item records neither, so the function rules out the other cases:
+// the object is shared, is being adopted, or is being handed over by another add-on.
 func labelled(item plan.Item) bool {
 	return item.UID != "" && !item.Shared && !item.Adopts && !plan.IsAddon(item.Owner)
 }
@@ -153,9 +154,11 @@ func adoptLabelled(p *plan.Plan) {
 	}
 }
 
-// adoptsNothing reports whether a first sync with spec.adopt finds no installation to adopt. That is the case if
-// none of the plan's objects exist. It is also the case if some are missing and the rest would survive an
-// uninstall, as CRDs do, because those may be left over from an earlier installation.
+// adoptsNothing reports whether a first sync with spec.adopt finds no installation to adopt. Such a sync is
+// recognized by its lifecycle, None, which means that it runs no hooks.
+//
+// There is nothing to adopt if none of the plan's objects exist. The same holds if some are missing and the rest
+// would survive an uninstall, as CRDs do. Those objects may be left over from an earlier installation.
 func adoptsNothing(a *addons.Addon, l *Look) bool {
 	if a.Status.Adopted || l.Lifecycle != None {
 		return false

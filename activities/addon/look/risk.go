@@ -33,8 +33,8 @@ func downgrade(a *addons.Addon, applied kept.Render, l *Look) string {
 	return fmt.Sprintf("the range %s now resolves to %s, which downgrades %s: restore that version in the repository, or approve", helm.Version, next.Version, applied.Version)
 }
 
-// abandonedSecrets returns a message if the plan changes the release's name or namespace and also prunes Secrets.
-// The message lists those Secrets.
+// abandonedSecrets returns a message if the plan changes the Helm release's name or namespace and also prunes
+// Secrets. The message lists those Secrets.
 func abandonedSecrets(applied kept.Render, l *Look) string {
 	var secrets []string
 	for _, item := range l.Plan.Items {

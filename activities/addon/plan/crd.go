@@ -69,10 +69,10 @@ func storageVersion(spec apiextensions.CustomResourceDefinitionSpec) apiextensio
 	return apiextensions.CustomResourceDefinitionVersion{}
 }
 
-// droppedFrom lists what one version of a CRD loses when the CRD is updated. The parameter after holds the updated
-// CRD's versions. The loss is the version itself if it is no longer served, or else the fields dropped from its
-// schema. Only schemas of the same version are compared, because a conversion webhook may map fields between
-// versions.
+// droppedFrom lists what one version of a CRD loses when the CRD is updated. `after` holds the updated CRD's
+// versions. If the version is no longer served, the result is the version itself. Otherwise it is the fields
+// dropped from the version's schema. Only schemas of the same version are compared, because a conversion webhook
+// may map fields between versions.
 func droppedFrom(version apiextensions.CustomResourceDefinitionVersion, after []apiextensions.CustomResourceDefinitionVersion) []string {
 	i := slices.IndexFunc(after, func(v apiextensions.CustomResourceDefinitionVersion) bool { return v.Name == version.Name && v.Served })
 	switch {

@@ -29,9 +29,9 @@ var injectors = []string{
 	"service.beta.openshift.io/inject-cabundle",
 }
 
-// delegatedFields returns the fields of t that other controllers are meant to write even if they are rendered:
-// autoscaled replicas, aggregated rules and injected CA bundles. Unrendered fields need no entry, because
-// server-side apply preserves other managers' fields.
+// delegatedFields returns the fields of t that other controllers are meant to write, even if the add-on renders a
+// value for them: autoscaled replicas, a ClusterRole's aggregated rules and injected CA bundles. Fields that the
+// add-on does not render need not be listed, because server-side apply preserves other managers' fields.
 func (s *session) delegatedFields(t *target) []pointer {
 	var out []pointer
 	if s.scaled[t.id] {
@@ -81,8 +81,9 @@ func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) 
 	return out, nil
 }
 
-// rescales reports whether applying t may change its replicas: the field is rendered, or was applied earlier
-// and would revert to the default.
+// rescales reports whether applying t may change the live object's spec.replicas. That is the case if the add-on
+// renders the field. It is also the case if only an earlier apply set the field, which then reverts to its
+// default.
 func (t *target) rescales() bool {
 	if t.live == nil {
 		return false

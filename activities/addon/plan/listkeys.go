@@ -10,7 +10,8 @@ import (
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 )
 
-// listKeys names the fields that identify an entry of a list. It is empty for a set of scalars.
+// listKeys names the fields that identify an entry of a list. If it is empty, as for a list of scalars, an entry
+// is identified by its whole value.
 type listKeys []string
 
 // keyField returns a key field of a list entry as text.
@@ -29,12 +30,12 @@ func (k listKeys) same(a, b any) bool {
 	return !slices.ContainsFunc(k, func(name string) bool { return keyField(a, name) != keyField(b, name) })
 }
 
-// contains reports whether list has an entry with the key of entry.
+// contains reports whether `list` has an entry with the same key as `entry`.
 func (k listKeys) contains(list []any, entry any) bool {
 	return slices.ContainsFunc(list, func(other any) bool { return k.same(entry, other) })
 }
 
-// without returns the entries of list whose key is not in other.
+// without returns the entries of `list` whose key matches no entry of `other`.
 func (k listKeys) without(list, other []any) []any {
 	return slices.DeleteFunc(slices.Clone(list), func(entry any) bool { return k.contains(other, entry) })
 }

@@ -183,7 +183,7 @@ type SyncProgress struct {
 	// attempt is the number of hook failures in this sync.
 	// +optional
 	Attempt int32 `json:"attempt,omitempty"`
-	// rollbackTo is the revision that a rollback restores.
+	// rollbackTo is the number of the revision in status.releases that a rollback restores.
 	// +optional
 	RollbackTo int32 `json:"rollbackTo,omitempty"`
 	// healthyBy is the deadline for an applied upgrade to become healthy. After it, the upgrade is rolled back.
@@ -258,7 +258,7 @@ type Sets struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Plan string `json:"plan,omitempty"`
-	// render is the digest of the last applied render.
+	// render is the digest of the rendered manifests that were last applied.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`

@@ -37,7 +37,7 @@ func openFileWith(path string, open func(string, int, os.FileMode) (*os.File, er
 }
 
 // createIfAbsent initializes the file in a temporary directory and hard-links it into place. A crash or a full
-// disk thus leaves no partial file, and only one of two racing processes wins.
+// disk thus leaves no partial file. If two processes race, the second link fails, and both use the first file.
 func createIfAbsent(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return explain(path, err)
@@ -70,8 +70,8 @@ func syncDirectory(dir string) error {
 }
 
 // inspect opens the file read-only and returns an error if any part of it is corrupt. Call it before opening the
-// file for writing, which makes bbolt scan the file in a goroutine of its own. A corrupt file can make that
-// goroutine panic, which cannot be recovered and would crash the process.
+// file for writing. When bbolt opens a file for writing, it scans the file in a goroutine of its own. A corrupt
+// file can make that goroutine panic, which cannot be recovered and would crash the process.
 func inspect(path string) (err error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() < minFileSize {
 		return explain(path, errors.Join(err, berrors.ErrInvalid))

@@ -124,7 +124,7 @@ func identify(pid int) (record, error) {
 func writeRecord(path string, pid int) error {
 	rec, err := identify(pid)
 	if err != nil {
-		return nil //nolint:nilerr // Group.observe reports the exit
+		return nil //nolint:nilerr // the process has already exited, which Group.observe reports
 	}
 	data, err := json.Marshal(rec)
 	if err != nil {

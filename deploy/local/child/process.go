@@ -94,8 +94,8 @@ func inheritedEnv() []string {
 	})
 }
 
-// run starts cmd and waits for it on one OS thread. Pdeathsig is sent when the forking thread exits, so that
-// thread must live as long as the child.
+// run starts cmd and waits for it on one OS thread, which must live as long as the child. Linux sends the child
+// its parent-death signal (Pdeathsig) when the thread that forked it exits, even if the parent process lives on.
 func (p *Process) run(cmd *exec.Cmd, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

@@ -35,8 +35,8 @@ func (c *ControlPlane) waitReady(ctx context.Context) error {
 }
 
 // WaitNode waits until the node is Ready and the default service account exists, which pods require. It ignores a
-// Ready condition whose heartbeat is older than the parameter since, because a previous run left that condition in
-// etcd.
+// Ready condition whose heartbeat is older than `since`, because a previous run of the cluster left that condition
+// in etcd.
 func (c *ControlPlane) WaitNode(ctx context.Context, since time.Time) error {
 	return c.await(ctx, "the node to be ready", func(ctx context.Context, k *typed.CoreV1Client) error {
 		node, err := k.Nodes().Get(ctx, NodeName, metav1.GetOptions{})
@@ -63,7 +63,8 @@ func nodeReady(node *corev1.Node, since time.Time) bool {
 	return false
 }
 
-// await polls check until it succeeds, a child exits, ctx is done or startTimeout passes.
+// await polls `check` until it succeeds. It fails if one of the cluster's processes exits, ctx is done or
+// startTimeout passes.
 func (c *ControlPlane) await(ctx context.Context, what string, check func(context.Context, *typed.CoreV1Client) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -13,7 +13,8 @@ import (
 	"example.com/fairlead/internal/cli/importer/appset"
 )
 
-// maxDepth bounds the nesting of apps, which a chart could otherwise extend indefinitely.
+// maxDepth bounds the nesting of apps that deploy other apps. An app is a unit that Argo CD, Flux or Helm deploys.
+// Without a bound, a chart that renders a new app at every level would never finish expanding.
 const maxDepth = 16
 
 // importer holds the state of one import.

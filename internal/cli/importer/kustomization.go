@@ -151,8 +151,8 @@ type sourceAccess struct {
 	Provider      string   `json:"provider"`
 }
 
-// decodeSource decodes the spec of a Flux source into spec. access must point to the sourceAccess within spec.
-// It returns the Secret that holds the source's credentials.
+// decodeSource decodes the spec of the Flux source o into `spec`, and returns a reference to the Secret that holds
+// the source's credentials. `access` must point to the sourceAccess that is embedded in `spec`.
 func (a *app) decodeSource(o object, namespace string, spec any, access *sourceAccess, harmless ...string) ref {
 	a.decode(o, spec, append(harmless, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
 	fields, _ := o.Object["spec"].(map[string]any)
@@ -175,10 +175,10 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 	}
 	o, found := im.find(a, source)
 	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
-		// The GitRepository that flux bootstrap creates is usually not in the files, so assume that the missing
-		// source is this checkout. The source may also be an artifact built from a subfolder. So walk down from
-		// the top of the checkout towards the root app's file, and use the first directory that contains the app's
-		// folder.
+		// The GitRepository that `flux bootstrap` creates is usually not in the imported files. Assume that the
+		// missing source is the checkout that holds the root app's file, or an artifact built from one of its
+		// subdirectories. To find out which, walk down from the top of the checkout towards the root app's file,
+		// and use the first directory that contains `folder`.
 		for dir := (location{from.in, "."}); dir.contains(from); dir = dir.join(strings.Split(strings.TrimPrefix(from.path, dir.path+"/"), "/")[0]) {
 			if dir.join("./"+folder).exists() && (source.name == fluxSystem || path.Clean("./"+folder) != ".") {
 				im.remarks = appendNew(im.remarks, source.String()+" is not in the files, and is taken to be "+path.Join(from.in.dir, dir.path))

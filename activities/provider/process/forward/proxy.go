@@ -15,8 +15,8 @@ const (
 	idleUpstreamTimeout   = 30 * time.Second
 )
 
-// forwardedHeaders are stripped by httputil.ReverseProxy. A forward proxy passes on
-// the client's values.
+// forwardedHeaders are stripped by httputil.ReverseProxy. passThrough restores them, because a forward proxy must
+// pass on the client's values.
 var forwardedHeaders = [...]string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"}
 
 // proxy answers proxy requests.

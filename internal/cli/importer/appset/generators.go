@@ -104,7 +104,8 @@ func (e *expansion) forTemplate(p params) params {
 	return out
 }
 
-// withValues adds a generator's values, which may refer to its other parameters.
+// withValues renders the entries of a generator's "values" field and adds them to the parameter set p. The entries
+// are templates that may refer to the parameters already in p.
 func (e *expansion) withValues(p params, values map[string]string) (_ params, err error) {
 	if len(values) == 0 {
 		return p, nil
@@ -214,8 +215,8 @@ func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, e
 	return render.Merge(rendered, deferred), err
 }
 
-// merge overrides the parameter sets of the first generator with those of later ones that have
-// the same merge keys.
+// merge returns the parameter sets of the first generator. A parameter set from a later generator overrides each
+// of those sets that has the same values for the merge keys.
 func (e *expansion) merge(g *combination) ([]params, error) {
 	if len(g.Generators) < 2 || len(g.MergeKeys) == 0 {
 		return nil, errors.New("a merge must have mergeKeys and at least two generators")
