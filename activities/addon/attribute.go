@@ -39,7 +39,7 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 		if sources, ok := a.Look.Sources.(commitDescriber); ok {
 			ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 			defer cancel()
-			summary, _ := sources.DescribeCommit(ctx, o, e.Commit) // an unavailable repository must not hold up the status
+			summary, _ := sources.DescribeCommit(ctx, o, e.Commit) // ignore errors: write the status even if git is unavailable
 			e.Author, e.Subject = summary.Author, summary.Subject
 		}
 	}

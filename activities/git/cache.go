@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Prefixes of the directories in Dir.
+// Name prefixes of the clone directories in Reader.Dir.
 const (
 	// publicPrefix marks a clone that was fetched anonymously. It is reused after a restart.
 	publicPrefix = "open-"
@@ -62,8 +62,8 @@ func (r *Reader) fetchTree(ctx context.Context, at location, want request, c *Cr
 }
 
 // cleanOnce removes the private clones and unfinished downloads that earlier processes left. After it has
-// succeeded once, it does nothing. Private clones cannot be reused, because their names depend on a per-process
-// key.
+// succeeded once, it does nothing. Private clones cannot be reused, because their directory names are derived from
+// a random key that each process generates (see cacheKey).
 func (r *Reader) cleanOnce() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,10 +89,10 @@ func (r *Reader) cleanOnce() error {
 	return nil
 }
 
-// cacheKey returns the cache key of a repository. The key includes the credentials, so that one caller cannot read
-// a clone that was fetched with another caller's credentials. Such a key is an HMAC, so that directory names
-// reveal nothing about the credentials. For a GitHub App, the key includes the App's settings but not its token,
-// which changes every hour.
+// cacheKey returns the cache key of a repository, with which the directory names of its clones start. The key
+// depends on the credentials, so that one caller cannot read a clone that was fetched with another caller's
+// credentials. The credentials are hashed with an HMAC, so that directory names reveal nothing about them. For a
+// GitHub App, the key depends on the App's settings but not on its token, which changes every hour.
 func (r *Reader) cacheKey(at location) string {
 	url, a := at.url.String(), at.access
 	if a == (Access{}) {
@@ -239,7 +239,8 @@ func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, 
 	return r.checkout(next, at, want)
 }
 
-// evict deletes the least recently used clones until the cache fits.
+// evict calls Room.Make, which deletes the least recently used clones until the cache fits in r.MaxKept bytes.
+// Held clones are skipped. evict then drops the idle slots whose clone was deleted.
 func (r *Reader) evict() error {
 	r.mu.Lock() // prevents hold from acquiring a clone while it is being deleted
 	defer r.mu.Unlock()

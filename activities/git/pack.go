@@ -29,7 +29,7 @@ const (
 	largeObject = 1 << 20
 	// maxObjects bounds the objects in a pack, because their index is held in memory.
 	maxObjects = 1 << 20
-	// maxInflation bounds the total unpacked size of a pack, as a multiple of MaxPack.
+	// maxInflation bounds the total unpacked size of a pack, as a multiple of Reader.MaxPack.
 	maxInflation = 64
 )
 
@@ -38,7 +38,8 @@ func store(dir string) *filesystem.Storage {
 		filesystem.Options{LargeObjectThreshold: largeObject})
 }
 
-// localStore opens the object store of a local repository, whose .git directory may be elsewhere.
+// localStore opens the object store of the local repository at path. The store need not be in path/.git: a linked
+// worktree, for example, uses the store of the main repository.
 func localStore(path string) (*filesystem.Storage, error) {
 	repo, err := openLocal(path)
 	if err != nil {
@@ -111,7 +112,7 @@ func (r *Reader) download(pack *os.File, from io.Reader) error {
 
 // verifyChecksum compares a pack or an index with the checksum at its end.
 func verifyChecksum(path string) error {
-	file, err := os.Open(path) // #nosec G304 -- it is in Dir
+	file, err := os.Open(path) // #nosec G304 -- the file is in the git cache
 	if err != nil {
 		return fetch.Temporary("read a pack: %w", err)
 	}
@@ -185,10 +186,10 @@ func (r *Reader) inflatedSize(scanner *packfile.Scanner, header *packfile.Object
 	if n <= 0 {
 		return 0, packfile.ErrInvalidDelta
 	}
-	if size > uint64(r.MaxFile) { // #nosec G115 -- it is positive
+	if size > uint64(r.MaxFile) { // #nosec G115 -- MaxFile is positive
 		return 0, tooLarge
 	}
-	return int64(size), nil // #nosec G115 -- it is small
+	return int64(size), nil // #nosec G115 -- size is at most MaxFile
 }
 
 // deltaHeader retains the first bytes written to it, enough for two varints.
@@ -223,7 +224,7 @@ func writeIndex(dir string, pack io.ReadSeeker) (name string, distinct int64, er
 		return "", 0, err
 	}
 	base := filepath.Join(dir, "pack-"+sum.String())
-	file, err := os.OpenFile(base+".idx", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // #nosec G304 -- it is in Dir
+	file, err := os.OpenFile(base+".idx", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // #nosec G304 -- the file is in the git cache
 	if err != nil {
 		return "", 0, err
 	}

@@ -31,7 +31,8 @@ const (
 	maxLine = 200
 )
 
-// status returns the GitSync's status after the plan. A failure does not advance the commit.
+// status returns the GitSync's new status, given the outcome of applying the plan. If the sync failed,
+// status.commit keeps its previous value.
 func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	s := *p.sync.Status.DeepCopy()
 	s.ObservedInputs = p.sync.Inputs()

@@ -12,16 +12,16 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// A step is one activity that creates, updates, drains or deletes a batch of members. The batch size is a tenth
-// of the pool (the constant batches), but at least minBatch. A large pool therefore takes about ten steps,
-// between which its status shows progress. Each step plans the whole pool again, so a fixed number of steps also
-// keeps the total cost of planning linear in the pool's size.
+// A pool is changed in steps. A step is one Temporal activity that creates, updates, drains or deletes a batch of
+// the pool's Proxies (its members). The batch size is the pool's size divided by `batches`, but at least minBatch.
+// A large pool therefore takes about ten steps, between which its status shows progress. Each step plans the whole
+// pool again, so a fixed number of steps also keeps the total cost of planning linear in the pool's size.
 const (
 	minBatch = 250
 	batches  = 10
 )
 
-// plan lists the changes that a snapshot calls for.
+// plan lists the changes that a pool needs. It is computed from a snapshot of the pool and its members.
 type plan struct {
 	create, update []member
 	retire, remove []*crawl.Proxy
@@ -66,7 +66,8 @@ func (s *snapshot) planDeletion(p *plan) {
 	s.planUnusedSecrets(p, nil)
 }
 
-// planReplicas scales and rolls a Managed pool.
+// planReplicas plans the scaling and the rolling update of a Managed pool, whose members are created from a
+// template.
 func (s *snapshot) planReplicas(p *plan) {
 	want := managedMember(s.pool)
 	var outdated []*crawl.Proxy
@@ -116,7 +117,9 @@ func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
 	p.update = append(p.update, member{proxy: updated})
 }
 
-// replaceable returns the outdated members that can be retired now.
+// replaceable returns the outdated members that can be retired (taken out of service) now. The remaining outdated
+// members and the Ready current ones must add up to at least `replicas` minus maxUnavailable. While any current
+// member is failing, maxUnavailable counts as 0.
 func replaceable(outdated, current []*crawl.Proxy, replicas, maxUnavailable int) []*crawl.Proxy {
 	n := len(outdated) - replicas
 	for _, m := range current {
@@ -163,7 +166,8 @@ func (s *snapshot) byRemovalOrder() []*crawl.Proxy {
 	return sorted
 }
 
-// planList plans the changes for a pool with a list. It builds Proxy objects only for the next batch.
+// planList plans the changes for a pool whose members are imported from a proxy list. It builds Proxy objects only
+// for the next batch.
 func (s *snapshot) planList(p *plan) {
 	missing := maps.Clone(s.source.wanted)
 	p.desired = len(missing)
@@ -185,8 +189,8 @@ func (s *snapshot) planList(p *plan) {
 	p.create, p.update = s.build(missing, p.batch), s.build(stale, p.batch)
 }
 
-// build builds the members for up to n of the entries. Map iteration order is random, so entries that keep
-// failing cannot fill every batch.
+// build builds the members for up to n of the list entries. It picks the entries in map order, which is random.
+// Entries whose Proxy repeatedly fails to be written therefore cannot fill every batch and starve the others.
 func (s *snapshot) build(entries map[string]listedMember, n int) (members []member) {
 	for name, want := range entries {
 		if len(members) == n {
@@ -213,8 +217,8 @@ func (s *snapshot) matches(m *crawl.Proxy, want listedMember) bool {
 // stops new leases and starts its drain. It is deleted once its leases have ended or the drain has timed out.
 func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	since, err := retiredAt(m)
-	// The drain is complete only if the member has no leases and the API no longer considers it leasable.
-	// Otherwise it could be leased again just before its deletion.
+	// The drain is complete only if the member's usage is zero: it has no leases, and the lease API no longer
+	// considers it leasable. A member that is still leasable could be leased again just before its deletion.
 	use, known := s.usage[m.Name]
 	switch {
 	case deleting(m):

@@ -49,8 +49,8 @@ func (e *Engine) stageChange(c Change) {
 	}
 }
 
-// unlock unlocks e and wakes the commitGroups goroutine if changes are staged. During a commit it sends no
-// signal, because the committing goroutine calls unlock again afterwards.
+// unlock unlocks e and, if changes are staged, wakes the goroutine that runs commitGroups. It skips the wake-up
+// while a commit is in progress: the committing goroutine calls unlock when it finishes, and that call sends it.
 func (e *Engine) unlock() {
 	if len(e.open.changes) > 0 && e.committing == nil {
 		select {
@@ -61,8 +61,9 @@ func (e *Engine) unlock() {
 	e.mu.Unlock()
 }
 
-// unlockAndAwait unlocks e and waits until g is durable. Under light load, with no commit in progress, the
-// caller commits g itself: a handoff to another goroutine takes longer than most journal writes.
+// unlockAndAwait unlocks e and waits until g is durable. Under light load (e.gatherPause is 0), with no commit in
+// progress, the calling goroutine commits g itself. A handoff to another goroutine would take longer than most
+// journal writes.
 func (e *Engine) unlockAndAwait(g *commitGroup) error {
 	if g == e.open && e.committing == nil && e.gatherPause == 0 {
 		e.mu.Unlock()

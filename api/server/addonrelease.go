@@ -17,9 +17,9 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// planRollback asks the workflow to plan a rollback to the revision in the path. The rollback starts only when
-// that plan is approved. The response field "current" reports whether the status was updated within
-// refreshTimeout.
+// planRollback sets an annotation that makes the add-on's workflow plan a rollback to the release revision in the
+// URL path. The rollback starts only when that plan is approved. The handler waits up to refreshTimeout for the
+// Addon's status to reflect the request, and the response field "current" reports whether it did.
 func (s *server) planRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	addon, err := a.getForUpdate(r, "roll back add-ons")
 	if err != nil {
@@ -61,7 +61,8 @@ func cancelRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	return nil
 }
 
-// ejectAddon marks the add-on for a handover to Helm, and deletes it without its objects.
+// ejectAddon marks the add-on for a handover to Helm, and then deletes the Addon. The objects that it deployed are
+// retained.
 func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	addon, err := a.getForUpdate(r, "eject add-ons")
 	if err != nil {
@@ -84,8 +85,8 @@ func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) e
 	return nil
 }
 
-// getForUpdate requires the operator scope and returns the Addon in the path, bypassing the cache. It fails if
-// the Addon is being deleted.
+// getForUpdate checks that the caller has the operator scope, and returns the Addon that the URL path names. It
+// bypasses the cache, and fails if the Addon is being deleted.
 func (a *Addons) getForUpdate(r *http.Request, action string) (*addons.Addon, error) {
 	if err := operatorOnly(r, action); err != nil {
 		return nil, err

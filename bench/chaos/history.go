@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// readHistories exports every workflow run of a deleted object, and checks each event for size and secrets.
+// readHistories downloads the history of every workflow run of the actor's Proxy, which has been deleted by this
+// point. It checks that no event is too large or contains a secret.
 func (a *actor) readHistories(ctx context.Context) error {
 	a.exports <- struct{}{}
 	defer func() { <-a.exports }()
@@ -23,8 +24,9 @@ func (a *actor) readHistories(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Temporal's list of runs can lag, so compare it with every run that is known to exist. Start with the
-		// runs that the script terminated, canceled or reset, because later histories might not link to them.
+		// Temporal's list of runs can lag, so check that it includes every run that is known to exist: the runs
+		// that a history links to, and those in a.runs. a.runs holds the runs that this test terminated, canceled
+		// or reset, to which later histories might not link.
 		known := slices.Clone(a.runs)
 		for runID := range runs {
 			links, err := a.readHistory(ctx, id, runID, a.ref.UID)

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// sweepEvery is the pause between two sweeps of a kind. The production default is one minute.
+	// sweepEvery is the pause before each sweep is repeated. The production default is one minute.
 	sweepEvery   = 3 * time.Second
 	sweepTimeout = 5 * time.Minute
 )
@@ -44,7 +44,8 @@ func (r *run) sweepRepeatedly(ctx context.Context, id, workflow string, args ...
 	}
 }
 
-// sweepOnce starts a sweep or attaches to it, waits for it to end, and checks its history.
+// sweepOnce starts a sweep workflow, unless an earlier attempt has already started it. It then waits for the
+// workflow to end, and checks its history.
 func (r *run) sweepOnce(ctx context.Context, o temporalclient.StartWorkflowOptions, workflow string, args []any) error {
 	sweep, err := r.temporal.ExecuteWorkflow(ctx, o, workflow, args...)
 	if err != nil {

@@ -18,8 +18,9 @@ import (
 // stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack holds the servers that the replicas depend on: a Kubernetes API server with the Proxy objects and, for
-// the PostgreSQL phase, a network and a database. No faults are injected into these servers.
+// stack holds the servers that the lease API's replicas depend on. There is always a Kubernetes API server with
+// the Proxy objects. The test phase that uses PostgreSQL also needs a virtual network and the database. No faults
+// are injected into these servers.
 type stack struct {
 	dir                string
 	kubeconfig, tokens string
@@ -71,8 +72,9 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	return errors.Join(kube.WriteKubeconfig(s.kubeconfig, controlplane.Admin), writeTokens(s.tokens, crawlers))
 }
 
-// eras returns the number of eras in the longer of the two phases. An era lasts for eraFaults faults, and has its
-// own set of proxies for the linearizability check.
+// eras returns the number of eras to create proxies for. An era is a stretch of the test with eraFaults faults,
+// and has its own proxies for the linearizability check. The result covers the longer of the test's two phases:
+// the bbolt phase with o.kills faults, or the PostgreSQL phase with o.rounds rounds of leaderFaults.
 func eras(o options) int { return max(o.kills, o.rounds*len(leaderFaults))/eraFaults + 1 }
 
 // startPostgres starts the database and returns the path of a file that holds its connection string.

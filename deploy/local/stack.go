@@ -45,7 +45,8 @@ type Stack struct {
 	Kubeconfig string
 	// TemporalAddress is the host:port of Temporal's gRPC frontend.
 	TemporalAddress string
-	// UIAddress is the URL of Temporal's Web UI; empty with an existing Temporal.
+	// UIAddress is the URL of Temporal's Web UI. It is empty if the stack uses an existing Temporal server
+	// (Options.TemporalAddress).
 	UIAddress string
 	// EchoURL is the echo target's URL for clients on the host.
 	EchoURL string
@@ -224,8 +225,8 @@ func (s *Stack) startEcho(ctx context.Context) error {
 	if err := s.writeExamples(); err != nil {
 		return fmt.Errorf("write the examples: %w", err)
 	}
-	// This must follow writeExamples, because it overwrites the two example Addons with versions that refer to
-	// the sample repositories.
+	// examples.Write must run last. It overwrites two of the Addon manifests that writeExamples wrote, with
+	// versions that refer to the sample repositories.
 	return examples.Write()
 }
 
@@ -235,8 +236,8 @@ func (s *Stack) Done() <-chan struct{} { return s.group.Done() }
 // Err reports which server exited and why. It returns nil until Done is closed.
 func (s *Stack) Err() error { return s.group.Err() }
 
-// Stop stops all servers and reverts the changes to the host. When ctx is done, the remaining servers are
-// killed.
+// Stop stops all servers, and reverts the changes that the optional node made to this machine. When ctx is done,
+// the servers that are still running are killed.
 func (s *Stack) Stop(ctx context.Context) error {
 	s.stopEcho()
 	errs := []error{s.echo.Wait()}

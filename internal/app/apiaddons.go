@@ -54,9 +54,9 @@ func (r *runner) cacheAddons(ctx context.Context) error {
 	return nil
 }
 
-// addonSets gives the HTTP API access to the set store, which holds the add-ons' renders and plans. The store
-// is opened for each request, because its namespace may be created, or its key restored, after this process has
-// started.
+// addonSets gives the HTTP API access to the set store, which holds the add-ons' renders and plans. The store is
+// opened again for each request, because it can change after this process has started: its namespace may be
+// created later, or its secret key may be restored from a backup.
 type addonSets struct {
 	client    client.Client
 	namespace string

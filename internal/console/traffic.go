@@ -15,12 +15,12 @@ import (
 type trafficCard struct {
 	client.Traffic
 	Charts []chart
-	// Hour and Day are links to the current page with a window of one hour or one day.
+	// Hour and Day are links to the current page that show the last hour and the last day of traffic.
 	Hour, Day string
 	Err       error
 }
 
-// Idle reports whether the window has no traffic.
+// Idle reports whether there was no traffic in the charts' time window.
 func (t trafficCard) Idle() bool { return t.Total == counts{} }
 
 // Restarted reports whether the API began to count traffic after the start of the charts' time window. The counts
@@ -41,8 +41,8 @@ func (t trafficCard) Ticks() []string {
 	return []string{t.From.Format("15:04"), t.From.Add(half).Format("15:04")}
 }
 
-// traffic returns the charts for one pool, proxy or site. kind is the query parameter of GET /v1/traffic, and
-// name is its value. If kind is empty, the charts cover all traffic.
+// traffic returns the charts for one pool, proxy or site. `kind` and `name` become a query parameter of GET
+// /v1/traffic, as in site=example.com. If `kind` is empty, the charts cover all traffic.
 func (r *request) traffic(kind, name string) trafficCard {
 	query := url.Values{"window": {r.window()}}
 	if kind != "" {

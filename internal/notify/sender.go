@@ -29,21 +29,22 @@ const (
 	maxRetryAfter = time.Hour
 )
 
-// Sender implements the activity that delivers a notification.
+// Sender implements the Temporal activity that delivers a notification.
 type Sender struct {
 	// Secrets reads the receivers' Secrets in Namespace. They are read on every attempt, so that retries use a
 	// corrected Secret.
 	Secrets   client.Reader
 	Namespace string
 	Temporal  temporalclient.Client
-	// Record adds the result to the activity timeline.
+	// Record adds the result of a delivery to the activity timeline, the log of events that users see in the
+	// console.
 	Record func(context.Context, ...api.Activity) error
 	Now    func() time.Time
 	Log    *slog.Logger
 }
 
-// Deliver makes one attempt to send a notification to a receiver. Its errors omit the response body, and the
-// host name, path and query of the receiver's URL.
+// Deliver makes one attempt to send a notification to a receiver. Its errors include neither the response body nor
+// the host name, path or query of the receiver's URL, because any of them may contain a secret.
 func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	if err := s.awaitPrevious(ctx, d); err != nil {
 		return err

@@ -70,7 +70,8 @@ func retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// writeReadyFile atomically writes the frontend's address.
+// writeReadyFile signals that the server is ready, by atomically writing its gRPC address to the file that
+// --ready-file names.
 func writeReadyFile(o options) error {
 	if o.ReadyFile == "" {
 		return nil

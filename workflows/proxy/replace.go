@@ -23,8 +23,8 @@ type cause struct {
 	banned, unresponsive bool
 }
 
-// replacementCause reports whether cur must be replaced, and why. The cause is set even if no replacement is due,
-// because the caller uses it to explain a deletion that is already in progress.
+// replacementCause reports whether the current instance, `cur`, must be replaced, and why. It returns a cause even
+// if no replacement is due, because the caller uses the cause to explain a deletion that is already in progress.
 func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (why cause, due bool) {
 	switch {
 	case cur.Hash != want.Hash:
@@ -62,8 +62,8 @@ func (s *State) requestedCause(want wire.Claim) cause {
 	return cause{msg: msg}
 }
 
-// retire takes r out of service: it waits until the provider's maxUnavailable allows that, drains r's leases,
-// and deletes the instance.
+// retire decides the next step in taking the instance r out of service. In order, the steps are: wait until the
+// provider's maxUnavailable allows the replacement (called a turn), drain the leases, and delete the instance.
 func retire(s State, want wire.Claim, r *Record, now time.Time, why cause) decision {
 	if s.needsTurn(want, r, why) {
 		return decideTurn(s, r, why)
@@ -93,13 +93,13 @@ func (s *State) drainUntil(r *Record, want wire.Claim, now time.Time) time.Time 
 	case d.Done:
 		return time.Time{}
 	case !d.Since.IsZero():
-		return d.Since.Add(want.DrainTimeout) // the timeout may have been edited
+		return d.Since.Add(want.DrainTimeout) // recomputed, because the timeout may have been edited mid-drain
 	}
 	return d.Until
 }
 
-// resumeDrain continues a drain that the status shows as in progress, for example after the workflow was
-// terminated.
+// resumeDrain restores s.Drain if the Proxy's status shows a drain in progress that the workflow has no record of.
+// That happens, for example, when the workflow was terminated and started again.
 func (s *State) resumeDrain(c wire.Claim) {
 	ready, n := condition(c.Stored.Conditions, wire.ConditionReady), newest(c.Stored.Ledger)
 	if s.Drain == nil && c.Stored.Phase == wire.PhaseDraining && ready != nil && n != nil {

@@ -24,13 +24,13 @@ const (
 	pollInterval = 250 * time.Millisecond
 	// servedTimeout is how long the API server may take to serve a new kind.
 	servedTimeout = time.Minute
-	// minDeletionWait is the minimum wait for one deletion. All deletions in a stage share one deadline, and each
-	// object must still be checked if the waits for other objects have already run past that deadline.
+	// minDeletionWait is the minimum wait for one deletion. Objects that are deleted together share one deadline.
+	// The minimum ensures that an object is still checked if the waits for the others have used up that time.
 	minDeletionWait = time.Second
 )
 
-// waitForCRDs waits until the CRDs of a stage are established and their kinds appear in discovery, which
-// happens slightly later.
+// waitForCRDs waits until the CRDs in `stage`, a group of objects that were just applied together, are
+// established. It then waits until their kinds appear in API discovery, which happens slightly later.
 func (a *Applier) waitForCRDs(ctx context.Context, stage []manifest.Object) error {
 	var kinds []schema.GroupVersionKind
 	for _, o := range stage {

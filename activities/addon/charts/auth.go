@@ -15,9 +15,9 @@ import (
 // registryClient wraps the ORAS auth client and classifies its errors as temporary or permanent.
 type registryClient struct{ auth.Client }
 
-// registryClient returns a client for the registry at the given base URL. The client gets the session's
-// credentials only if they are meant for that URL's origin. A repository's index may point to any registry, and
-// other registries must not receive the credentials.
+// registryClient returns a client for the OCI registry at the given base URL. The client gets the session's
+// credentials only if they are meant for that URL's origin. The check is needed because a Helm repository's index
+// may point to any registry, which must not receive the repository's credentials.
 func (s *session) registryClient(base *url.URL) *registryClient {
 	c := &registryClient{auth.Client{
 		Client: &http.Client{Transport: registryTransport{s.client.Transport}, CheckRedirect: s.redirect},
@@ -35,7 +35,7 @@ func (c *registryClient) Do(req *http.Request) (*http.Response, error) {
 	var refused *errcode.ErrorResponse
 	var network *url.Error
 	switch {
-	case errors.As(err, &refused): // replace the error, because its text quotes the response body
+	case errors.As(err, &refused): // return only the status: err quotes the response body, which may hold secrets
 		return nil, statusError(refused.URL, refused.StatusCode)
 	case errors.Is(err, auth.ErrBasicCredentialNotFound):
 		return nil, statusError(req.URL, http.StatusUnauthorized)

@@ -84,7 +84,8 @@ func copyBounded(w io.Writer, r io.Reader, limit int64) error {
 	return fetch.Temporary("download to the chart cache: %w", err)
 }
 
-// open returns a verified file, or errNotStored.
+// open opens the file with the given digest and verifies its content. It returns errNotStored if the file is
+// missing or corrupt.
 func (s *store) open(digest string) (*os.File, error) {
 	if !sha256Digest.MatchString(digest) {
 		return nil, errNotStored
@@ -128,7 +129,8 @@ func (s *store) touch(digest string) error {
 	return s.cacheDir().Use(strings.TrimPrefix(digest, sha256Prefix))
 }
 
-// evict trims the cache to its capacity, but never removes the file with the given digest.
+// evict calls Room.Make, which deletes the least recently used files until the cache fits in s.max bytes. The file
+// whose digest is `keep` is never deleted.
 func (s *store) evict(keep string) error {
 	return s.cacheDir().Make(func(name string) bool { return sha256Prefix+name == keep })
 }

@@ -62,8 +62,9 @@ func unobserved(live *unstructured.Unstructured) (Verdict, bool) {
 	return Verdict{addons.HealthProgressing, "its controller has not observed the latest generation"}, true
 }
 
-// byConditions checks an object that kstatus considers current. For kinds without built-in rules, kstatus
-// ignores both the Available condition and a condition's observedGeneration.
+// byConditions judges an object that kstatus considers current, which means fully reconciled. If kstatus has
+// built-in rules for the kind (GetLegacyConditionsFn), its result stands. For other kinds, kstatus ignores the
+// Available condition and each condition's observedGeneration, so byConditions checks them.
 func byConditions(live *unstructured.Unstructured) Verdict {
 	if status.GetLegacyConditionsFn(live) != nil {
 		return Verdict{Status: addons.HealthHealthy}

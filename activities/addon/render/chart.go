@@ -15,7 +15,7 @@ import (
 // ErrMissing means that a chart lacks some of its dependencies.
 var ErrMissing = errors.New("dependencies are missing in the charts folder")
 
-// parse returns a new copy of the chart for one render.
+// parse returns a new copy of the chart. Each render needs its own copy, because Helm modifies the chart.
 func (s *Source) parse() (*chart.Chart, error) {
 	c, err := loader.LoadFiles(s.files)
 	if err != nil {
@@ -29,7 +29,8 @@ func (s *Source) parse() (*chart.Chart, error) {
 	return c, s.checkDependencies(c, c.Metadata.Dependencies)
 }
 
-// sortSubcharts makes the order of CRDs deterministic; Helm loads subcharts in random order.
+// sortSubcharts sorts the subcharts at every depth. Helm loads them in random order, which would make the order of
+// their CRDs differ between renders.
 func sortSubcharts(c *chart.Chart) {
 	slices.SortStableFunc(c.Dependencies(), func(a, b *chart.Chart) int {
 		return cmp.Or(cmp.Compare(a.Name(), b.Name()), cmp.Compare(a.Metadata.Version, b.Metadata.Version))
@@ -39,7 +40,8 @@ func sortSubcharts(c *chart.Chart) {
 	}
 }
 
-// checkDependenciesDeep checks enabled dependencies at every depth. Helm checks only the first level.
+// checkDependenciesDeep checks the dependencies at every depth, whereas Helm checks only the first level. The
+// caller has already removed the disabled dependencies from c, so only the enabled ones are checked.
 func (s *Source) checkDependenciesDeep(c *chart.Chart) error {
 	if err := s.checkDependencies(c, c.Metadata.Dependencies); err != nil {
 		return err

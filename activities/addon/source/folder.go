@@ -51,8 +51,8 @@ func openCheckout(ctx context.Context, reader *git.Reader, url, revision string,
 	return c, err
 }
 
-// renderFolder completes the render of an add-on without a chart: a kustomization or a folder of plain
-// manifests.
+// renderFolder builds the render of an add-on that has no chart, only a kustomization or a folder of plain
+// manifests. p holds the objects that were read from that folder, and `known` lists the add-on's stored renders.
 func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []kept.Render) (Rendered, error) {
 	from := a.Spec.Source.Git
 	all, warnings, err := s.prepare(ctx, a, p, manifest.Set{})
@@ -62,8 +62,9 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if o, kind, found := standin.Find(all); found {
 		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
 	}
-	// Compute the content hash while the hooks are still among the objects, as Fairlead 0.1.0 did. Otherwise the
-	// hash of unchanged files would differ from the one that 0.1.0 stored, and upgrade hooks would run.
+	// Compute the content hash from all objects, including the hooks that annotations.Split separates out below.
+	// Fairlead 0.1.0 computed it that way. If the hash of unchanged files differed from the one that 0.1.0 stored,
+	// the add-on would appear to have changed, and its upgrade hooks would run.
 	encoded, err := manifest.Encode(all)
 	if err != nil {
 		return Rendered{}, err
@@ -73,7 +74,8 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 		Set: p.withStoredFields(annotations.Split(all.Objects)), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
 		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
 	}}
-	// A commit that changes only other folders keeps the stored render and its revision.
+	// Reuse a stored render if it has the same content and inputs. A commit that changes only other folders then
+	// does not change the add-on's revision.
 	if r.Known = slices.IndexFunc(known, func(k kept.Render) bool { return sameFolder(k, r.Render) }); r.Known >= 0 {
 		r.Render = known[r.Known]
 	}

@@ -14,12 +14,13 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// rerender renders a release again, preserving the revision and random values of its earlier render, base. A value
-// counts as random if two renders of the same inputs disagree on it.
+// rerender renders a Helm release again. It preserves the Helm revision number and the random values of the
+// earlier render, `base`. A value counts as random if it differs between two renders of the same inputs. Such
+// repeated renders are called samples.
 //
 // Random values may depend on each other. So if any one of them cannot safely be preserved, all are regenerated,
-// and the result's Uncertain field names the unsafe ones. A value that the chart reads back with lookup is
-// preserved even then.
+// and the result's Uncertain field names the unsafe ones. The exception is a value that the chart reads back from
+// the cluster with Helm's lookup function: that value is still preserved.
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
@@ -64,8 +65,9 @@ type carrier struct {
 	samples []manifest.Set
 }
 
-// carry returns the new output with the stored random values, and the paths of those values. If they cannot be
-// preserved, it sets c.out.Uncertain.
+// carry returns the new chart output with the stored random values copied in, and the paths of the random values.
+// If the stored values cannot safely be preserved, the output has newly generated ones, and carry names the unsafe
+// paths in c.out.Uncertain.
 func (c *carrier) carry(ctx context.Context) (manifest.Set, []render.Path, error) {
 	if err := c.sample(ctx); err != nil {
 		return manifest.Set{}, nil, err
@@ -102,7 +104,8 @@ func (c *carrier) sample(ctx context.Context) error {
 	return err
 }
 
-// uncertainPaths returns the random values that may depend on an input that changed.
+// uncertainPaths returns the paths of the random values that are unsafe to preserve, because they may depend on an
+// input that has changed since the stored render.
 func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]render.Path, error) {
 	sameLookups := slices.Equal(c.base.Answers, c.out.Answers)
 	uncertain := func() []render.Path {
@@ -157,8 +160,9 @@ func configData(set manifest.Set) map[manifest.ID]any {
 }
 
 // readBack finds out which of the given random values the chart reads back with lookup instead of regenerating. It
-// simulates an upgrade of a cluster that holds the stored objects, and returns the upgrade's output and the paths
-// of those values. It returns no paths if the upgrade fails to render.
+// renders an upgrade twice, against a simulated cluster that holds the stored objects. A value that is the same
+// both times was read back. readBack returns the upgrade's output and the paths of those values, or no paths if
+// the upgrade fails to render.
 func (c *carrier) readBack(ctx context.Context, random []render.Path) (manifest.Set, []render.Path) {
 	_, first, err := c.asUpgrade(ctx, c.base, c.base.Set)
 	if err != nil || waitForNextSecond(ctx) != nil {
@@ -194,7 +198,7 @@ func differences(a, b manifest.Set) []render.Path {
 			Hooks:   slices.DeleteFunc(slices.Clone(set.Hooks), func(h manifest.Hook) bool { return !ids[h.ID()] }),
 		}
 	}
-	paths, _ := render.Random(common(a, b), common(b, a)) // it fails only for an object that one set lacks
+	paths, _ := render.Random(common(a, b), common(b, a)) // cannot fail: both sets have the same objects
 	return paths
 }
 
@@ -206,7 +210,7 @@ func describePaths(paths []render.Path) string {
 	return text.Head(strings.Join(names, ", "), maxWarning/2, "…")
 }
 
-// randomPaths renders a second time and returns where the result differs from first.
+// randomPaths renders the chart a second time, and returns the paths at which the result differs from `first`.
 func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([]render.Path, error) {
 	second, err := r.renderOnce(ctx, first.Release, base)
 	if err != nil {

@@ -50,9 +50,11 @@ type backend struct {
 	settings  settings
 	name      string
 	clusterID string
-	// stockouts maps a capacityPool to the message of its recent stockout.
+	// stockouts caches the error messages of recent stockouts, in which a zone ran out of a machine type. Its keys
+	// are capacityPool values.
 	stockouts *cache.Expiring
-	// addressesDenied is when listing addresses was last denied, in Unix seconds.
+	// addressesDenied is the Unix time, in seconds, at which Compute Engine last denied a request to list the
+	// static IP addresses. After a denial, Leftovers stops sending that request for a while.
 	addressesDenied atomic.Int64
 }
 
@@ -81,7 +83,8 @@ func Builder(clusterID string) provider.Builder {
 	}
 }
 
-// Places validates the spec and returns "project/zone" for each of its zones.
+// Places validates the spec and returns the locations in which its instance may be created: one "project/zone" for
+// each zone in the spec.
 func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]string, error) {
 	if err := validateSpec(spec); err != nil {
 		return nil, fmt.Errorf("spec.gcp.%w: %w", err, provider.ErrPermanent)

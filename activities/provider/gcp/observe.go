@@ -18,8 +18,9 @@ import (
 // pageSize is the largest page size that the API allows in a list request.
 const pageSize uint32 = 500
 
-// Get returns the instance. It returns ErrNotFound if the instance does not exist, or belongs neither to this
-// cluster nor to the legacy operator.
+// Get returns the instance. It returns ErrNotFound if the instance does not exist, or if this cluster neither owns
+// it nor can adopt it. An instance can be adopted if it was created by the legacy proxy operator, which Fairlead
+// replaces.
 func (b *backend) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
 	ref, err := locate(id)
 	if err != nil {
@@ -74,7 +75,8 @@ func (b *backend) getInstance(ctx context.Context, ref instanceRef) (*computepb.
 
 func (b *backend) observe(project string, vm *computepb.Instance) provider.Instance {
 	ref := instanceRef{project, path.Base(vm.GetZone()), vm.GetName()}
-	// Values that are missing or were edited by hand are zero, which means unknown.
+	// Ignore parse errors. A value that is missing or malformed, as after a manual edit of the labels, parses as
+	// zero, which means unknown.
 	incarnation, _ := strconv.ParseInt(vm.Labels[labelIncarnation], 10, 64)
 	port, _ := strconv.ParseInt(vm.Labels[labelPort], 10, 32)
 	created, _ := time.Parse(time.RFC3339, vm.GetCreationTimestamp())
@@ -115,7 +117,8 @@ func state(vm *computepb.Instance) (provider.State, string) {
 	return provider.Stopped, message
 }
 
-// ipAddress returns the external address, or the internal one if none was requested.
+// ipAddress returns the VM's external address, or its internal address if the VM is configured without an external
+// one.
 func ipAddress(vm *computepb.Instance) string {
 	if len(vm.NetworkInterfaces) == 0 {
 		return ""

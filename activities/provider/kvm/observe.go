@@ -87,7 +87,8 @@ func (b *backend) owns(d domain) bool {
 	return d.ClusterID == b.clusterID && d.Name == provider.InstanceName(d.UID)
 }
 
-// proxyDomains lists the domains that are named like instances, of any owner.
+// proxyDomains lists the host's domains that have the name prefix of Fairlead's instances, including the domains
+// of other clusters.
 func (s *session) proxyDomains() ([]libvirt.Domain, error) {
 	all, _, err := s.ConnectListAllDomains(1, 0)
 	if err != nil {
@@ -132,7 +133,8 @@ func instanceState(state libvirt.DomainState, why int32) (provider.State, string
 		}
 		return provider.Unknown, "the domain is paused; check that the storage pool has free space"
 	case libvirt.DomainShutoff:
-		// libvirt reports DomainShutoffUnknown after a host reboot and before the first start.
+		// These reasons mean that the domain only needs to be started. In particular, libvirt reports
+		// DomainShutoffUnknown for a domain that has never run, and for one whose host has rebooted.
 		switch libvirt.DomainShutoffReason(why) {
 		case libvirt.DomainShutoffUnknown, libvirt.DomainShutoffSaved, libvirt.DomainShutoffFailed, libvirt.DomainShutoffDaemon:
 			return provider.Halted, "the domain is defined but has not been started"
@@ -141,7 +143,8 @@ func instanceState(state libvirt.DomainState, why int32) (provider.State, string
 	return provider.Stopped, "the domain was shut down or has crashed"
 }
 
-// address returns the guest's IPv4 address, or "" if no source knows it yet.
+// address returns the guest's IPv4 address, or "" if it is not known yet. It tries three sources in turn: the DHCP
+// leases, the ARP table and the guest agent.
 func (s *session) address(d domain) (string, error) {
 	for _, source := range []uint32{
 		uint32(libvirt.DomainInterfaceAddressesSrcLease), uint32(libvirt.DomainInterfaceAddressesSrcArp), uint32(libvirt.DomainInterfaceAddressesSrcAgent),

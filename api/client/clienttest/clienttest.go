@@ -30,7 +30,8 @@ type Proxy struct {
 	// Trial sets "trial": true on every lease of this proxy, as the real API does on the first lease after a ban's
 	// cooldown.
 	Trial bool `json:"-"`
-	// Unhealthy and Draining prevent new leases and appear in renewals.
+	// Unhealthy and Draining each prevent new leases of this proxy. Both are reported in the response to a
+	// renewal.
 	Unhealthy bool `json:"-"`
 	Draining  bool `json:"-"`
 	// Gone makes renewals fail with proxy_gone.

@@ -11,10 +11,13 @@ import (
 )
 
 // takeRow claims the single row of the leader table and increments its epoch, which numbers the leadership terms.
-// The claim succeeds if the row has expired. It also succeeds if the row still has the epoch and expiry in $4 and
-// $5, which means that the leader has stopped renewing it (see candidate.frozen). The first result column is the
-// new epoch, or 0 if the claim failed. The other columns describe the row before the statement. PostgreSQL
-// rechecks the condition after waiting for a concurrent writer.
+// The claim succeeds if the row has expired. It also succeeds if the leader has stopped renewing the row: $4 and
+// $5 are an epoch and expiry that the candidate saw a while ago (see candidate.frozen), and the row still has
+// them. Only one of several concurrent claims succeeds, because PostgreSQL rechecks the WHERE clause after waiting
+// for the row's lock.
+//
+// The first result column is the new epoch, or 0 if the claim failed. The other columns describe the row as it was
+// before the statement.
 const takeRow = `
 WITH taken AS (
 	UPDATE leader SET epoch = epoch + 1, holder = $1, url = $2, expires_at = clock_timestamp() + $3
@@ -44,7 +47,8 @@ const lockNotAvailable = "55P03"
 type candidate struct {
 	place *Place
 	conn  *pgx.Conn
-	// last is the row as last observed, and the time since which it has been unchanged.
+	// last holds the epoch and expiry that this candidate last read from the leader row, and the time at which it
+	// first saw those values.
 	last struct {
 		epoch     int64
 		expiresAt time.Time

@@ -18,7 +18,7 @@ import (
 
 var shortRepo = regexp.MustCompile(`^[\w.-]+/[\w.-]+$`)
 
-// tree holds the definitions of either the working copy or a commit.
+// tree holds the add-on definitions that were read from either the git working copy or a commit.
 type tree struct {
 	*Check
 	files  fs.FS

@@ -176,7 +176,8 @@ func (a *app) tree() []*app {
 	return all
 }
 
-// imported reports whether add-ons take over all of the app's own objects.
+// imported reports whether the app was selected and converted to add-ons without problems. A Kustomization that
+// was merged into a HelmRelease's add-on counts as imported if that HelmRelease is.
 func (a *app) imported() bool {
 	if a.mergedInto != nil {
 		return a.mergedInto.imported()
@@ -184,8 +185,8 @@ func (a *app) imported() bool {
 	return a.selected && len(a.problems) == 0 && len(a.addons) > 0
 }
 
-// decode unmarshals the spec of o into spec. Every unknown field is recorded as a problem that prevents the
-// import, so that no setting is dropped unnoticed. The fields listed in harmless are exempt.
+// decode unmarshals the spec of o into `spec`. Every unknown field is recorded as a problem that prevents the
+// import, so that no setting is dropped unnoticed. The fields listed in `harmless` are exempt.
 func (a *app) decode(o object, spec any, harmless ...string) {
 	prefix := ""
 	if o.Unstructured != a.object.Unstructured {

@@ -73,7 +73,8 @@ func (im *importer) convertRelease(a *app, record *release.Release) {
 	a.addons = []*addon{d}
 }
 
-// chartSource finds where a release's chart is from, which Helm does not record.
+// chartSource finds the repository or folder that a Helm release's chart came from, which Helm does not record. It
+// consults the --chart-repo flags (im.chartRepos) and the user's Helm repositories.
 func (im *importer) chartSource(a *app, c *chart.Metadata) addons.AddonSource {
 	url := cmp.Or(im.chartRepos[a.namespace+"/"+a.name], im.chartRepos[a.name], im.chartRepos[c.Name])
 	if url != "" && !strings.Contains(url, "://") {
@@ -89,12 +90,13 @@ func (im *importer) chartSource(a *app, c *chart.Metadata) addons.AddonSource {
 		a.refuse("Helm does not record where %s %s is from; pass --%s %s=URL, or run helm repo add", c.Name, c.Version, flagChartRepo, c.Name)
 	}
 	if url = strings.TrimSuffix(url, "/"); strings.HasPrefix(url, "oci://") && path.Base(url) == c.Name {
-		url = strings.TrimSuffix(url, "/"+c.Name) // helm install takes an OCI URL that includes the chart name
+		url = strings.TrimSuffix(url, "/"+c.Name) // the user gave the chart's URL, as for helm install; Repo must omit the name
 	}
 	return addons.AddonSource{Helm: &addons.HelmSource{Repo: url, Chart: c.Name, Version: c.Version}}
 }
 
-// localChart refers to a chart in the working copy that will hold the definitions.
+// localChart returns a git source for the unpacked chart in dir. The chart must be in the git working copy to
+// which the definitions are written (im.outputCopy).
 func (im *importer) localChart(a *app, dir string) addons.AddonSource {
 	absolute, _ := filepath.Abs(dir) // on failure, the check below reports a missing chart
 	relative, err := filepath.Rel(im.outputCopy, absolute)

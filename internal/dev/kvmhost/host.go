@@ -132,7 +132,8 @@ func (h *Host) Reboot(ctx context.Context) error {
 	return h.boot(ctx)
 }
 
-// Run runs a shell script on the host, in Dir, and returns its output.
+// Run runs a shell script on the libvirt host and returns its output. The working directory is h.Dir, which the
+// host mounts at /run/host.
 func (h *Host) Run(ctx context.Context, script string) (string, error) {
 	ns := fmt.Sprintf("/proc/%d/ns/", h.cmd.Process.Pid)
 	cmd := exec.CommandContext(ctx, "nsenter", "--mount="+ns+"mnt", "--net="+ns+"net", "--pid="+ns+"pid_for_children", // #nosec G204 -- the caller's script
@@ -145,7 +146,7 @@ func (h *Host) Run(ctx context.Context, script string) (string, error) {
 }
 
 // reserveSubnet reserves a free subnet. The search starts from a hash of Dir, so the host normally keeps its
-// address across restarts. The lock is an abstract unix socket, which is released when this process exits.
+// address across restarts. The reservation is an abstract unix socket, so it ends when this process exits.
 func (h *Host) reserveSubnet() (err error) {
 	first := int(crc32.ChecksumIEEE([]byte(h.Dir)) % subnets)
 	for i := range subnets {

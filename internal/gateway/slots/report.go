@@ -13,8 +13,8 @@ const (
 	// feedLag is how long this gateway avoids a proxy after reporting a ban or rate limit on it. The API puts the
 	// proxy in cooldown, but the gateway learns of that only a little later, from the API's feed of updates.
 	feedLag = 500 * time.Millisecond
-	// suspectFor is how long a proxy is a last resort for a host, after a request to that host failed on it and
-	// then succeeded on another proxy.
+	// suspectFor is how long a proxy is a last resort for a host: the gateway prefers any other proxy for that
+	// host. The period starts when a request to the host has failed on this proxy and then succeeded on another.
 	suspectFor = 30 * time.Second
 	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
 	maxStrikes = 3
@@ -32,8 +32,8 @@ type reportBody struct {
 	RetryAfterSeconds int64         `json:"retryAfterSeconds,omitempty"`
 }
 
-// Report sends a report on s to the API. It waits for the response, so that the report is in effect for the
-// client's next request.
+// Report reports the result of a request that used the slot s, such as a ban, to the API. It waits for the API's
+// response, so that the report is in effect for the client's next request.
 func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	if !b.applyLocally(s, r) {
 		return
@@ -48,8 +48,8 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 }
 
 // applyLocally applies a report to the broker's own state, and returns true if the report should also be sent to
-// the API. A ban or rate limit on a rotating proxy is sent only if the request belongs to a session. Requests
-// without a session get a new exit address from such a proxy anyway.
+// the API. A ban or rate limit on a rotating proxy is sent only if the request belongs to a session (s.binding is
+// set). Without a session, the next request gets a new exit address from such a proxy anyway.
 func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -91,7 +91,7 @@ func (b *Broker) IsLast(r Request, s *Slot) bool {
 	return b.isOutOfProxies(&waiter{Request: r})
 }
 
-// MoveSession binds the session of r to the proxy of s, for the host of r.
+// MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host.
 func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
