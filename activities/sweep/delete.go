@@ -17,9 +17,9 @@ import (
 const (
 	// pageSize is the number of objects per list request.
 	pageSize = 500
-	// deleteTimeout limits the deletion of one orphan. The deletion ignores the activity's cancellation, so that
-	// it is not interrupted halfway. The reclaim method uses the same timeout for all of its work on leaked
-	// resources.
+	// deleteTimeout limits the deletion of one orphan, which is an instance whose Proxy no longer exists. The
+	// deletion ignores the activity's cancellation, so that it is not interrupted halfway. deleteTimeout also
+	// limits one call of the reclaim method, which deletes leaked resources such as static addresses.
 	deleteTimeout = 30 * time.Second
 )
 
@@ -75,7 +75,8 @@ func (p *Provider) recheckOrphan(ctx context.Context, s wire.Suspect) (inst prov
 	return inst, reason, err
 }
 
-// inUse returns a reason if inst still belongs to a restored Proxy or to a running workflow.
+// inUse returns a reason to retain inst if it belongs to a Proxy that was restored from a backup under a new UID,
+// or if its owner's workflow is still running.
 func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason string, err error) {
 	var restored crawl.Proxy
 	if err := client.IgnoreNotFound(p.Live.Get(ctx, ownerKey(inst), &restored)); err != nil || inherits(&restored, inst) {
@@ -84,8 +85,8 @@ func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason st
 	owner := wire.ProxyRef{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name, UID: inst.Owner.UID}
 	running, err := p.Workflows.Running(ctx, owner)
 	if running && err == nil {
-		// Signal the workflow. If the Proxy was deleted while the starter was not watching, the workflow does not
-		// know about the deletion and is still idle.
+		// Signal the workflow, so that it notices that its Proxy is gone. If the starter was not watching when the
+		// Proxy was deleted, the workflow got no signal and is still idle.
 		err = p.Workflows.Observed(ctx, owner)
 	}
 	if running || err != nil {

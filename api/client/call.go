@@ -35,8 +35,8 @@ type call struct {
 	timeout time.Duration
 	// once disables retries.
 	once bool
-	// cancelGrace is the minimum time for which an attempt stays open, even if the caller cancels it. If the
-	// server grants a lease in that time, the client still receives the lease and can release it.
+	// cancelGrace delays cancellation: an attempt is not canceled until this long after it started. If the server
+	// grants a lease in that time, the client still receives the lease and can release it.
 	cancelGrace time.Duration
 }
 
@@ -55,7 +55,7 @@ func (r *reply) decode(v any) error {
 	return nil
 }
 
-// do sends op, retrying transient errors within Options.Patience.
+// do sends op and retries transient errors, until the pauses between attempts add up to Options.Patience.
 func (c *Client) do(ctx context.Context, op call) (*reply, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)

@@ -56,7 +56,7 @@ type CatalogInstall struct {
 	Git       GitFolder `json:"git,omitzero"`
 	// Fields maps field keys to values, which the server converts to each field's type.
 	Fields map[string]string `json:"fields,omitempty"`
-	// ValuesYAML is merged over the fields.
+	// ValuesYAML holds further chart values, which take precedence over those in Fields.
 	ValuesYAML string `json:"valuesYaml,omitempty"`
 	ManualSync *bool  `json:"manualSync,omitempty"`
 	Adopt      bool   `json:"adopt,omitempty"`

@@ -12,8 +12,8 @@ import (
 // Window is a period that ends now.
 type Window string
 
-// Supported windows. The start of LastHour is rounded down to five minutes, and the start of LastDay to an
-// hour.
+// Supported windows. The start of LastHour is rounded down to a multiple of five minutes, and the start of LastDay
+// to a full hour.
 const (
 	LastHour Window = "hour"
 	LastDay  Window = "day"
@@ -93,7 +93,7 @@ type Site struct {
 	FailingProxies int `json:"failingProxies"`
 	// Failing lists the first three of those proxies in name order, as namespace/name.
 	Failing []string `json:"failing,omitempty"`
-	// FailingSince is the earliest FailingSince of those proxies, if one is known.
+	// FailingSince is the earliest time at which one of those proxies started to fail, or zero if unknown.
 	FailingSince time.Time `json:"failingSince,omitzero"`
 }
 
@@ -104,7 +104,7 @@ type SiteList struct {
 	Sites []Site `json:"sites"`
 	// Matches counts the sites on all pages.
 	Matches int `json:"matches"`
-	// Other is the traffic that is not attributed to any tracked site.
+	// Other sums the traffic to the remaining sites. The API tracks only a limited number of sites individually.
 	Other TrafficCounts `json:"other"`
 }
 
@@ -122,7 +122,7 @@ type SiteProxy struct {
 	// Failure is the kind of the latest failure since the last success: banned, rate_limited or failed.
 	Failure     string    `json:"failure,omitempty"`
 	LastSuccess time.Time `json:"lastSuccess,omitzero"`
-	// Cooldown is the proxy's active cooldown for this site, or nil. A cooldown for all targets is not
+	// Cooldown is the proxy's active cooldown for this site, or nil. A cooldown that applies to all sites is not
 	// included.
 	Cooldown *Cooldown `json:"cooldown,omitempty"`
 }
@@ -138,7 +138,8 @@ type SiteDetails struct {
 	Proxies []SiteProxy `json:"proxies"`
 	// Matches counts the proxies on all pages.
 	Matches int `json:"matches"`
-	// Other is the site's traffic that is not attributed to any tracked proxy.
+	// Other sums the site's traffic through the remaining proxies. The API tracks only a limited number of
+	// combinations of site and proxy individually.
 	Other TrafficCounts `json:"other"`
 }
 

@@ -13,7 +13,7 @@ import (
 // cannot collide with an attribute name, because the API rejects control characters in those.
 const schemesKey = "\x00schemes"
 
-// uidKey is the selector entry that holds Request.Only.
+// uidKey is the selector entry that holds Request.Only, the UID of the only proxy that the request accepts.
 const uidKey = "\x00only"
 
 // maxRotations limits the number of round-robin positions in Engine.rotations. If a position is evicted, that
@@ -42,8 +42,9 @@ func withOnly(selector map[string]string, uid string) map[string]string {
 	return merged
 }
 
-// pick returns the proxy to grant to w, or nil. When many proxies are cooling down for the
-// target, it switches to a class that excludes them.
+// pick returns the proxy to grant to w, or nil. It scans w.class, the index of the proxies that match w's
+// selector. If that scan skips maxSkips proxies that are cooling down for the target, pick switches to a
+// per-target index that excludes such proxies.
 func (e *Engine) pick(w *waiter) *proxy {
 	perTarget := w.req.Strategy == StrategyRotate && w.req.Target != "" && w.req.From == ""
 	key := rotationKey{w.class.key, w.req.Target}
@@ -130,7 +131,8 @@ func leastRecent(a, b slot) bool {
 
 func nameFirst(a, b slot) bool { return preferred(slot{proxy: a.proxy}, slot{proxy: b.proxy}) }
 
-// takeTurn moves p to the end of the rotation. Call it only inside Engine.updateProxy.
+// takeTurn moves p to the end of the rotation. Call it only from a function passed to Engine.updateProxy, which
+// re-sorts p in the indexes.
 func (f *fleet) takeTurn(p *proxy) {
 	f.turns++
 	p.turn = f.turns

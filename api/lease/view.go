@@ -25,7 +25,8 @@ func (e *Engine) List(_ context.Context, mayAccess Holder) ([]Lease, error) {
 	return leases, nil
 }
 
-// listEntry is a record with a copy of the fields that may change once the lock is released.
+// listEntry is a lease's record with a copy of its TTL and expiry. List reads them after it has released the
+// engine's lock, when a renewal may change the record itself.
 type listEntry struct {
 	*record
 

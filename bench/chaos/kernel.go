@@ -54,7 +54,7 @@ func readInstance(prov, stateDir, name string) (i instance, found bool) {
 	}
 	i.namespace, i.object, i.uid = record.Owner.Namespace, record.Owner.Name, record.Owner.UID
 	i.incarnation, i.lockFile = record.Incarnation, record.LifeFile
-	identity, _ := os.ReadFile(filepath.Join(stateDir, ".identity")) // #nosec G304 -- if the file is missing, the place matches no ledger entry
+	identity, _ := os.ReadFile(filepath.Join(stateDir, ".identity")) // #nosec G304 -- if the file is missing, i.place matches nothing in status.instances
 	i.place = stateDir + "#" + strings.TrimSpace(string(identity))
 	return i, true
 }
@@ -121,7 +121,8 @@ const (
 	listeningByte = "1"
 )
 
-// readProcesses finds the proxies of this run among the lock holders in /proc/locks.
+// readProcesses finds the proxies of this chaos run among the lock holders in /proc/locks. `owner` is the pid of
+// the chaos process, which each of its proxies has on its command line.
 func readProcesses(owner int) ([]proxyProcess, error) {
 	data, err := os.ReadFile("/proc/locks")
 	if err != nil {

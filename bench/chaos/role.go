@@ -148,8 +148,8 @@ func runComponent(ctx context.Context, file string, add func(context.Context, *c
 	return c.mgr.Start(ctx)
 }
 
-// addWorker sets up `fairlead worker` with fault-injecting providers. Orphan detection is off, so that it
-// cannot hide a leak.
+// addWorker sets up `fairlead worker` with fault-injecting providers. Orphan detection is off, because deleting
+// orphaned instances would hide a leak from the test.
 func addWorker(_ context.Context, c *component) error {
 	providers, err := c.faultyProviders()
 	if err != nil {
@@ -197,8 +197,8 @@ func (c *component) faultyProviders() (*provider.Registry, error) {
 	return provider.Load(c.Providers, map[string]provider.Builder{kind: build}, c.log)
 }
 
-// addStarter sets up `fairlead starter` without leader election, so that two can run at once, and without
-// Schedules, because the harness starts the sweeps.
+// addStarter sets up `fairlead starter`. It omits leader election, so that two starters can run at once. It also
+// creates no Temporal Schedules, because the chaos process starts the sweeps itself.
 func addStarter(ctx context.Context, c *component) error {
 	return starter.AddProxies(ctx, c.mgr, c.signaller)
 }

@@ -24,8 +24,8 @@ type crawler struct {
 	// sessions maps a session's name to its proxy. The entry is deleted if a lease request for the session gets
 	// no definite response, because the API may have moved the session to another proxy.
 	sessions map[string]string
-	// moved holds the proxy that a cooldown moved a session to. Such a move applies to one target only. For that
-	// target, it takes precedence over the sessions map.
+	// moved holds the proxy that a session was moved to because its own proxy was cooling down for a target. The
+	// move applies only to that target, for which it takes precedence over the sessions map.
 	moved map[sessionTarget]string
 	keys  []usedKey
 	// inDoubt holds the unanswered requests that may have been granted.
@@ -33,9 +33,9 @@ type crawler struct {
 	// released maps each lease that is no longer held to the time at which its release was acknowledged. If
 	// there was no acknowledgment, the value is `never`.
 	released map[string]time.Duration
-	// audits receives audit requests. The crawler calls Done after a successful audit.
+	// audits receives audit requests, each as a WaitGroup. The crawler calls Done on it after a successful audit.
 	audits chan *sync.WaitGroup
-	// number makes names unique.
+	// number is a counter for generating unique names.
 	number int
 }
 
@@ -46,7 +46,7 @@ type usedKey struct {
 	ids  []string
 }
 
-// inDoubtRequest is an unanswered request and the most leases that it may have been granted.
+// inDoubtRequest is a lease request that got no response. It may have been granted up to `leases` leases.
 type inDoubtRequest struct {
 	leases int
 	// until is when those leases have certainly expired.
@@ -203,7 +203,7 @@ func (c *crawler) release(ctx context.Context, g *grant) *violation {
 	return nil
 }
 
-// reports lists the reports to choose from, with the minimum cooldown that each one starts.
+// reports lists the lease reports that a crawler may send, each with the minimum cooldown that it starts.
 var reports = []struct {
 	weight   int
 	body     reportBody
@@ -213,7 +213,7 @@ var reports = []struct {
 	{8, reportBody{Result: "rate_limited", RetryAfterSeconds: 1}, time.Second},
 	{8, reportBody{Result: "rate_limited", RetryAfterSeconds: 4}, 4 * time.Second},
 	{2, reportBody{Result: "rate_limited"}, 30 * time.Second},
-	{12, reportBody{Result: "banned"}, firstBan * 8 / 10}, // bans have 20% jitter
+	{12, reportBody{Result: "banned"}, firstBan * 8 / 10}, // jitter may shorten a ban's cooldown by 20%
 }
 
 // firstBan is the cooldown after a first ban, which the run sets with the API's --cooldown flag.

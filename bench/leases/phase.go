@@ -13,7 +13,7 @@ import (
 const (
 	crawlers  = 24
 	operators = 2
-	// startTimeout is how long the replicas may take to serve after their first start.
+	// startTimeout is how long the replicas may take to begin serving after their first start.
 	startTimeout = time.Minute
 )
 

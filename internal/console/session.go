@@ -61,7 +61,8 @@ func signedIn(next handler) handler {
 	}
 }
 
-// needsRead guards pages that read the cluster without going through the API.
+// needsRead requires the read or operator scope. It guards the pages that read Kubernetes directly, where
+// Fairlead's API cannot check the scope.
 func needsRead(next handler) handler {
 	return func(r *request) error {
 		if !r.user.Reader() {
@@ -124,7 +125,7 @@ func (r *request) setCookie(token string, maxAge int) {
 // overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.
 func (r *request) overTLS() bool {
 	origin := r.Header.Get("Origin")
-	if strings.HasPrefix(r.URL.Path, "/login/") { // a link or redirect sends no Origin header, so use the configured URL
+	if strings.HasPrefix(r.URL.Path, "/login/") { // single sign-on requests carry no Origin header, so use the configured sign-on URL
 		origin = r.console.startURL()
 	}
 	return r.TLS != nil || strings.HasPrefix(origin, "https://")

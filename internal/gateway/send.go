@@ -38,8 +38,8 @@ type response struct {
 	rule int
 }
 
-// send connects, writes the request and adds r to x.pending. If it cannot connect, it finishes r and sets
-// x.needsAttempt if another proxy could help.
+// send connects to r's proxy, writes the request and adds r to x.pending, the attempts that await a response. If
+// it cannot connect, it ends the attempt, and sets x.needsAttempt if another proxy could help.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
 	route, err := x.connectFor(ctx, r, mayReuse)
@@ -75,8 +75,8 @@ func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (
 	if x.target.secure {
 		route.ServerName = x.target.host
 	}
-	// A rotating proxy changes its exit address only on a new connection, so its connections are reused only
-	// within a session.
+	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
+	// session, which is meant to keep one address.
 	r.poolable = !x.upgrade && (!r.Proxy.Rotating || route.Session != "")
 	if r.poolable && mayReuse {
 		r.conn = x.pool.Reuse(r.Proxy.UID, &route, !x.repeatable())

@@ -14,9 +14,10 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// Prune deletes the objects whose planned action is plan.Prune: custom resources first, then the rest in
-// reverse install order. It waits for each stage's deletions before it starts the next. Each object is
-// replanned just before its deletion; those that changed are not deleted, and are reported in a *MovedError.
+// Prune deletes the objects whose planned action is plan.Prune. It works in stages: custom resources first, then
+// the rest in reverse install order. It waits for each stage's deletions before it starts the next. Each object is
+// replanned just before its deletion. An object that has changed since the original plan is not deleted, and is
+// reported in a *MovedError.
 func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan) error {
 	items := map[manifest.ID]plan.Item{}
 	var objects []manifest.Object

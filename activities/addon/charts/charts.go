@@ -37,7 +37,7 @@ type Source struct {
 // Credentials are sent only to the repository's origin and to the token service of a registry.
 type Credentials = fetch.Credentials
 
-// Resolved identifies one archive. Fetching a cached one does not contact the repository.
+// Resolved identifies one chart archive. If that archive is cached, Fetch does not contact the repository.
 type Resolved struct {
 	Source
 
@@ -119,7 +119,8 @@ func NewTransport() *http.Transport {
 // chartName matches valid chart names. No path segment can start with a dot, which prevents path traversal.
 var chartName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$`)
 
-// Resolve selects a chart version. It downloads the archive only if the index has no digest.
+// Resolve selects a chart version and finds the digest of its archive. It downloads the archive only if the
+// repository's index lists no digest for it.
 func (f *Fetcher) Resolve(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
 	resolved, err := f.resolve(ctx, src, creds)
 	if err != nil {

@@ -18,7 +18,8 @@ type release struct {
 	Digest  string   `yaml:"digest" json:"digest"`
 }
 
-// releases reads the versions of one chart, parsing at most limit bytes at a time.
+// releases reads the versions of one chart from a repository index, parsing at most limit bytes at a time. `known`
+// maps each chart's name to its position in the index.
 func releases(index io.ReaderAt, known map[string]*block, chart string, limit int64) ([]release, error) {
 	b := known[chart]
 	switch {
@@ -44,7 +45,8 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 	return all, nil
 }
 
-// parseSection decodes the releases in a section. If withName is set, the section starts with the chart's name.
+// parseSection decodes the chart versions in a section, which is a range of lines in the index. If withName is
+// set, the section starts with the chart's name.
 func parseSection(index io.ReaderAt, part section, withName bool, limit int64) ([]release, error) {
 	size := part.end - part.start
 	if size > limit {

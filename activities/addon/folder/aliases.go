@@ -11,7 +11,8 @@ import (
 const (
 	// maxAliasValues limits the number of values that expanding YAML aliases may add to a build.
 	maxAliasValues = 200_000
-	// tooLarge exceeds the value count of any acceptable file.
+	// tooLarge is the cap on the result of sizeOf. It is so high that a file that reaches it always exceeds
+	// maxAliasValues, even after subtracting its literal values, which number at most about maxBytes.
 	tooLarge = 2 * (maxBytes + maxAliasValues)
 )
 

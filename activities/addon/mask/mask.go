@@ -33,8 +33,8 @@ type Mask struct {
 	// first. To keep these texts readable, `long` and `short` are not applied inside them; only `private` is.
 	names []string
 	// private masks long secrets everywhere, even inside an object's name, because a template may put a real
-	// secret there. It skips a secret that equals a public name, such as the release name, so that object names
-	// stay readable. See ForSet.
+	// secret there. The exception is a secret that equals a name that is public anyway, such as the Helm release
+	// name. Masking that would make object names unreadable. See ForSet.
 	private *strings.Replacer
 }
 
@@ -88,8 +88,9 @@ func (m Mask) replaceLong(text string) string {
 	return m.long.Replace(text)
 }
 
-// Leaf is like Text, for a value in an object other than a Secret. So that a plan can be reviewed, it does not
-// mask secrets of up to 3 bytes, integers of up to 7 bytes, or the words true, false, null and none.
+// Leaf is like Text, but for one field value of a Kubernetes object other than a Secret. To keep diffs readable,
+// it does not mask secrets of up to 3 bytes, integers of up to 7 characters, or the words true, false, null and
+// none.
 func (m Mask) Leaf(text string) string {
 	return m.redact(text, func(word string) bool { return len(word) >= minLeafSecret && !isCommonValue(word) })
 }

@@ -18,8 +18,8 @@ const maxAttempts = 5
 
 var errBusy = errors.New("repeated dry-run conflicts; another controller keeps changing the object")
 
-// forecast is the predicted state of an object after it is applied. unverified and immutable become the Item
-// fields of the same names.
+// forecast is the predicted state of an object after it is applied. Its fields `unverified` and `immutable` are
+// copied to Item.Unverified and Item.Immutable.
 type forecast struct {
 	planned    map[string]any
 	unverified string
@@ -28,9 +28,9 @@ type forecast struct {
 	after []manifest.ID
 }
 
-// simulate predicts the result of applying t with a dry run. If a dry run is not possible, the forecast is based
-// on the render and marked unverified. The parameter caveat is a message that is set if the object's CRD changes
-// in the same plan. The dry run is then unreliable, because it is checked against the old CRD.
+// simulate uses a dry run to predict the result of applying t. If a dry run is not possible, the forecast is the
+// rendered object, marked unverified. The caller passes a warning in `caveat` if the same plan changes the
+// object's CRD. The dry run is then unreliable, because the API server checks it against the old CRD.
 func (s *session) simulate(ctx context.Context, t *target, caveat string) (forecast, error) {
 	desired := t.Object.Object
 	if t.unservedReason != "" {
@@ -57,7 +57,8 @@ func (s *session) simulate(ctx context.Context, t *target, caveat string) (forec
 func (s *session) interpret(ctx context.Context, t *target, result *unstructured.Unstructured, err error, caveat string) (forecast, error) {
 	switch fields, reason := immutableFields(err), s.unverifiedReason(err, t.id, caveat); {
 	case err == nil && t.live == nil:
-		// Use the render, because values that the server assigns, such as addresses, differ at each dry run.
+		// The object is new. Use the rendered object instead of the dry run's result, because values that the
+		// server assigns, such as IP addresses, differ at each dry run.
 		return forecast{planned: t.Object.Object, unverified: caveat}, nil
 	case err == nil:
 		return forecast{planned: result.Object, unverified: caveat}, nil

@@ -46,8 +46,9 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 	})
 }
 
-// IsDigest reports whether the value at p in set contains a hash. Callers must check hashes themselves: a hash of
-// a random value differs in every render, so Uncertain cannot tell whether the hash's other inputs changed.
+// IsDigest reports whether the value at p in `set` contains a hash. Callers use it to find the values that
+// Uncertain cannot judge. A hash of a random value differs in every render, so comparing renders does not show
+// whether the hash's other inputs changed.
 func IsDigest(set manifest.Set, p Path) bool {
 	return hashPattern.MatchString(p.textIn(objectsByKey(set)))
 }
@@ -60,8 +61,9 @@ func IsToken(a, b manifest.Set, p Path) bool {
 	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
 }
 
-// SameButTime reports whether the values at p in a and b are equal apart from timestamps. The function Random does
-// not find every timestamp, because two renders made in quick succession may print the same time.
+// SameButTime reports whether the values at p in a and b are equal apart from timestamps. Callers need it because
+// the function Random, which finds volatile values by comparing two renders, misses a timestamp if both renders
+// print the same time.
 func SameButTime(a, b manifest.Set, p Path) bool {
 	return timestamp.ReplaceAllString(p.textIn(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.textIn(objectsByKey(b)), "")
 }

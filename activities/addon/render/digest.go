@@ -15,7 +15,8 @@ type Digest struct {
 	Cluster string
 }
 
-// Digest hashes the request and the chart. It uses the keyed Request.Hash, because values may contain secrets.
+// Digest hashes the request and the chart. It uses Request.Hash, a keyed hash function, so that secrets in the
+// values cannot be guessed from the digest.
 func (r Request) Digest(source *Source) (Digest, error) { return r.DigestOf(source.Digest()) }
 
 // DigestOf is like Digest, but takes the chart's Source.Digest.
@@ -40,7 +41,7 @@ func (r Request) sum(parts ...any) (string, error) {
 	if r.Hash == nil {
 		return "", errNoHash
 	}
-	data, err := json.Marshal(parts) // map keys are sorted
+	data, err := json.Marshal(parts) // Marshal sorts map keys, so the hash is deterministic
 	if err != nil {
 		return "", err
 	}

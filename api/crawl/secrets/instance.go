@@ -20,10 +20,10 @@ const keySpecHash = "specHash"
 
 // ForInstance returns the credentials that the running instance of p accepts, or nil if it requires none.
 //
-// An instance accepts the credentials that it was created with. After authSecretRef or its Secret changes,
-// ForProxy returns the new credentials, while ForInstance returns the copy that SaveLogin stored, until the
-// instance is replaced. If there is no such copy, ForInstance returns the new credentials. The caller can detect
-// that case because their Version differs from status.credentialsVersion.
+// An instance accepts only the credentials that it was created with. After authSecretRef or its Secret changes,
+// ForProxy returns the new credentials. ForInstance keeps returning the old ones until the instance is replaced,
+// and reads them from the copy that SaveLogin stored. If there is no such copy, ForInstance returns the new
+// credentials. The caller can detect that case because their Version differs from status.credentialsVersion.
 func ForInstance(ctx context.Context, r client.Reader, p *crawl.Proxy) (*Credentials, error) {
 	desired, err := ForProxy(ctx, r, p)
 	version := p.Status.CredentialsVersion

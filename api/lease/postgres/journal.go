@@ -20,9 +20,8 @@ var (
 
 const (
 	ownRow = ` epoch = $1 AND holder = $2`
-	// renewRow extends the leader lease. It is also embedded in the statement that commits changes. It locks the
-	// leader row until that whole statement ends, so no other replica can take over before the changes are
-	// committed.
+	// renewRow extends the leader lease. The statement that commits changes embeds renewRow as a subquery. The
+	// leader row then stays locked until the changes are committed, so no other replica can take over in between.
 	renewRow   = `UPDATE leader SET expires_at = clock_timestamp() + $3 WHERE` + ownRow + ` AND expires_at > clock_timestamp() RETURNING epoch`
 	releaseRow = `UPDATE leader SET expires_at = 'epoch' WHERE` + ownRow
 )

@@ -23,7 +23,7 @@ const Program = "temporal-devserver"
 const (
 	childName = "temporal"
 	host      = "127.0.0.1"
-	// startTimeout matches that of the control plane, which starts concurrently.
+	// startTimeout matches that of the local Kubernetes control plane, which starts at the same time.
 	startTimeout = 3 * time.Minute
 	pollEvery    = 50 * time.Millisecond
 )

@@ -42,8 +42,8 @@ func appsFromValues(d *addon) (apps []object) {
 	return apps
 }
 
-// appsValues returns d's merged values and reports whether d uses the argocd-apps chart. If the chart is a
-// dependency, key is the top-level key of its values.
+// appsValues returns d's merged values and reports whether d uses the argocd-apps chart. If argocd-apps is a
+// dependency of d's chart, `key` is the top-level key under which its values are nested.
 func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 	read := func(name string, into any) {
 		if d.checkout != nil {

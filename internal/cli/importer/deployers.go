@@ -2,9 +2,9 @@ package importer
 
 import "slices"
 
-// linkDeployers records which apps deploy which, in the fields app.deploys and app.deployers. The parent and
-// children fields form a tree, which cannot represent every case: a root app may deploy itself along with its
-// children, two apps may deploy the same app, and apps may deploy each other.
+// linkDeployers records which apps deploy which, in the fields app.deploys and app.deployers. The fields
+// app.parent and app.children are not enough, because they form a tree. A tree cannot show that two apps deploy
+// the same app, that apps deploy each other, or that a root app deploys itself along with its children.
 func (im *importer) linkDeployers() {
 	apps := slices.DeleteFunc(flatten(im.roots), func(a *app) bool { return a.undeployed || a.kind == kindFile })
 	for _, a := range apps {
@@ -28,7 +28,7 @@ func (im *importer) linkDeployers() {
 	})
 }
 
-// deployedBy returns a predicate that reports whether app a directly deploys a given app.
+// deployedBy returns a predicate that reports whether the app `a` directly deploys the predicate's argument.
 func (im *importer) deployedBy(a *app) func(*app) bool {
 	if im.live != nil {
 		return func(b *app) bool { return deploys(a, b) }

@@ -44,9 +44,9 @@ type operationError struct {
 type effect struct {
 	// begin is optional and runs when the operation leaves PENDING.
 	begin func() *errorDetail
-	// finish completes the operation. It is skipped if begin fails or Fault.OperationError is set.
+	// finish completes the operation. It is skipped if `begin` fails or Fault.OperationError is set.
 	finish func() *errorDetail
-	// undo is optional and reverts begin if the operation fails afterwards.
+	// undo is optional. It reverts the changes of `begin` if the operation fails afterwards.
 	undo func()
 }
 

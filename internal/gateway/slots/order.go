@@ -19,9 +19,9 @@ const (
 	queued
 )
 
-// order requests a slot for w from the API, in the background. A slot is a lease that carries one request or tunnel
-// at a time. If p is not nil, it is the preferred proxy. If `wait` is true, the order queues at the API until there
-// is capacity. Such an order is not sent if maxQueued of them are already queued.
+// order requests a slot for w from the API, in the background. A slot is a lease that carries one request or
+// tunnel at a time. If p is not nil, it is the preferred proxy. If `wait` is true, the order queues at the API
+// until there is capacity, but it is not sent at all if maxQueued orders are already queued.
 //
 // The order continues even if w finishes first. Canceling it could leave a lease that the API has granted and the
 // broker does not know about. If w no longer needs the slot, it is offered to other requests.
@@ -76,8 +76,8 @@ func (b *Broker) countOrder(w *waiter, p *proxy, n int) {
 	}
 }
 
-// handleRefusal handles a failed order. It fails w if waiting cannot help or w.Hurry is set. Otherwise it
-// schedules w's next step.
+// handleRefusal handles a failed order. It fails w if waiting cannot help, or if w does not want to wait
+// (w.Hurry). Otherwise it schedules w's next step.
 func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
