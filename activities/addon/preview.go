@@ -78,7 +78,7 @@ func previewOf(observed *look.Look) wire.AddonPreview {
 
 func countsOf(c plan.Counts) wire.AddonCounts {
 	return wire.AddonCounts{
-		Create: int32(c.Create), Update: int32(c.Update), Replace: int32(c.Replace), Prune: int32(c.Prune), //nolint:gosec // a set has far fewer than 2^31 objects
+		Create: int32(c.Create), Update: int32(c.Update), Replace: int32(c.Replace), Prune: int32(c.Prune), //nolint:gosec // an add-on has far fewer than 2^31 objects
 		Unchanged: int32(c.Unchanged), Unverified: int32(c.Unverified), //nolint:gosec // as above
 	}
 }

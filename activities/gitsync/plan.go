@@ -177,7 +177,8 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 	}
 	if current != nil {
 		want := p.merge(w, current)
-		// Do not update the Addon if only the commit changed, because every write triggers a reconcile.
+		// Do not update the Addon only to record a newer commit in its annotations, because every write triggers a
+		// reconcile.
 		if file, _ := current.DefinedIn(); file == f.Path && p.owns(current) &&
 			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(want.Spec, current.Spec) {
 			return nil

@@ -27,7 +27,8 @@ type connection struct {
 	progress progress
 }
 
-// runE is like Connection.Runs, but also prints progress and suggests --wait when no proxy is free.
+// runE wraps an action as a cobra RunE. It adds two things to Connection.Runs: progress messages, and a hint to
+// pass --wait when no proxy is free.
 func (c *connection) runE(a cli.Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c.progress.print, c.Retrying = cmd.PrintErrln, c.progress.retrying

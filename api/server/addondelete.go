@@ -62,8 +62,8 @@ func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, 
 	return nil
 }
 
-// removeFromGit commits the deletion of the add-on's definition. It does not modify the Addon object. If it set
-// the uninstall annotation first, a failed push would leave that annotation behind.
+// removeFromGit commits the deletion of the add-on's definition. An uninstall is requested in that commit, not by
+// annotating the Addon, because a failed push would leave the annotation behind.
 func (a *Addons) removeFromGit(w http.ResponseWriter, r *http.Request, addon *addons.Addon, uninstall bool) error {
 	if a.Git == nil || addon.Labels[addons.LabelGitSync] == "" {
 		return &httpError{http.StatusConflict, "managed_in_git", "add-on " + addon.Name + " is defined in git (" +

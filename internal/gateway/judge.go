@@ -58,7 +58,8 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {
-	// An earlier 403 counts as a ban only if a retry succeeds. A 5xx is not a success, so forget those 403s.
+	// recordSuccess, below, reports this request's earlier 403s as bans. That is justified only if the retry
+	// succeeded, so forget them after a 5xx.
 	if r.head.Status >= http.StatusInternalServerError {
 		x.forbidden = nil
 	}
@@ -72,8 +73,8 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 func (x *exchange) handleRateLimit(ctx context.Context, r *response) {
 	retry := x.login.intercept || len(r.Bans) > 0 || r.Proxy.Rotating
 	wait := client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
-	// Retries can put every proxy of a pool into cooldown at once, for longer than clients wait by default.
-	// Shorten the cooldown of the last one.
+	// Retries can put every proxy of a pool into cooldown at once, for longer than clients wait by default. To
+	// avoid that, shorten the cooldown if no other proxy is left to serve the request.
 	if wait == 0 && retry && x.slots.IsLast(x.slotRequest(), r.Slot) {
 		wait = min(lastProxyCooldown, x.options.Wait/2)
 	}
@@ -95,9 +96,9 @@ func (x *exchange) handleForbidden(r *response) {
 	x.sameProxy = r.Proxy.Rotating
 	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)
-	// On a rotating proxy, a session has a sequence of exit addresses, and the retry uses the next one. If that
-	// retry also gets a 403 (r.nextExit), stop retrying. Finding a working address further along would not help
-	// the session: it changes address through a ban report, which advances it by only one.
+	// On a rotating proxy, a session has a sequence of exit addresses, and the retry uses the next one. If this
+	// 403 already came from that next address (r.nextExit), stop retrying. A ban report advances the session by
+	// only one address, so the session could not move to a working address further along.
 	x.setAside(r, !r.nextExit)
 }
 

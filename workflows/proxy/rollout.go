@@ -9,14 +9,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// turn is the result of the last AwaitTurn: whether the provider's maxUnavailable allows this Proxy to replace
-// its instance. It is valid only while the stored status has this Sequence.
+// turn is the result of the last AwaitTurn step: whether the provider's maxUnavailable allows this Proxy to
+// replace its instance. Sequence is the sequence number of the Proxy's status at the time of the request. The
+// result expires when a newer status is written.
 type turn struct {
 	Sequence int64
 	Granted  bool
 }
 
-// needsTurn reports whether replacing r must wait for the provider's maxUnavailable.
+// needsTurn reports whether replacing the instance r must wait until the provider's maxUnavailable allows it.
 //
 // A healthy instance waits. An instance that cannot be leased is replaced at once, so that the limit never blocks
 // the fix for a failed rollout. The exception is an instance whose only reason for replacement is that it is
@@ -57,8 +58,8 @@ func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	return r.reclaim(ctx, err)
 }
 
-// trackDead updates DeadSince. Only probes that get no response count, because other failures, such as rejected
-// credentials, would recur on a new instance.
+// trackDead updates DeadSince, the time at which the instance stopped responding to probes. A probe counts only if
+// it got no response. Other failures, such as rejected credentials, would recur on a new instance.
 func (s *State) trackDead(now time.Time) {
 	switch h := s.Health; {
 	case h == nil || h.Healthy || h.Inconclusive || h.Reason() != wire.ReasonDead:
@@ -73,9 +74,10 @@ func (s *State) trackDead(now time.Time) {
 
 // unresponsive reports whether replacement.unhealthyAfter has expired for cur.
 //
-// Before a replacement starts, the instance's state must be read from the provider, and unresponsive returns false
-// until then. That read may show that the probes fail because the instance's host is down. Such an instance is
-// restarted when the host returns, and must not count against maxUnavailable in the meantime.
+// Before a replacement starts, the instance's state must be read from the provider. unresponsive returns false if
+// the state has never been read, or if another read is due (s.Look). The read may show that the probes fail
+// because the instance's host is down. Such an instance is restarted when the host returns, and must not count
+// against maxUnavailable in the meantime.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
 	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing

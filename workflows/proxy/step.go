@@ -16,7 +16,7 @@ const (
 	// Enter adds or renews an entry in State.Ledger, the list of instances that exist or may exist. It runs no
 	// activity.
 	Enter StepKind = "Enter"
-	// Forget removes an unused entry from the ledger without calling the provider.
+	// Forget removes a ledger entry for which no instance was ever created. It does not call the provider.
 	Forget StepKind = "Forget"
 	// Publish writes the status.
 	Publish StepKind = "Publish"
@@ -29,12 +29,13 @@ const (
 	Create StepKind = "Create"
 	// Get reads the instance's state once.
 	Get StepKind = "Get"
-	// Settle waits until the instance is neither Provisioning nor Unknown. It may end earlier; see waitInterval
-	// and Step.Until.
+	// Settle waits until the instance is neither Provisioning nor Unknown. It ends earlier at Step.Until, or to
+	// report a changed message from the provider (see waitInterval).
 	Settle StepKind = "Settle"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
-	// Vanish waits until the provider confirms that the instance is gone. It may end earlier; see waitInterval.
+	// Vanish waits until the provider confirms that the instance is gone. It gives up after waitInterval, so that
+	// the workflow can repeat the Delete.
 	Vanish StepKind = "Vanish"
 	// Drain waits for the instance's last lease to end, at most until Step.Until.
 	Drain StepKind = "Drain"
@@ -44,7 +45,7 @@ const (
 	Count StepKind = "Count"
 	// Condemn requests a new instance for a banned address, by writing Step.Value to the replace annotation.
 	Condemn StepKind = "Condemn"
-	// Disown removes Fairlead's ownership metadata from an abandoned instance.
+	// Disown removes Fairlead's ownership metadata from an instance that is retained after its Proxy is deleted.
 	Disown StepKind = "Disown"
 	// Release removes the Proxy's finalizer.
 	Release StepKind = "Release"

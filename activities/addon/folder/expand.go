@@ -34,8 +34,9 @@ type location struct {
 	dir string
 }
 
-// root expands the top-level kustomization of a build. file is its name in dir. If file is "", root generates a
-// kustomization, which requires e.Kustomize to be set.
+// root expands the top-level kustomization of a build, after applying the add-on's overrides (e.Kustomize) to it.
+// `file` is the kustomization's file name in dir. If it is "", root generates a kustomization, which requires
+// e.Kustomize to be set.
 func (e *expander) root(t *tree, dir, file string) error {
 	at := location{t, dir}
 	if e.Kustomize == nil {

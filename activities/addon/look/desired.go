@@ -95,8 +95,9 @@ func (l *Looker) rollbackRender(ctx context.Context, a *addons.Addon, before *st
 	return out, err
 }
 
-// interrupted reports whether an unfinished upgrade or rollback may have left the cluster
-// between two releases. Returning to the applied content is then an upgrade, not drift.
+// interrupted reports whether an unfinished upgrade or rollback may have left the cluster between two releases. If
+// the source then returns to the last applied content, restoring that content counts as an upgrade, not as a
+// correction of drift.
 func interrupted(s *addons.AddonStatus) bool {
 	return s.Adopted && s.Sync != nil && s.Sync.Hash != s.AppliedHash && (s.Sync.Lifecycle == Upgrade || s.Sync.Lifecycle == Rollback)
 }
@@ -128,8 +129,8 @@ func (s *stored) dropSuperseded(a *addons.Addon) {
 	}
 }
 
-// renamed reports whether next has another release name or namespace than applied. It is false unless both
-// renders have a Release.
+// renamed reports whether the two renders differ in their Helm release name or namespace. It is false if either
+// render has no Helm release (Revision is 0), as for a folder of manifests.
 func renamed(applied, next kept.Render) bool {
 	a, b := applied.Release, next.Release
 	return a.Revision > 0 && b.Revision > 0 && (a.Name != b.Name || a.Namespace != b.Namespace)

@@ -74,7 +74,8 @@ func decodeJSON(text []byte) (any, bool) {
 	return value, err == nil && len(strict) == 0
 }
 
-// atLine returns err with line numbers relative to the file.
+// atLine returns err with line numbers that count from the start of the file, not of the document. To get them, it
+// parses the document again, with a blank line in place of each earlier line of the file.
 func atLine(doc document, err error) error {
 	if _, dup := duplicateKey(doc); dup != nil {
 		return dup

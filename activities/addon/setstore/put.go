@@ -108,7 +108,7 @@ func (s *Store) reuseOrDelete(ctx context.Context, chunk *corev1.Secret) error {
 	return apierrors.NewNotFound(corev1.Resource("secrets"), chunk.Name)
 }
 
-// touch updates a chunk's annotationUsed, which protects it from Evict.
+// touch records the current time as the chunk's last use. Evict does not delete a recently used set.
 func (s *Store) touch(ctx context.Context, name string) error {
 	o := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}}
 	o.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))

@@ -176,8 +176,8 @@ func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, 
 	return &p.pipelineOutput, c, err
 }
 
-// reproduce runs the pipeline for the exact chart version of k, even if the spec's version range or branch now
-// resolves to a newer one.
+// reproduce runs the pipeline for the exact chart version that the stored render k used, even if the spec's
+// version range or branch now resolves to a newer one.
 func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k kept.Render) (_ *pipelineOutput, err error) {
 	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
 		return nil, err
@@ -199,8 +199,8 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 	return p, err
 }
 
-// prepare combines a chart's output with the folder, applies the spec's options, and labels the
-// objects.
+// prepare adds the git folder's objects to the chart's output (the parameter `set`). It then applies the spec's
+// options, such as patches, and gives the objects the add-on's label.
 func (s *Sources) prepare(ctx context.Context, a *addons.Addon, p *pipelineOutput, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
 	if set = p.combine(set); a.Spec.SkipHooks {
 		set.Hooks = nil

@@ -29,8 +29,8 @@ const maxValuesFiles = 16 << 20
 // generatedSuffix matches the hash that kustomize appends to a generated name.
 var generatedSuffix = regexp.MustCompile(`-[245-9bcdfghkmt]{10}$`)
 
-// mergeValues sets p.values. From lowest to highest precedence, it merges valuesFiles, valuesFrom, values, the
-// valuesFrom entries that have a targetPath, and parameters.
+// mergeValues sets p.values by merging these fields of the spec, from lowest to highest precedence: `valuesFiles`,
+// `valuesFrom` entries without a targetPath, `values`, `valuesFrom` entries with a targetPath, and `parameters`.
 func (p *pipeline) mergeValues(ctx context.Context) error {
 	spec := &p.spec
 	if p.chart == nil {

@@ -55,8 +55,8 @@ func (p *Provider) checkRequest(req provider.Request) error {
 	return nil
 }
 
-// existing returns the pod that already has the requested name. If the legacy operator created that pod for the
-// same Proxy, the pod is adopted. It is an error if the pod belongs to another owner.
+// existing returns the pod that already has the requested name. If the legacy operator (Fairlead's predecessor)
+// created that pod for the same Proxy, the pod is adopted. It is an error if the pod belongs to another owner.
 func (p *Provider) existing(ctx context.Context, req provider.Request) (*corev1.Pod, error) {
 	var pod corev1.Pod
 	if err := p.client.Get(ctx, key(req.ID), &pod); err != nil {

@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// Inputs hashes everything that triggers a reconcile: the generation, the deletion state, the rendimiento.ai
-// annotations, and the existence and readiness of each dependency. The parameter ready maps the name of each
-// existing dependency to its readiness. The content of Secrets and sources is not included; periodic sweeps detect
-// those changes.
+// Inputs hashes everything that triggers a reconcile: the generation, the deletion state, the annotations prefixed
+// with this API group (rendimiento.ai/), and the existence and readiness of each dependency. The parameter `ready`
+// maps the name of each existing dependency to its readiness. The content of Secrets and sources is not included;
+// periodic sweeps detect those changes.
 func (a *Addon) Inputs(ready map[string]bool) string {
 	inputs := struct {
 		Generation  int64

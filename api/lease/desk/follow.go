@@ -14,10 +14,10 @@ const leaderPollInterval = 500 * time.Millisecond
 // ErrMoved means that the followed process is no longer the leader.
 var ErrMoved = errors.New("another replica is now the leader")
 
-// Follow blocks while the process at url may still be the leader. A replica uses it to cancel a request that it
-// has forwarded there. It returns ErrMoved when another process becomes the leader, lease.ErrStopped when this
-// process shuts down, or the error of ctx. It keeps waiting while no leader is known, because the lease store may
-// be unreachable from this replica only.
+// Follow blocks while the process at url may still be the leader. A replica that has forwarded a request to that
+// process cancels the request when Follow returns. Follow returns ErrMoved when another process becomes the
+// leader, lease.ErrStopped when this process shuts down, or the error of ctx. It keeps waiting while no leader is
+// known: this replica may merely be unable to reach the lease store, while the leader is still working.
 func (d *Desk) Follow(ctx context.Context, url string) error {
 	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()

@@ -38,7 +38,7 @@ type Options struct {
 type Node struct {
 	options Options
 	dir     string
-	name    string // names the network namespace, its link and its cgroup
+	name    string // the name of the node's network namespace, network interface and cgroup
 	runtime *child.Process
 }
 
@@ -135,8 +135,8 @@ func (n *Node) Join(ctx context.Context, group *child.Group, c *controlplane.Con
 	return c.WaitNode(ctx, since)
 }
 
-// Close removes the node's processes, mounts, cgroups, link and routes. If no other node is running, it also
-// restores the host's settings. Stop the child.Group before calling Close.
+// Close removes the node's processes, mounts, cgroups, network interface and routes. If no other node is running,
+// it also restores the host's sysctls and mounts. Stop the child.Group before calling Close.
 func (n *Node) Close(ctx context.Context) error {
 	if err := n.clean(ctx); err != nil {
 		return fmt.Errorf("stop the node: %w", err)

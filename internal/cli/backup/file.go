@@ -31,7 +31,7 @@ const (
 	maxBytes = 4 << 30
 )
 
-// file is a backup. It is stored as gzipped JSON, whose checksum and length reveal damage.
+// file is a backup. It is stored as gzipped JSON, so gzip's checksum and length field reveal any damage.
 type file struct {
 	header
 	Created   time.Time `json:"created"`

@@ -21,8 +21,9 @@ const (
 
 var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// Body reads the decoded body of one message. A truncated body yields an error other than io.EOF. The exception
-// is an UntilClose body, for which a normal close always counts as the end.
+// Body reads the decoded body of one message. A truncated body yields an error other than io.EOF. The exception is
+// a body that has no declared length and ends when the connection closes (UntilClose). For such a body, a normal
+// close always yields io.EOF.
 type Body struct {
 	// Trailer holds the fields after the last chunk.
 	Trailer []Field
@@ -141,7 +142,7 @@ func (b *Body) nextChunk() error {
 	if err != nil {
 		return fmt.Errorf("%w: invalid chunk size", ErrMalformed)
 	}
-	if b.left, b.inChunk = int64(size), true; size > 0 { // #nosec G115 -- it has 63 bits
+	if b.left, b.inChunk = int64(size), true; size > 0 { // #nosec G115 -- size was parsed as 63 bits, so it fits
 		return nil
 	}
 	text, err := b.conn.readLines(false)

@@ -49,7 +49,7 @@ type proxy struct {
 	idle []*Slot
 	// ordering counts the orders (API calls that acquire a slot) in flight that prefer this proxy.
 	ordering int
-	// wanted is true while requests wait for this proxy at the API.
+	// wanted is true while lease requests wait at the API for capacity that gateways hold on this proxy.
 	wanted bool
 	// fullUntil is the time until which the proxy is assumed to be full, because other clients hold its
 	// remaining capacity.

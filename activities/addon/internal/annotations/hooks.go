@@ -29,7 +29,7 @@ var hookEvents = map[string][]manifest.Event{
 // hookOf reads the hook annotations of o. Argo CD's take precedence over Helm's.
 func hookOf(o manifest.Object) (h manifest.Hook, isHook bool) {
 	phases := values(o, argoHook)
-	if len(phases) == 0 && !has(o, helmHook, "crd-install") { // a Helm 2 CRD is a regular object
+	if len(phases) == 0 && !has(o, helmHook, "crd-install") { // Helm 2's crd-install hooks count as regular objects
 		phases = values(o, helmHook)
 	}
 	h.Object = o
@@ -52,8 +52,9 @@ func hookOf(o manifest.Object) (h manifest.Hook, isHook bool) {
 	return h, len(phases) > 0
 }
 
-// sortHooks orders hooks as Argo CD does: by phase, wave, kind and name. Ordering by kind
-// creates a Job's ServiceAccount before the Job.
+// sortHooks orders hooks as Argo CD does: by phase, wave (Hook.Weight), kind and name. Sync and PostSync hooks run
+// on the same events, so ordering by phase puts the Sync hooks first. Ordering by kind creates a Job's
+// ServiceAccount before the Job.
 func sortHooks(hooks []manifest.Hook) {
 	var objects []manifest.Object
 	for _, h := range hooks {
