@@ -16,8 +16,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Release removes the finalizer of an Addon that is being deleted. It first saves the release history, or deletes
-// the history if the add-on was uninstalled or ejected (handed over to Helm). It is idempotent.
+// Release removes the finalizer of an Addon that is being deleted. It first saves the add-on's release history, so
+// that a recreated Addon can continue from it. If the add-on was uninstalled or ejected (handed over to Helm), it
+// deletes the history instead. Release is idempotent.
 func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil || !found {
@@ -57,8 +58,8 @@ func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 	return a.Store.Drop(ctx, o.Name)
 }
 
-// keepHistory saves the release history for the next Addon of this name. Without a readable inventory, it
-// deletes the history and the sets instead.
+// keepHistory saves the release history, which is part of o's status, for the next Addon of this name. If the
+// inventory (the list of the add-on's objects) is missing or corrupt, it deletes the history and the sets instead.
 func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	if !hasInventory(&o.Status) {
 		return a.Store.Drop(ctx, o.Name)
@@ -72,7 +73,8 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	return a.Store.PutStatus(ctx, o, &o.Status)
 }
 
-// removeFinalizer removes the finalizer, records the Event, and signals the add-ons that waited for o.
+// removeFinalizer removes the finalizer and records the Event. It then signals the add-ons that wait to take over
+// objects of o, and those that may have postponed a prune because of o.
 func (a *Activities) removeFinalizer(ctx context.Context, o *addons.Addon, event events.Event) error {
 	if !slices.Contains(o.Finalizers, addons.Finalizer) {
 		return nil

@@ -10,9 +10,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// RequestFor is like Request, but leaves the spec fields that the provider ignores out of the request and its
-// hash. As an exception, it returns Request's result unchanged if the Proxy's current instance already has that
-// result's hash.
+// RequestFor builds the provider request for p, as Request does. It then removes the spec fields that the provider
+// ignores, and recomputes the request's hash. It skips the removal if the Proxy's current instance has the hash
+// that includes those fields.
 func RequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
 	req, err := Request(ctx, r, p)
 	// Release 0.1.0 included the ignored fields in the hash. If the current instance has such a hash, keep it: a

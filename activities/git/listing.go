@@ -10,8 +10,8 @@ import (
 // previous commit for this long after a push.
 const listingTTL = 3 * time.Second
 
-// listing maps the references of a repository to their targets. The commit of an annotated tag is
-// under its name followed by ^{}.
+// listing maps the references of a repository to their targets. For an annotated tag, the tag's commit is stored
+// under the key refs/tags/NAME^{}.
 type listing struct {
 	names map[string]string
 	// requested is when the server was queried.
@@ -72,7 +72,8 @@ func (r *Reader) list(ctx context.Context, at location, c *Credentials, since ti
 		})
 		if err != nil || !l.requested.Before(since) {
 			return l, err
-		} // retry: this call joined an in-flight request that started too early
+		}
+		// Join shared the result of another caller's request, which was sent before `since`. Try again.
 	}
 }
 

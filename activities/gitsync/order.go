@@ -36,7 +36,8 @@ func (d dependencies) waves(writes []write) (waves [][]write) {
 	return waves
 }
 
-// depth returns the length of the longest dependency chain that starts at name. It follows a cycle only once.
+// depth returns the length of the longest dependency chain that starts at the named Addon. The map `known` caches
+// the results. An Addon is entered there before its dependencies are visited, so a cycle cannot recurse forever.
 func (d dependencies) depth(name string, known map[string]int) int {
 	depth, ok := known[name]
 	if ok {

@@ -25,9 +25,11 @@ const (
 const undoCommits = 2
 
 var (
-	// squashHeader starts each message that git merge --squash lists, newest first and indented.
+	// squashHeader matches the line that git merge --squash writes above each squashed commit's message. Git lists
+	// the commits newest first, and indents their messages.
 	squashHeader = regexp.MustCompile(`^commit [0-9a-f]{40}\b`)
-	// squashBullet starts each message that GitHub, Gitea and Bitbucket list, oldest first.
+	// squashBullet matches the bullet that GitHub, Gitea and Bitbucket write before each squashed commit's message.
+	// They list the commits oldest first.
 	squashBullet = regexp.MustCompile(`^\* `)
 	trailerLine  = regexp.MustCompile(`^\s*([A-Za-z0-9]+(-[A-Za-z0-9]+)+: |-+$|\(cherry picked from )`)
 	revertLine   = regexp.MustCompile(`^\s*(Revert|Reapply) "`)
@@ -50,8 +52,8 @@ func intentOf(message, name string) intent {
 	return found
 }
 
-// mayBeWithdrawn reports whether a squashed message lists at least undoCommits commits after the one that had
-// the trailer. trailer is an index in lines.
+// mayBeWithdrawn reports whether a squashed message lists at least undoCommits commits that are newer than the
+// commit with the uninstall trailer. The trailer is at lines[trailer].
 func mayBeWithdrawn(lines []string, trailer int) bool {
 	above, below := lines[:trailer], lines[trailer+1:]
 	switch {

@@ -44,9 +44,9 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	storedUID := p.Status.InstanceUID
 	restored := a.restore(ctx, p, id)
 	if spared, err := a.spareInstance(ctx, p, restored); spared || err != nil {
-		// The workflow must end, and claim.Gone alone may not end it. The workflow of a restored copy may believe
-		// that the Proxy belongs to another cluster. It would then ignore claim.Gone and keep waiting with the
-		// reason WrongCluster. Setting claim.Origin makes it treat the Proxy as this cluster's.
+		// Make the workflow end. claim.Gone alone may not be enough if the Proxy was restored from another
+		// cluster's backup: the workflow ignores claim.Gone while it believes that the Proxy belongs to that other
+		// cluster. So also set claim.Origin, the cluster that the Proxy belongs to, to this cluster's ID.
 		claim.Gone, claim.Origin = true, id
 		return claim, err
 	}

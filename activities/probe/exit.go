@@ -27,7 +27,8 @@ type echoed struct {
 	leak string
 }
 
-// checkExit adds the exit address to a passing result and verifies it.
+// checkExit adds the exit address (the address that targets see) to a passing result. It fails the result if that
+// address is unexpected, or is required but unknown, or if the proxy reveals its client's address.
 func checkExit(ctx context.Context, t Target, r Result, attempts []attempt) Result {
 	x := t.Check.Exit
 	seen, whyUnknown := findExit(ctx, t, attempts)
@@ -48,7 +49,8 @@ func checkExit(ctx context.Context, t Target, r Result, attempts []attempt) Resu
 	return r
 }
 
-// findExit queries the echo URL, or else reads the responses of the probe URLs.
+// findExit finds the exit address by querying the echo URL. If no echo URL is configured, it looks in the responses
+// that the probe URLs already returned.
 func findExit(ctx context.Context, t Target, attempts []attempt) (seen echoed, whyUnknown string) {
 	const remedy = "set healthCheck.exit.echoURL to a URL that returns the caller's address as text or JSON"
 	if u := t.Check.Exit.EchoURL; u != "" {
@@ -82,9 +84,9 @@ func (resp response) echoed() (e echoed) {
 		}
 	}
 	for _, header := range forwardingHeaders {
-		// The first address in the header is the claimed client. It is a leak if it is our own address, or any
-		// address other than the proxy's exit address. The exit address itself is harmless, because the target's
-		// load balancer adds it.
+		// The first address in the header claims to be the client's. It is a leak if it is our own address, or any
+		// address other than the proxy's exit address. Finding the exit address there is harmless: it comes from
+		// the target's load balancer, which sees the proxy as its client.
 		chain := parseAddresses(fields[fieldName(header)])
 		if len(chain) > 0 && (chain[0] == resp.local || e.exit.IsValid() && chain[0] != e.exit) {
 			e.leak = header

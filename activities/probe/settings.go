@@ -58,8 +58,9 @@ type Target struct {
 	// Bulk marks a proxy that was imported from a long proxy list. Its probes and reports must not delay those of
 	// ordinary proxies.
 	Bulk bool
-	// Deferred marks a Bulk proxy whose workflow may still be waiting to start. The proxy is probed, but changes
-	// in its health are not reported yet, because a report would start the workflow.
+	// Deferred marks a Bulk proxy whose workflow may still be waiting to start, because only a limited number start
+	// at a time. The proxy is probed, but changes in its health are not reported yet: a report would start the
+	// workflow and bypass that limit.
 	Deferred bool
 }
 
@@ -178,8 +179,8 @@ func TargetOf(p *crawl.Proxy, s Secrets, defaultURL string) (Target, bool) {
 	return t, true
 }
 
-// GraceUntil returns when the startup grace period of p's instance ends, or zero if it has none.
-// fallback is the period for a health check that sets none.
+// GraceUntil returns when the startup grace period of p's instance ends, or zero if it has none. The period is
+// healthCheck.startupGracePeriod, or `fallback` if that field is unset.
 func GraceUntil(p *crawl.Proxy, fallback time.Duration) time.Time {
 	if h := p.Spec.HealthCheck; h != nil {
 		fallback = crawl.DurationOr(h.StartupGracePeriod, fallback)
@@ -243,7 +244,8 @@ func checkOf(h *crawl.HealthCheck, defaultURL string, ca []byte) (Check, error) 
 // shares what it knows about a URL only between targets whose Roots pointers are equal.
 var certPools = lru.New(1024)
 
-// trust makes ca the only roots for probe URLs, and adds it to the system roots for HTTPS proxies.
+// trust configures c for the CA bundle ca. Probe URLs are then verified against that bundle alone. HTTPS proxies
+// are verified against the bundle and the system roots.
 func (c *Check) trust(ca []byte) error {
 	if len(ca) == 0 {
 		return nil

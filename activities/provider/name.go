@@ -34,7 +34,8 @@ func LabelValue(name string) string {
 	return strings.TrimLeft(fmt.Sprintf("%.50s-%.4x", slug, sha256.Sum256([]byte(name))), "-")
 }
 
-// ObjectName returns the name of a provider's ProviderHealth.
+// ObjectName returns the name of the ProviderHealth object, the Kubernetes resource that reports on the named
+// provider.
 func ObjectName(name string) string {
 	if len(validation.IsDNS1123Subdomain(name)) == 0 {
 		return name

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// proxySnapshot is an immutable copy of a Candidate, shared by the leases granted while it was current.
+// proxySnapshot is an immutable copy of a proxy's description (its Candidate). All leases that are granted between
+// two changes of the proxy share one snapshot.
 type proxySnapshot struct {
 	Candidate
 
@@ -41,7 +42,7 @@ func readSnapshot(d *decoder) *proxySnapshot {
 	return s
 }
 
-// appendCandidate encodes the fields of c that a client sees, and their version.
+// appendCandidate encodes c.Version and the fields of c that a client sees.
 func appendCandidate(b []byte, c *Candidate) []byte {
 	b = appendText(appendText(b, c.Key), c.UID)
 	b = appendText(appendText(appendNumber(b, c.Version), c.Scheme), c.Host)

@@ -2,9 +2,9 @@ package lease
 
 import "context"
 
-// Undo reverts a grant that could not be delivered. It ends the leases, frees the idempotency key, and restores
-// the session, the budget and the client's fair-queuing score. It does nothing if a retry with the same key has
-// received the grant.
+// Undo reverts a grant that could not be delivered to the client. It ends the leases and frees the idempotency key.
+// It also restores the session's previous proxy, the target's request budget and the client's fair-queuing score.
+// It does nothing if the same grant was also returned to another request with that idempotency key.
 func (e *Engine) Undo(_ context.Context, req Request, g Grant) error {
 	now, err := e.begin()
 	if err != nil {

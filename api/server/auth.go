@@ -34,7 +34,7 @@ type caller struct {
 	person bool
 }
 
-// crawlerPaths are the prefixes of the routes at which the crawler scope may write.
+// crawlerPaths are the URL path prefixes under which a token with the crawler scope may make changes.
 var crawlerPaths = []string{leasesPath, "/v1/sessions/", "/v1/gateway/"}
 
 // subject names the caller in an error message.

@@ -25,9 +25,9 @@ const (
 	defaultIdleAfter  = 10 * time.Minute
 )
 
-// Autoscale sets spec.replicas of the pools that have spec.autoscale, until ctx is canceled. Only the leading
-// API replica scales pools. The loop runs in the API rather than in a workflow, because Temporal Cloud would
-// bill every poll.
+// Autoscale sets spec.replicas of the pools that have spec.autoscale, until ctx is canceled. Only the leading API
+// replica scales pools; on the others, s.Desk.Engine returns an error. The loop runs in the API rather than in a
+// workflow, because Temporal Cloud would bill every poll.
 func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstructor) {
 	s, history, warning := a.server, map[types.UID]sizeHistory{}, rate.Sometimes{Interval: time.Minute}
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
@@ -56,9 +56,9 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 	}, autoscaleInterval)
 }
 
-// desiredSize returns the number of members that the current demand requires, up to spec.autoscale.max. The
-// parameter requested is true if a lease request has matched the pool since the last check. The demand then
-// counts as at least one lease, so that an empty pool scales up even if the request did not wait.
+// desiredSize returns the number of proxies that the pool needs for the current demand, up to spec.autoscale.max.
+// `requested` is true if a lease request has matched the pool since the last check. The demand then counts as at
+// least one lease. An empty pool thus scales up even if the request failed at once instead of waiting for a proxy.
 func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
 	leases, perMember := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {

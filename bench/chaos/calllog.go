@@ -20,9 +20,8 @@ import (
 type call struct {
 	At       time.Time `json:"at"`
 	Instance string    `json:"instance"`
-	// Who identifies the instance's Proxy by its script ID, which has the form LIFECYCLE.OBJECT. A lifecycle is one
-	// test case, so "12.1" is the first Proxy that test case 12 creates. For a List call, both Who and Instance
-	// hold the provider's name.
+	// Who is the script ID of the instance's Proxy. The ID has the form CASE.OBJECT, so "12.1" is the first Proxy
+	// that test case 12 creates. For a List call, both Who and Instance hold the provider's name.
 	Who    string `json:"who,omitempty"`
 	Method method `json:"method"`
 	N      int    `json:"n"`
@@ -35,8 +34,9 @@ type call struct {
 	Note string `json:"note,omitempty"`
 	// Wrong describes a violated invariant that the worker observed.
 	Wrong string `json:"wrong,omitempty"`
-	// Unchecked is the status.instances entry of a Create that the worker could not verify because the API
-	// server was down. The observer verifies it later.
+	// Unchecked is the entry that the Proxy's status.instances must already have when Create is called. It is set
+	// if the worker could not check for that entry because the API server was down. The observer, which reads this
+	// log, checks for it later.
 	Unchecked *crawl.InstanceRecord `json:"unchecked,omitempty"`
 }
 
@@ -91,12 +91,12 @@ func (l *callLog) count(c *call) {
 	l.counts[key]++
 }
 
-// begin numbers a call, draws its fault and logs it.
+// begin numbers a call, picks its fault pseudo-randomly from the seed, and logs the call.
 func (l *callLog) begin(seed uint64, c call) (call, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.count(&c)
-	if c.Who != "" { // without a script ID there is nothing to draw the fault from
+	if c.Who != "" { // the fault depends on the script ID, so a call without an ID gets no fault
 		c.Fault = faultOf(seed, c.Who, c.Method, c.N)
 	}
 	if c.Fault == faultSlow || c.Fault == faultLandsLate {

@@ -27,7 +27,8 @@ type connections struct {
 	kubeconfig        string
 	temporalAddress   string
 	temporalNamespace string
-	// ignoreEnv ignores the TEMPORAL_* variables, whose credentials are not meant for a local dev server.
+	// ignoreEnv ignores the TEMPORAL_* variables. `fairlead dev` sets it when it uses its own local Temporal
+	// server, because the credentials in those variables are meant for another server.
 	ignoreEnv bool
 }
 

@@ -33,8 +33,8 @@ type attempt struct {
 	slots.Use
 	// detour is true if a session's request uses a proxy that the session is not bound to.
 	detour bool
-	// nextExit is true if the attempt stays on the session's rotating proxy, but tries the exit address that
-	// follows the session's current one.
+	// nextExit is true if the attempt stays on the session's rotating proxy, but asks it for a different exit
+	// address. It does so by sending the proxy a new session ID (see failover.route).
 	nextExit bool
 }
 
@@ -45,7 +45,8 @@ type failover struct {
 	attempts int
 	latest   attempt
 	tried    []string
-	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit sets nextExit on that attempt.
+	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit also makes that attempt ask for a
+	// different exit address (see attempt.nextExit).
 	sameProxy, tryExit bool
 	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
 	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
@@ -59,8 +60,8 @@ type failover struct {
 // next gets a slot for another attempt. The caller must return the slot with Broker.Put. If noWait is true,
 // next fails with slots.ErrNoOther instead of waiting for a busy proxy.
 //
-// A session is rebound only after another proxy has succeeded (see recordSuccess), so a request for a broken
-// URL does not move the session.
+// A session's retry on another proxy requests its slot without the session, which leaves the session bound to its
+// own proxy. The session moves only if that retry succeeds (see recordSuccess), so a broken URL does not move it.
 func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	r := f.slotRequest()
 	r.Hurry = noWait

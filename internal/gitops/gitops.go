@@ -1,4 +1,5 @@
-// Package gitops is the contract between the HTTP API and the code that commits definitions.
+// Package gitops is the contract between the HTTP API and the code that commits definitions. A definition is the
+// YAML file in git that describes one add-on.
 package gitops
 
 import (
@@ -36,7 +37,8 @@ var (
 // Request identifies the definition to change and the requester.
 type Request struct {
 	Name, Who string
-	// GitSync selects the repository of a new add-on. It may be empty if there is only one.
+	// GitSync names the GitSync object whose repository receives a new add-on. It may be empty if only one GitSync
+	// exists.
 	GitSync string
 	// Version, if set, must be the definition's current version.
 	Version string

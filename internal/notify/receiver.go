@@ -24,7 +24,7 @@ import (
 
 const formatJSON, formatSlack = "json", "slack"
 
-// receiver is the content of a receiver's Secret.
+// receiver is a webhook to which notifications are sent. Its settings come from a Secret.
 type receiver struct {
 	url    *url.URL
 	format string

@@ -17,8 +17,8 @@ const (
 	// object.
 	previewWindow = 10 * time.Minute
 	applyWindow   = time.Hour
-	// hookSlack is added to a hook's timeout, to allow for deleting the object of a previous run and for
-	// failover to another worker.
+	// hookSlack is added to a hook's timeout. It allows time to delete the object, such as a Job, that the hook's
+	// previous run left behind, and to fail over to another worker.
 	hookSlack = 10 * time.Minute
 	// heartbeatTimeout is how long an activity may go without a heartbeat before its worker is considered dead.
 	heartbeatTimeout = 30 * time.Second
@@ -43,8 +43,9 @@ func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	})
 }
 
-// withSyncRequestOptions configures the activity that writes a sync request to the Addon. Its timeouts are
-// short because the caller of UpdateSync may be waiting for it.
+// withSyncRequestOptions configures the activity that writes a sync request to the Addon. Its timeouts are short
+// because the client that requested the sync, through the Temporal update wire.UpdateSync, may be waiting for the
+// write.
 func withSyncRequestOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,

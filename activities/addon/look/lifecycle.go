@@ -43,7 +43,8 @@ func lifecycle(a *addons.Addon, content string) string {
 	switch {
 	case !s.Adopted:
 		return firstLifecycle(a)
-	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle == Rollback: // the source now has the rollback's content
+	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle == Rollback:
+		// The add-on's chart or folder has changed to the content that the unfinished rollback was restoring.
 		return Upgrade
 	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle != Prune:
 		return s.Sync.Lifecycle
@@ -66,8 +67,8 @@ func firstLifecycle(a *addons.Addon) string {
 // lifecycleFor returns the lifecycle for a sync of the given render. It calls the lifecycle function and makes one
 // correction: a move to another release name or namespace is an install, as in Helm.
 //
-// After such a move, the chart is rendered as an install, which next.Release records. So lifecycleFor assumes a
-// move if the lifecycle would be Upgrade although the chart was rendered as an install. There are two exceptions:
+// After such a move, the chart is rendered as an install, so next.Release.Upgrade is false. lifecycleFor therefore
+// assumes a move if that field is false although the lifecycle would be Upgrade. There are two exceptions:
 //   - The sync resumes an unfinished sync of the same content.
 //   - The new render has the same chart, values, release name and namespace as the applied one, and no install is
 //     in progress.

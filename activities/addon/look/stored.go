@@ -18,13 +18,14 @@ var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned
 	"restore its Secret; or delete the Addon without the annotation " + addons.AnnotationUninstall +
 	", which leaves its objects running, and recreate it to adopt them")
 
-// stored holds an add-on's plan, renders and inventory, as read from the set store.
+// stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Each of these is
+// a "set": an item that the set store saves under a digest. A set is "lost" if it is missing or corrupt.
 type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest
 
 	// renders are the planned render and the applied one, in that order; digests has their digests. A render is
-	// left out if it is lost, or if dropSuperseded removes it.
+	// left out if it is lost. The applied one may also be left out after an interrupted sync (see dropSuperseded).
 	renders []kept.Render
 	digests []setstore.Digest
 	// applied is the render in status.sets.render. It is zero if there is none, or if it is lost.
@@ -124,5 +125,6 @@ func (s *stored) samePlan(l *Look) setstore.Digest {
 	return ""
 }
 
-// sameReasons compares the messages of two items, which the plan hash does not cover.
+// sameReasons reports whether two plan items have the same Blocked and Note messages. The plan hash does not cover
+// these messages, so they are compared separately.
 func sameReasons(a, b plan.Item) bool { return a.Blocked == b.Blocked && a.Note == b.Note }

@@ -10,9 +10,9 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// reuse returns the release's stored render if it is still current. Otherwise it does the least work that is
-// needed: it applies changed options to the stored render, renders the same revision again, or renders the next
-// revision.
+// reuse returns one of the stored renders in `known` if it is still current. Otherwise it takes the cheapest step
+// that suffices: it applies the Addon's changed options, such as patches, to a stored render; or renders the same
+// Helm revision again; or renders the next revision.
 func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, error) {
 	record, err := r.helmRecord(ctx)
 	if err != nil {
@@ -42,8 +42,8 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 		if current && k.Content == r.contentHash() || err != nil {
 			return Rendered{Render: k, Known: i}, err
 		}
-		// Prefer a render whose Uncertain field is empty. Any other has regenerated its random values, and may
-		// still await approval.
+		// Choose the render to build on. Prefer one whose Uncertain field is empty. If that field is set, the
+		// render has new random values, such as passwords, that the user may not have approved yet.
 		if base == nil || base.Uncertain != "" {
 			base, unchanged = &known[i], current
 		}
@@ -68,9 +68,9 @@ func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchang
 	return r.rerender(ctx, base)
 }
 
-// legacyIndex returns the index in known of a render that Fairlead 0.1.0 applied and that still matches the
-// spec, or -1. Such a render did not record its lookups of the add-on's own objects, so it cannot be checked
-// for staleness. It remains the desired state until the spec or chart changes.
+// legacyIndex returns the index in `known` of a render that Fairlead 0.1.0 applied and that still matches the spec,
+// or -1. Such a render has a Release.Revision of 0. It did not record the chart's lookups of the add-on's own
+// objects, so it cannot be checked for staleness. It remains the desired state until the spec or chart changes.
 func (r *rendering) legacyIndex(known []kept.Render) int {
 	for i, k := range slices.Backward(known) { // the applied render is last
 		if k.Release.Revision == 0 && k.Content == r.contentHash() && r.applied(k) {

@@ -64,7 +64,8 @@ func (p *problems) checkDuplicates(node *yaml3.Node) {
 	}
 }
 
-// jsonKey returns a key as it appears after conversion to JSON, where yes, on and true are the same key.
+// jsonKey returns a YAML key as it appears after conversion to JSON. For example, the unquoted keys `yes`, `on` and
+// `true` all become "true".
 func jsonKey(key *yaml3.Node) string {
 	var value any
 	if key.Kind != yaml3.ScalarNode || key.Style != 0 || yaml2.Unmarshal([]byte(key.Value), &value) != nil || value == nil {

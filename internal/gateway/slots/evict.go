@@ -2,13 +2,15 @@ package slots
 
 import "time"
 
-// The broker evicts an idle tunnel to free its slot for another request. It either closes the tunnel or parks it.
-// A parked tunnel stays open without a slot (see Hold).
+// A slot is the right to send one request or tunnel at a time through a proxy. The broker evicts an idle tunnel to
+// free its slot for another request. It either closes the tunnel or parks it. A parked tunnel stays open without a
+// slot, and must get one again before it resumes (see Hold).
 //
 // An idle tunnel cannot be distinguished from one that is pausing within a response. But the more tunnels appear
 // idle, the likelier it is that the quietest one really is. The silence required before closing a tunnel is
 // therefore quietShare / n, where n counts the candidate tunnels whose last request was answered. That time is
-// clamped between minQuiet and maxQuiet, and then capped at half of Options.Wait.
+// clamped between minQuiet and maxQuiet. It is then capped at half of Options.Wait, the time that a request may
+// wait for a slot.
 const (
 	quietShare = 10 * time.Second
 	minQuiet   = 250 * time.Millisecond
@@ -64,8 +66,8 @@ func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	return victim != nil
 }
 
-// evict frees slot s by parking its tunnel if the proxy is Managed. On other proxies it closes the tunnel,
-// because vendors limit open connections.
+// evict frees slot s. If the proxy is Managed (run by Fairlead), it parks the slot's tunnel. Otherwise it closes
+// the tunnel: a parked one would still count against a proxy vendor's limit on open connections.
 func (b *Broker) evict(s *Slot, now time.Time) {
 	if s.proxy.Managed {
 		s.hold.park(now)

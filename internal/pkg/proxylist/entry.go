@@ -95,7 +95,8 @@ func parseURL(text string) (item, bool) {
 	return e, err == nil && (otherErr != nil || hostRank(other.Host) <= hostRank(e.Host))
 }
 
-// parseWithProtocolField accepts a protocol as the first or last field: host:port:socks5.
+// parseWithProtocolField parses an entry that has no scheme:// prefix. The entry may name its protocol in the first
+// or last field instead, as in host:port:socks5.
 func parseWithProtocolField(text string) (item, error) {
 	first, afterFirst, _ := strings.Cut(text, ":")
 	colon := strings.LastIndex(text, ":")
@@ -103,7 +104,8 @@ func parseWithProtocolField(text string) (item, error) {
 		if !isProtocol(split[0]) {
 			continue
 		}
-		// Require both a user and a password, or neither: in http:password@host:port, "http" is the user name.
+		// Accept the field as a protocol only if the rest has both a user and a password, or neither. In
+		// http:password@host:port, the rest has only half a login, so "http" is the user name.
 		if e, err := parseBare(split[1]); err == nil && (e.Username == "") == (e.Password == "") {
 			e.Scheme = split[0]
 			return e, nil
@@ -176,7 +178,8 @@ func hostRank(host string) int {
 	return 1
 }
 
-// isBareIPv6 detects an address without brackets, whose last group may or may not be a port.
+// isBareIPv6 reports whether text looks like an IPv6 address without brackets. Such text is ambiguous, because its
+// last group could be a port.
 func isBareIPv6(text string) bool {
 	_, err := netip.ParseAddr(text[:max(0, strings.LastIndex(text, ":"))])
 	return err == nil && strings.Count(text, ":") > 1 || strings.Contains(text, "::") && !strings.ContainsAny(text, "[.")

@@ -22,7 +22,8 @@ import (
 const (
 	maxEntries = 20_000
 	maxBytes   = 8 << 20
-	// maxDuplicates bounds the work that repeated port ranges cause.
+	// maxDuplicates bounds the parsing work for a list that repeats a large port range. Each repetition expands to
+	// many duplicates, which do not count toward maxEntries.
 	maxDuplicates = 1_000_000
 	// maxErrors is how many invalid lines are described individually.
 	maxErrors = 20
@@ -131,7 +132,7 @@ type parser struct {
 	scheme string
 	// format is the layout that the caller specified. If it is nil, the parser detects the layout.
 	format *format
-	// unit and position locate the current line or JSON entry.
+	// unit ("line" or "entry") and position (its number) say where the parser is, for error messages.
 	unit     string
 	position int
 	// seen has the index of each entry in the list.

@@ -42,7 +42,7 @@ type bucket struct {
 func (s *series) add(now time.Time, fine bool, c *counts) {
 	for i, w := range windows {
 		buckets, step := s[i], w.step(fine)
-		// If the clock goes back, the latest bucket continues.
+		// Start a new bucket only for a later time. If the clock went back, c is added to the latest bucket.
 		if start := now.Unix() / step * step; len(buckets) == 0 || buckets[len(buckets)-1].start < start {
 			buckets = slices.Delete(buckets, 0, len(buckets)-len(s.since(i, w.start(now))))
 			if len(buckets) == cap(buckets) { // grow manually, because append could allocate more than a window ever needs
@@ -67,10 +67,10 @@ type entry struct {
 	weight int64
 }
 
-// table tracks a bounded number of keys, and prefers those with the highest weight (see counts.weight). It uses
-// the Space-Saving algorithm: a new key starts with the weight of the keys that were last evicted, instead of 0.
-// Without that head start, a new key would usually be evicted before it could overtake old keys that have a high
-// weight but no more traffic.
+// table tracks the traffic of a bounded number of keys, such as sites or proxies. It prefers the keys with the
+// highest weight, which is a score of their traffic (see counts.weight). It uses the Space-Saving algorithm: a new
+// key starts with the highest weight among the keys that were last evicted, instead of 0. Without that head start,
+// a new key would usually be evicted before it could overtake old keys that have a high weight but no more traffic.
 type table[K comparable] struct {
 	// limit is the maximum number of entries. keep is the number that remain after a full table has evicted
 	// entries to admit a new key.

@@ -17,8 +17,8 @@ const (
 	maxDelay   = 5 * time.Minute
 )
 
-// Backoff slows down repairs of objects that another controller keeps changing. The zero value
-// is ready for concurrent use.
+// Backoff slows down the repairs (drift corrections) of objects that another controller keeps changing. The zero
+// value is ready for concurrent use.
 type Backoff struct {
 	mu      sync.Mutex
 	objects map[string]streak
