@@ -48,8 +48,8 @@ func (e *Engine) unreserveOne(w *waiter, p *proxy) {
 	})
 }
 
-// releaseSlots frees the slots that w has reserved and returns their proxies. The caller must pass the proxies
-// to serveWaitersOf, so that waiting requests get the slots.
+// releaseSlots frees the slots that w has reserved and returns their proxies. If other requests may be waiting for
+// those slots, the caller must pass the proxies to serveWaitersOf.
 func (e *Engine) releaseSlots(w *waiter) []*proxy {
 	free := w.reserved
 	w.reserved = nil
@@ -93,10 +93,10 @@ func (e *Engine) unreserveProxy(p *proxy, now instant) {
 	e.serveWaiters(p, now)
 }
 
-// overtake lets a queued batch finish out of order. In each queue, only one batch at a time may hold slots while
-// it waits for more (waitQueue.reserving). That batch may be unable to use the free slots of p, for example
-// because p is in cooldown for its target. Another batch may then take them, if it can finish at once. overtake
-// reports whether it finished a batch.
+// overtake lets a queued batch finish out of order, and reports whether one did. In each queue, only one batch at
+// a time may hold slots while it waits for more: the reserving batch (waitQueue.reserving). That batch may be
+// unable to use the free slots of p, for example because p is in cooldown for the batch's target. Another batch
+// may then take those slots, if it can finish at once.
 func (e *Engine) overtake(p *proxy, now instant) bool {
 	// p.classes has an entry for each selector in use that matches p. Iterate over a copy, because the calls below
 	// may add and remove entries.
@@ -114,7 +114,8 @@ func (e *Engine) overtake(p *proxy, now instant) bool {
 }
 
 // nextOvertaker returns the oldest batch in l that could finish at once: it can use p, and enough slots are free
-// for it. It returns nil if there is none.
+// for it. It returns nil if there is none. A lane holds batches that differ only in age and target, and l.fronts
+// holds the oldest batch of each target.
 func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 	l.fronts.Scan(func(w *waiter) bool {
 		switch {
@@ -124,9 +125,9 @@ func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 			next = w
 			return false
 		}
-		// w cannot finish. The other batches in l differ from w only in their target, so one of them can finish only
-		// if w was held back by its own target's cooldowns. A target that is not in e.targets has no cooldowns, so
-		// stop the scan in that case.
+		// w cannot finish. If the cause may be a cooldown for its target, a batch with another target may still
+		// finish, so continue the scan. A target that is not in e.targets has no cooldowns. In that case the other
+		// batches would fail just as w did, so stop.
 		return e.targets[w.req.Target] != nil
 	})
 	return next

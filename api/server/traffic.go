@@ -85,8 +85,8 @@ func invalidSample(sample traffic.Sample) bool {
 	return err != nil || host != sample.Host || !sample.Valid()
 }
 
-// serveTraffic adapts view to a handler that requires the read or operator scope. Crawler tokens are refused
-// because the statistics reveal the targets of other clients.
+// serveTraffic returns a handler that responds with the result of calling `view`. The handler requires the read or
+// operator scope. Crawler tokens are refused because the statistics reveal the targets of other clients.
 func serveTraffic[T any](s *server, view func(*http.Request, *lease.Engine) (T, error)) leaseHandler {
 	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		var result T

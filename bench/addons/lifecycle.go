@@ -38,7 +38,8 @@ type lifecycle struct {
 	version string
 }
 
-// runLifecycle runs one lifecycle and kills the worker at the given point.
+// runLifecycle runs one lifecycle. s.gate, a proxy between the worker and the Kubernetes API server, kills the
+// worker at the API write that `point` selects.
 func (s *slot) runLifecycle(ctx context.Context, number int, point killPoint) error {
 	l := &lifecycle{slot: s, name: fmt.Sprintf("addon-%04d", number), version: firstVersion}
 	s.gate.arm(point)
@@ -179,8 +180,8 @@ func (l *lifecycle) uninstall(ctx context.Context) error {
 	return l.waitDeleted(ctx, a)
 }
 
-// retryFailedHook waits for the pre-delete hook to fail, verifies that its delete policy removed the Job, and
-// triggers a retry by editing the Addon.
+// retryFailedHook waits for the pre-delete hook to fail, which the benchmark makes it do on its first run. It then
+// verifies that the hook's delete policy removed the Job, and triggers a retry by editing the Addon.
 func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	a := &addons.Addon{}
 	err := l.poll(ctx, func(ctx context.Context) (bool, error) {

@@ -85,7 +85,7 @@ func (o *observer) observeDeletion(p *crawl.Proxy) {
 	}
 }
 
-// checkNoInstance reports a leak if the subject has an instance or any cloud resource.
+// checkNoInstance reports a leak if the observed Proxy s still has an instance or any cloud resource.
 func (o *observer) checkNoInstance(s *subject, since string) {
 	if links := o.cloudResources(provider.InstanceName(s.ref.UID)); len(links) > 0 {
 		o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("%s while %v exist", since, links)})
@@ -113,9 +113,9 @@ func entryOf(s *crawl.ProxyStatus, e crawl.InstanceRecord) *crawl.InstanceRecord
 	return nil
 }
 
-// inLedger reads a Proxy and looks up e in its status.instances. problem is set if the Proxy or the entry is
-// missing. If the Proxy exists and has skip-cleanup, inLedger returns neither an entry nor a problem. err is
-// set if the API server is unavailable.
+// inLedger reads a Proxy and looks up e in its status.instances. If the Proxy or the entry is missing, `problem`
+// says which. If the Proxy exists and has the skip-cleanup annotation, inLedger returns neither an entry nor a
+// problem. It returns an error if the API server is unavailable.
 func inLedger(ctx context.Context, live client.Reader, ref wire.ProxyRef, e crawl.InstanceRecord) (found *crawl.InstanceRecord, problem string, err error) {
 	var p crawl.Proxy
 	err = live.Get(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, &p)

@@ -27,11 +27,11 @@ type program struct {
 	mu      sync.Mutex
 	process *os.Process // nil when not running
 	starts  int
-	crashes int // exits caused by faultCrash
+	crashes int // exits caused by an injected crash
 	done    chan struct{}
 }
 
-// startProgram runs a role in a child process until ctx is done.
+// startProgram runs a role (worker or starter) in a child process until ctx is done.
 func startProgram(ctx context.Context, dir, name, role string, s roleSettings) (*program, error) {
 	p := &program{
 		role:     role,
@@ -53,7 +53,8 @@ func startProgram(ctx context.Context, dir, name, role string, s roleSettings) (
 
 func (p *program) supervise(ctx context.Context) {
 	defer close(p.done)
-	// Pdeathsig is sent when the forking thread exits, so stay on one thread.
+	// p.run sets Pdeathsig, which kills the child as soon as the thread that started it exits. Lock this goroutine
+	// to its thread, so that the thread lives as long as the child.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	for ctx.Err() == nil {

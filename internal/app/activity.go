@@ -105,7 +105,8 @@ func (r *runner) subscribeRecorder(recorder *timeline.Recorder, kind client.Obje
 	}
 }
 
-// addMonitor starts notifications from the elected starter.
+// addMonitor sets up the monitor that detects alerts and starts their notifications. Only the elected starter runs
+// it.
 func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) error {
 	if err := s.check(); err != nil || len(s.receivers) == 0 {
 		return err

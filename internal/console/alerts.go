@@ -70,8 +70,8 @@ func (r *request) providerAlerts() (alerts []alert) {
 	return alerts
 }
 
-// poolAlerts returns the pools that are not ready or cannot read their list. Like the notifications, it ignores
-// a pool that is not ready only because a change is in progress.
+// poolAlerts returns the pools that are not ready or cannot read their proxy list. If a pool is not ready merely
+// because a change is in progress, that raises no alert. Notifications follow the same rule.
 func (r *request) poolAlerts() (alerts []alert) {
 	pools, err := r.pools()
 	if err != nil {

@@ -18,7 +18,8 @@ import (
 
 const (
 	importPath = "/pools/import"
-	// maxImportForm fits an 8 MiB list plus the list carried over from an earlier preview.
+	// maxImportForm is the size limit of the form. It fits a new proxy list of 8 MiB, plus the list that the form
+	// carries over from an earlier preview, which is at most 1 MiB before base64 encoding.
 	maxImportForm = 10 << 20
 )
 
@@ -104,8 +105,8 @@ func parseAttributes(text string, into map[string]string) error {
 	return nil
 }
 
-// readList returns the uploaded file, or the pasted text, or else the list of the previous submission. It
-// compresses a list that is too large for a Secret.
+// readList returns the uploaded file, or the pasted text, or else the list of the previous submission. The list
+// will be stored in a Secret, so readList compresses it if it would not fit.
 func (r *request) readList() (list []byte, err error) {
 	pasted := r.Form.Get("list")
 	file, _, fileErr := r.FormFile("file")

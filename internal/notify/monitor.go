@@ -47,7 +47,8 @@ type Monitor struct {
 	state *state
 	// stored is the last state that was read or written.
 	stored *corev1.ConfigMap
-	// activeSince records when each alert that is in its grace period became active.
+	// activeSince holds the start time of each alert that is in its grace period. That period is how long an alert
+	// must stay active before a notification is sent.
 	activeSince map[alertKey]time.Time
 	// last maps each subject (the object that an alert is about) to the ID of its newest notification. The
 	// subject's next notification waits until that one is delivered, so that they arrive in order. After a

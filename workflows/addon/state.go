@@ -10,8 +10,8 @@ import (
 // A run keeps its version until it continues as new.
 //
 //	2: Fairlead 0.1.0
-//	3: drift signals are healed from the stored render; the status has a warning field and
-//	   new messages
+//	3: drift is corrected by applying the stored render again; the status has a warning field
+//	   and new messages
 //	4: rollback, remediation, eject and deferred prunes; the status has a risk field. The
 //	   four features need no version check. Each is triggered by a field of an activity
 //	   result, and earlier histories lack those fields.
@@ -30,7 +30,7 @@ type Input struct {
 	// Dirty means that the previous run had unhandled signals. Asks holds the sync requests among them.
 	Dirty bool             `json:"dirty,omitempty"`
 	Asks  []wire.SyncInput `json:"asks,omitempty"`
-	// Drifted names the objects that the previous run had not healed yet.
+	// Drifted names the objects whose drift the previous run had not corrected yet.
 	Drifted []string `json:"drifted,omitempty"`
 }
 
@@ -42,20 +42,21 @@ type State struct {
 	Stored wire.AddonStatus `json:"stored"`
 	// Sync is the progress of the current sync or uninstall.
 	Sync *wire.AddonSync `json:"sync,omitempty"`
-	// LostPlan is the digest of a plan that must be computed again. Applying it failed with wire.FailureLost,
-	// which means that stored data, such as the plan itself, is missing (see wire.AddonSets).
+	// LostPlan is the digest of a sync plan (the changes to apply) that must be computed again. Applying it failed
+	// with wire.FailureLost, which means that stored data, such as the plan itself, is missing.
 	LostPlan string `json:"lostPlan,omitempty"`
 	// Work holds the results of the current reconcile.
 	Work Work `json:"work,omitzero"`
 	// Failure describes the last failed attempt, or is nil.
 	Failure *Failure `json:"failure,omitempty"`
-	// Settled is the deadline for polling the applied objects until they are healthy.
+	// Settled is the time at which the workflow stops polling the health of the applied objects, even if they are
+	// not healthy yet.
 	Settled time.Time `json:"settled,omitzero"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
 }
 
-// Work holds the results of one reconcile. Each time the Addon is read again (a claim), State.merge clears every
+// Work holds the results of one reconcile. Each time the workflow reads the Addon again, State.merge clears every
 // field except Stopped, Ran and Ended.
 type Work struct {
 	Preview *wire.AddonPreview `json:"preview,omitempty"`
@@ -63,8 +64,8 @@ type Work struct {
 	Stopped int `json:"stopped,omitempty"`
 	// Early is true once the objects that hooks need (wire.PartEarly) are applied.
 	Early bool `json:"early,omitempty"`
-	// Event is the hook event in progress, such as pre-install. Runs holds the run IDs of its hooks so far, in
-	// order. Tidied is true once their objects are cleaned up after a failure.
+	// Event is the hook event in progress, such as pre-install. Runs holds the run IDs of that event's hooks so
+	// far, in order. Tidied is true once the hooks' objects have been cleaned up after a hook failed.
 	Event  string   `json:"event,omitempty"`
 	Runs   []string `json:"runs,omitempty"`
 	Tidied bool     `json:"tidied,omitempty"`
@@ -75,7 +76,8 @@ type Work struct {
 	Defined bool `json:"defined,omitempty"`
 	// Applied is the result of applying the plan.
 	Applied *wire.AddonApplied `json:"applied,omitempty"`
-	// Verified is the health of an upgrade that became healthy in time.
+	// Verified is the result of the health check after an upgrade. It is set only if the add-on became healthy
+	// before the deadline for an automatic rollback.
 	Verified *wire.AddonHealth `json:"verified,omitempty"`
 	// Ejected is true once the add-on has been handed over to Helm, by writing Helm's release record.
 	Ejected bool `json:"ejected,omitempty"`
@@ -122,7 +124,8 @@ func (s *State) fail(message, inputs string, now time.Time) (repeated bool) {
 	return repeated
 }
 
-// merge updates the state from a claim, and discards the previous preview.
+// merge updates the state from a claim, which is the result of reading the Addon. It discards the previous
+// preview.
 func (s *State) merge(c wire.AddonClaim) {
 	s.Work = Work{Ran: s.Work.Ran, Ended: s.Work.Ended, Stopped: s.Work.Stopped}
 	if c.Gone {

@@ -91,8 +91,8 @@ var wording = map[messageID]string{
 // message formats a message. The arguments are hashed into the key, so they must be the same on replay.
 //
 // Do not pass the text of another message as an argument, because rewording that message would change this
-// message's key. There are two exceptions: the text was read from the workflow history, or the caller overrides
-// the key.
+// message's key. Doing so is safe in only two cases: the text was read from the workflow history, or the caller
+// overwrites the key of the returned message.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
 	if s.planAtMost4() {

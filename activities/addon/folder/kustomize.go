@@ -51,7 +51,8 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	return Result{Objects: objects, Text: text}, nil
 }
 
-// build runs kustomize. It recovers from the panics that some inputs cause, such as an empty file in crds.
+// build runs kustomize. It recovers from the panics that some inputs cause, such as an empty file listed in a
+// kustomization's crds field.
 func build(fsys *buildFS, dir string) (text []byte, err error) {
 	defer func() {
 		if panicked := recover(); panicked != nil {

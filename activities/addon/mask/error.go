@@ -38,7 +38,7 @@ func maskedStatus(err error, status apierrors.APIStatus, redact func(string) str
 		}
 	}
 	prefix, isSuffix := strings.CutSuffix(err.Error(), original.Message)
-	if !isSuffix { // a joined error
+	if !isSuffix { // the API message is not at the end of the text, as can happen with errors.Join
 		return maskedStatusError{text: redact(err.Error()), status: &apierrors.StatusError{ErrStatus: s}}
 	}
 	return fmt.Errorf("%s%w", redact(prefix), &apierrors.StatusError{ErrStatus: s})

@@ -86,8 +86,9 @@ func lineMatchesLoosely(line string, samples []string) bool {
 		!slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) })
 }
 
-// expandBase64 replaces each base64 token in text with the text that it encodes. A short random string may be
-// valid base64 by chance, so a short token is replaced only if it encodes a large number.
+// expandBase64 replaces each base64 token in text with the text that it encodes. It skips short tokens, because a
+// short random string may be valid base64 by chance. The exception is a token that encodes a large number. Helm
+// may print such a number as 1000000 or as 1e+06, so callers need it decoded to compare renders.
 func expandBase64(text string) string {
 	return base64Token.ReplaceAllStringFunc(text, func(token string) string {
 		data, err := base64.StdEncoding.DecodeString(token)

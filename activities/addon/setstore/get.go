@@ -103,8 +103,9 @@ func (s *Store) read(ctx context.Context, d Digest, i int) (*corev1.Secret, erro
 	return &chunk, nil
 }
 
-// damaged builds an ErrDamaged. It does not suggest deleting the set, which may be intact under the right key,
-// and may be the only copy of an inventory.
+// damaged builds an ErrDamaged. The message suggests restoring the set and never deleting it. The set may be
+// intact and fail verification only because the key in KeySecret changed. It may also be the only copy of an
+// inventory.
 func (s *Store) damaged(d Digest, why string) error {
 	return fmt.Errorf("%w: %s: restore it (kubectl get secret -n %s -l %s=%s)", ErrDamaged, why, s.Namespace, labelDigest, d)
 }

@@ -43,7 +43,9 @@ func (s *Sources) export(ctx context.Context, a *addons.Addon, in *inputs, appli
 	}
 	var text strings.Builder
 	for _, o := range applied.Set.Objects {
-		if o.CRD || o.Folder || o.Source == createdNamespace { // not part of the release, so `helm uninstall` must not delete them
+		// Omit the objects that are not part of a Helm release, so that `helm uninstall` does not delete them. They
+		// come from the chart's crds folder, the add-on's manifest folder or spec.createNamespace.
+		if o.CRD || o.Folder || o.Source == createdNamespace {
 			continue
 		}
 		body, err := yaml.Marshal(o.Object)

@@ -37,10 +37,10 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 
 // firstRender renders a release that has no stored render yet, using nextRelease.
 //
-// A release may define APIs of its own, for example with CRDs. Its first render stores in Own.APIs which of them
-// the cluster serves. All later renders reuse that answer, so it must not come from a stale discovery cache. For
-// such a release, firstRender therefore refreshes the cache after rendering. If the cache was wrong about those
-// APIs, it renders again.
+// A Helm release may define APIs of its own, for example with CRDs. The first render records which of these APIs
+// the cluster already serves (out.Own.APIs). All later renders reuse that record, so it must not come from a stale
+// discovery cache. If the release defines any API, firstRender therefore refreshes the cache after rendering, and
+// renders again if the cache was wrong about those APIs.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
 	cache, cached := r.Cluster.(interface{ Refresh() })
@@ -105,8 +105,8 @@ func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	return r.upgrade(ctx, r.release(2, true))
 }
 
-// upgrade renders the next revision of a running release, and marks the Secret keys whose values it
-// regenerates.
+// upgrade renders the next revision of a running release. On each rendered Secret, it marks the keys whose values
+// are random, and so change with every render.
 func (r *rendering) upgrade(ctx context.Context, next kept.Release) (kept.Render, error) {
 	out, err := r.renderOnce(ctx, next, kept.Render{})
 	if err != nil || !slices.ContainsFunc(out.Set.Objects, isSecret) {

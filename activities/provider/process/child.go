@@ -38,7 +38,8 @@ type child struct {
 // start runs the process of r and waits until it listens.
 func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	c := &child{dir: dir, lockPath: filepath.Join(dir, r.LifeFile)}
-	// Clear the lock file, so that the previous process is not mistaken for the new one.
+	// Clear the lock file, so that the previous process is not mistaken for the new one. Seize clears and locks the
+	// file. Release that lock at once, so that the new process can take it.
 	release, err := life.Seize(c.lockPath)
 	if err != nil {
 		return err
@@ -59,7 +60,8 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 		return err
 	}
 	exited := make(chan string, 1)
-	// This goroutine reaps the process, so it outlives the call. The process may outlive this program.
+	// This goroutine waits for the process to exit and reaps it, so it keeps running after start returns. Nothing
+	// waits for the goroutine, because the process may outlive this program.
 	go func() { exited <- exitStatus(cmd.Wait()) }()
 	c.exited = exited
 	err = c.waitListening(ctx)

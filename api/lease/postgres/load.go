@@ -12,11 +12,12 @@ import (
 // loadPage selects the records that follow a given kind and key.
 const loadPage = `SELECT kind, key, value FROM state WHERE (kind, key) > ($1, $2) ORDER BY kind, key LIMIT $3`
 
-// pageSize keeps each query well within its timeout, and lets the leader row be renewed between pages.
+// pageSize keeps each query well within its timeout. It also frees the connection between pages, so that this
+// replica can renew its leadership over the same connection.
 const pageSize = 10_000
 
-// Load calls each for every stored record. It reads the records in pages, with one query per page. The pages are
-// consistent with each other, because only the leader writes, and this replica is the leader.
+// Load passes every stored record to the callback. It reads the records in pages, with one query per page. The
+// pages are consistent with each other, because only the leader writes, and this replica is the leader.
 func (j *Journal) Load(ctx context.Context, each func(lease.Change) error) error {
 	kind, key := int16(-1), []byte{} // sorts before every record
 	for {

@@ -40,8 +40,8 @@ const (
 	holderRetryDelay = 200 * time.Millisecond
 )
 
-// Check verifies that address can be listened on, and returns a *TakenError if it is in use. The error names
-// flag as the way to change the address.
+// Check verifies that address can be listened on, and returns a *TakenError if it is in use. `flag` is the
+// command-line flag that changes the address, and appears in the error message.
 func Check(address, flag string) error {
 	var taken *TakenError
 	for range holderAttempts {

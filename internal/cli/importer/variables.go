@@ -16,8 +16,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// unresolved marks a variable whose value is secret or unknown: ${NAME} becomes this marker followed by NAME. A
-// definition that contains the marker is refused.
+// unresolved is the marker for a variable whose value is secret or unknown: ${NAME} becomes this marker followed
+// by NAME. If the marker ends up in a generated add-on definition, the importer refuses to convert that app. An
+// app is a unit that Argo CD, Flux or Helm deploys.
 const unresolved = "fairlead0unresolved0"
 
 var (
@@ -109,9 +110,9 @@ func refOfVariables(from addons.VariablesSource) ref {
 	return ref{kindConfigMap, from.ConfigMapRef.Namespace, from.ConfigMapRef.Name}
 }
 
-// secrets returns the variables whose effective value is from one of the cluster's Secrets. Callers search objects
-// for these values, so it omits "", "true" and "false", which would match unrelated fields. If a required Secret
-// is missing, it refuses the given app.
+// secrets returns the variables whose effective value comes from one of the cluster's Secrets. Callers search
+// objects for these values, so it omits "", "true" and "false", which would match unrelated fields. If a required
+// Secret is missing, it marks the given app as one that cannot be imported.
 func (v *variables) secrets(a *app) map[string]string {
 	secret := map[string]string{}
 	for _, from := range v.spec.From {

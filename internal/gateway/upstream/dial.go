@@ -111,7 +111,8 @@ func (p *Pool) handshake(ctx context.Context, c *Conn) error {
 // dial opens a TCP connection to a proxy. A failure is an UnreachableError, unless it was caused by DNS,
 // cancellation or the gateway's own resource limits.
 func dial(ctx context.Context, address string) (*net.TCPConn, error) {
-	// Idle timeouts make TCP keep-alive unnecessary, and it costs four system calls.
+	// Disable TCP keep-alive, which costs four system calls per connection. The gateway's idle timeouts make it
+	// unnecessary.
 	conn, err := (&net.Dialer{Timeout: dialTimeout, KeepAlive: -1}).DialContext(ctx, "tcp", address)
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		return tcp, nil

@@ -58,9 +58,9 @@ type answer struct {
 }
 
 type reply struct {
-	// Asked lists the lookups that the rendered set depends on.
+	// Asked lists the cluster lookups that the rendered objects depend on.
 	Asked []render.Question `json:"asked,omitempty"`
-	// Error is empty on success. Class is the error's index in errorClasses.
+	// Error is empty on success. Class identifies the sentinel error that it wraps, as an index into errorClasses.
 	Error string `json:"error,omitempty"`
 	Class int    `json:"class"`
 }
