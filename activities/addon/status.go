@@ -133,7 +133,7 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 }
 
 // matchesStored reports whether the stored status equals what publishing w would write. It compares only the
-// fields that the workflow carries.
+// fields that the workflow carries: converting the stored status to the workflow's type and back drops the others.
 func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	was, is := toStatus(fromStatus(stored)), toStatus(w)
 	is.Fit()
@@ -150,5 +150,5 @@ func toTime(t time.Time) *metav1.Time {
 }
 
 func toInt32(n int) int32 {
-	return int32(min(max(n, 0), math.MaxInt32)) // #nosec G115 -- within its bounds
+	return int32(min(max(n, 0), math.MaxInt32)) // #nosec G115 -- n is clamped to the range of int32
 }

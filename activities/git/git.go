@@ -38,8 +38,8 @@ type Reader struct {
 	// Silence is the idle timeout of a connection, default 1 minute. Total is the timeout of
 	// a fetch, default 10 minutes.
 	Silence, Total time.Duration
-	// HTTP sends the requests; default http.DefaultTransport. It is not used for an Access that has a CA or a
-	// client certificate.
+	// HTTP sends the requests; default http.DefaultTransport. It is not used for a repository whose credentials
+	// (see Access) include a CA or a client certificate.
 	HTTP http.RoundTripper
 	// Now is the clock; default time.Now.
 	Now func() time.Time
@@ -75,8 +75,8 @@ func (r *Reader) Resolve(ctx context.Context, repo, name string, c *Credentials)
 	return p.Resolve(ctx, name)
 }
 
-// Files returns the files of a commit. Symbolic links are not followed. The commit stays in the
-// cache for as long as the result is reachable.
+// Files returns the files of a commit. Symbolic links are not followed. The commit is not evicted from the cache
+// until the returned file system has been garbage-collected.
 func (r *Reader) Files(ctx context.Context, repo, commit string, c *Credentials) (fs.ReadLinkFS, error) {
 	p, err := r.Open(ctx, repo, Access{basic: c.OrNone()})
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 const (
 	heartbeatEvery = 2 * time.Second
 	planTimeout    = time.Minute
-	// maxNames limits the member names that one step records in the workflow history.
+	// maxNames limits how many names of members (the pool's Proxies) one step records in the workflow history.
 	maxNames = 250
 )
 
@@ -42,9 +42,10 @@ func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
 // Steps returns the activity names under which Step must be registered.
 func Steps() []string { return slices.Clone(stepOrder) }
 
-// Plan writes the pool's status and returns its next steps. If the pool has to be polled and there is nothing new
-// to report, Plan returns an *outcome.NotYet, so that Temporal runs it again later. There is nothing new if the
-// plan has no steps and its state equals req.Known, the last state that the workflow saw.
+// Plan writes the pool's status and returns its next steps. Some changes, such as the end of a drain, send no
+// signal and have to be polled for. While it polls, Plan returns an *outcome.NotYet if there is nothing new, so
+// that Temporal runs it again later. There is nothing new if the plan has no steps and its state equals req.Known,
+// the last state that the workflow saw.
 func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	// Ignore cancellation. A signal cancels this activity while it polls, and frequent signals must not prevent
@@ -111,8 +112,8 @@ func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.Pool
 	counts := map[string]int{}
 	for _, step := range plan.Steps {
 		result, stepErr := a.Step(ctx, wire.PoolStepRequest{Pool: ref, Revision: plan.Revision, Step: step})
-		// Report at least one change. After an empty result, the next run would wait for a signal instead of
-		// continuing with the remaining work.
+		// Report at least one change. If all counts were zero, the workflow would consider the pool idle and wait
+		// for a signal instead of continuing with the remaining work.
 		counts[step.Activity], err = max(1, result.Count), cmp.Or(err, stepErr)
 	}
 	return wire.PoolResult{
@@ -129,8 +130,9 @@ func (a *Activities) describe(s *snapshot, p *plan) (steps []wire.PoolStep) {
 			continue
 		}
 		step := wire.PoolStep{Activity: kind, Cause: s.cause(p, kind), Count: len(changes)}
-		// Name the members only if the batch holds all remaining changes. If there are more, the batch may be a
-		// random sample of them. Step computes the plan again, and would pick members other than the named ones.
+		// Name the members only if the batch is not full, which means that it holds all remaining changes. A full
+		// batch may be a random sample of the changes. Step computes the plan again, so it would draw another
+		// sample, which would not match the names.
 		if len(changes) < min(p.batch, maxNames) && changes[0].object.GetName() != "" {
 			for _, c := range changes {
 				step.Names = append(step.Names, c.object.GetName())
@@ -158,8 +160,8 @@ func (s *snapshot) cause(p *plan, kind string) string {
 	}[kind]
 }
 
-// report builds the result of Plan from the steps and the status that was just published. known is the state
-// that the workflow has already seen.
+// report builds the result of Plan from the steps and the status that was just published. The parameter `known` is
+// the last state that the workflow saw.
 func (s *snapshot) report(steps []wire.PoolStep, known string) (wire.PoolPlan, error) {
 	ready := meta.FindStatusCondition(s.pool.Status.Conditions, crawl.ConditionReady)
 	poll := s.nextPoll()

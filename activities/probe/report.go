@@ -28,7 +28,9 @@ type Transition struct {
 	Inconclusive bool
 }
 
-// reportChange reports s if it has changed. The caller holds e.mu.
+// reportChange reports a target's state s if it has changed since the last report. A flip between healthy and
+// unhealthy is reported at once, and changes of detail are rate-limited. A Deferred target is not reported yet,
+// because a report would start its workflow. The caller holds e.mu.
 func (e *Engine) reportChange(ctx context.Context, s *state) {
 	now := e.Clock.Now()
 	switch change := s.pendingChange(now); {
@@ -73,6 +75,6 @@ func (e *Engine) report(ctx context.Context, s *state, slots chan struct{}) {
 	s.reporting = false
 	if err == nil {
 		s.reported(t, e.Clock.Now())
-		e.reportChange(ctx, s) // it may have flipped again meanwhile
+		e.reportChange(ctx, s) // the target's health may have changed again during the report
 	}
 }

@@ -63,7 +63,7 @@ func (c *Connection) AddFlags(f *pflag.FlagSet) {
 // Action is the body of a command that calls the API.
 type Action func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error
 
-// Runs returns a cobra RunE that creates a client, runs a, and passes its error through Explain.
+// Runs returns a cobra RunE that creates a client and runs the given Action. It passes any error through Explain.
 func (c *Connection) Runs(a Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		api, err := c.client(cmd.PrintErrln)
@@ -112,8 +112,8 @@ func (o *outage) shouldReport(pause time.Duration) bool {
 	return true
 }
 
-// Needs validates positional arguments. The parameter most is the maximum number of arguments, or 0 for no limit.
-// The parameter missing has one error message for each required argument, to return if that argument is absent.
+// Needs validates positional arguments. `most` is the maximum number of arguments, or 0 for no limit. `missing`
+// has one error message for each required argument, which is returned if that argument is absent.
 func Needs(most int, missing ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {

@@ -16,7 +16,8 @@ const (
 	repeatWindow = 10 * time.Second
 )
 
-// reporter sends the reports of Lease.Transport in the background. At most one report per target is in flight.
+// reporter sends the results that Lease.Transport observes, such as bans, to the API in the background. At most
+// one report per target (the crawled host) is in flight.
 type reporter struct {
 	lease *Lease
 	// ctx cancels reports in progress.
@@ -102,9 +103,9 @@ func (r *reporter) recordSent(t *targetState, report Report, delivered bool) *Re
 	next := t.next
 	t.next, t.running = nil, next != nil
 	switch {
-	case delivered && report.Result == Unreachable: // does not decide a trial
+	case delivered && report.Result == Unreachable: // says nothing about a ban, so trialDecided is unchanged
 	case delivered:
-		// Results for other hosts do not settle the trial.
+		// Only a result for the lease's own target decides the trial. An empty Target stands for that target.
 		r.trialDecided = r.trialDecided || report.Target == "" || report.Target == r.lease.host()
 	case next == nil:
 		t.result = "" // delivery failed, so do not suppress the next report of this result

@@ -9,9 +9,9 @@ import (
 // Sync replaces the fleet with the given proxies. The first call enables grants and starts engine time, the clock
 // by which leases expire.
 //
-// A proxy that is missing from the list is removed at once. The exception is a proxy that was loaded from the
-// journal at startup, and that no Sync or Put has confirmed yet. It is retained for staleViewGrace, because the
-// caller's list may be older than the journal.
+// A proxy that is missing from the list is removed at once. The exception is a proxy that was loaded at startup
+// from the journal (the engine's durable store), and that no Sync or Put has confirmed yet. It is retained for
+// staleViewGrace, because the caller's list may be older than the journal.
 func (e *Engine) Sync(candidates []Candidate) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -37,7 +37,7 @@ func (e *Engine) Sync(candidates []Candidate) {
 		}
 	}
 	select {
-	case e.wake <- struct{}{}: // make runAlarms recompute its timer, because engine time now advances
+	case e.wake <- struct{}{}: // engine time may have just started, so make runAlarms recompute its timer
 	default:
 	}
 }
@@ -77,7 +77,7 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 	}
 }
 
-// fire handles the alarm p.setAside, which ends the exclusion that SetAside started.
+// fire ends the exclusion that SetAside started. It is called when the alarm (timer) p.setAside is due.
 //
 // A proxy counts as set aside while that alarm is scheduled, and an alarm is unscheduled before it fires. So p
 // already looks as if the exclusion had ended. But updateProxy must see p change, in order to adjust the counts of
@@ -109,8 +109,8 @@ func (e *Engine) put(c Candidate, now instant) {
 	}
 	e.confirm(p)
 	was := p.Candidate
-	// A class indexes the proxies whose attributes match one selector. The attributes may change here, so remove p
-	// from its classes before the update, and add it again afterwards.
+	// The fleet indexes proxies by the selectors that their attributes match. The attributes may change here, so
+	// remove p from the fleet before the update, and add it again afterwards.
 	e.updateProxy(p, func() {
 		e.fleet.remove(p)
 		p.Candidate, p.snapshot = c, nil

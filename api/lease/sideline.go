@@ -8,8 +8,8 @@ import (
 // sidelineFor is how long a client is not offered a proxy that it could not reach.
 const sidelineFor = 15 * time.Second
 
-// sideline temporarily hides a proxy from one client, which reported it as unreachable. It is too short-lived
-// to be worth journaling.
+// sideline temporarily hides a proxy from the one client that reported it as unreachable. A sideline is too
+// short-lived to be worth saving in the journal.
 type sideline struct {
 	client *client
 	proxy  *proxy
@@ -46,8 +46,8 @@ func (s *sideline) fire(e *Engine, now instant) {
 
 func (c *client) avoids(p *proxy) bool { return c.sidelined[p] != nil }
 
-// sidelined counts the proxies that w could use if they were not sidelined for its client. next is the time
-// until the first of them is usable again.
+// sidelined counts the proxies that the lease request w could use if they were not sidelined for its client.
+// `next` is the time until the first of them is usable again.
 func (w *waiter) sidelined(now instant) (n int, next time.Duration) {
 	next = sidelineFor
 	for p, s := range w.client.sidelined {

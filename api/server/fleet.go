@@ -35,7 +35,7 @@ type candidateSink interface {
 // lease engine. The Proxy objects belong to the informer's cache and must not be modified.
 type fleet struct {
 	desk candidateSink
-	// describe converts a Proxy for the desk.
+	// describe converts a Proxy to the lease engine's type.
 	describe func(*crawl.Proxy) lease.Candidate
 
 	// mu is held while the desk is updated, so that readers never see a Proxy that is newer than the engine's
@@ -45,8 +45,8 @@ type fleet struct {
 	byName map[client.ObjectKey]*crawl.Proxy
 	synced bool
 	// verdicts holds the probe results that the prober publishes in one Secret per pool, keyed by that Secret.
-	// They stand in for the status of members whose own status has no probe result yet.
-	// The awaiting map holds those members as they are in the cache, before a verdict is applied.
+	// Such a result is used for a pool member whose own status has no probe result yet. `awaiting` holds those
+	// members as the informer delivered them, without the result applied.
 	verdicts map[client.ObjectKey]probestate.Verdicts
 	awaiting map[types.UID]*crawl.Proxy
 
@@ -116,7 +116,7 @@ func (f *fleet) store(p *crawl.Proxy) {
 	p = f.withVerdict(p)
 	if p.DeletionTimestamp.IsZero() {
 		f.desk.Put(f.describe(p))
-	} else { // the instance is being deleted, so its leases end too
+	} else { // the Proxy is being deleted; removing it from the desk ends its leases
 		f.desk.Remove(string(p.UID))
 	}
 	f.byName[client.ObjectKeyFromObject(p)] = p

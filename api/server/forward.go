@@ -78,7 +78,7 @@ type forwarding struct {
 	stopWatch func()
 }
 
-// forwardingKey is the context key of a request's forwarding.
+// forwardingKey is the key under which a request's context holds its `forwarding` value.
 type forwardingKey struct{}
 
 func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
@@ -102,8 +102,9 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 	f.proxy.ServeHTTP(w, withValue(r.WithContext(ctx), forwardingKey{}, forwarding{target, stopWatch}))
 }
 
-// responseTimeout returns how long to wait for the leader's response to r. Every request to acquire leases gets
-// an extra maxWait, because this replica does not parse the body and so does not know its waitSeconds.
+// responseTimeout returns how long to wait for the leader's response to r. A request to acquire leases may wait at
+// the leader for its waitSeconds, which is at most maxWait. This replica does not parse the body, so it allows
+// every such request the full maxWait.
 func responseTimeout(r *http.Request) time.Duration {
 	if r.Method == http.MethodPost && r.URL.Path == leasesPath {
 		return forwardTimeout + maxWait
@@ -131,7 +132,8 @@ func rewrite(p *httputil.ProxyRequest) {
 	}
 }
 
-// forwardFailed reports to the client whether the leader may have processed the request.
+// forwardFailed responds to a request that could not be forwarded or got no response. The error tells the client
+// whether the leader may have processed the request.
 func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error) {
 	switch cause := context.Cause(r.Context()); {
 	case errors.Is(cause, context.Canceled):

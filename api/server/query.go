@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// checkQuery rejects a malformed query. url.URL.Query would silently drop the malformed filter, and the
-// response would include more than the client requested.
+// checkQuery rejects a malformed query. Otherwise url.URL.Query would silently drop the malformed parameter. If
+// that parameter is a filter, the response would include more than the client requested.
 func checkQuery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery == "" {
@@ -43,8 +43,8 @@ type parameters struct {
 }
 
 // parametersOf returns a parser for the query of r, and records an error if a parameter is repeated or unknown.
-// The argument known lists the accepted names. An entry that ends in a dot, such as "attr.", accepts every name
-// with that prefix.
+// `known` lists the accepted names. An entry that ends in a dot, such as "attr.", accepts every name with that
+// prefix.
 func parametersOf(r *http.Request, known ...string) *parameters {
 	p := &parameters{Values: r.URL.Query()}
 	for _, name := range slices.Sorted(maps.Keys(p.Values)) {
@@ -83,10 +83,11 @@ func (p *parameters) number(name string, absent int) int {
 	if err != nil {
 		p.reject("%s must be a whole number of at least 0", name)
 	}
-	return int(n) // #nosec G115 -- 31 bits
+	return int(n) // #nosec G115 -- ParseUint limits n to 31 bits
 }
 
-// host normalizes text, the value of the named parameter.
+// host returns `text` as a normalized host name. `name` is the query parameter that it came from, for the error
+// message.
 func (p *parameters) host(name, text string) string {
 	host, err := hostname.Normalize(text)
 	if err != nil {

@@ -66,7 +66,7 @@ func (s *slot) program(component string, more ...string) *program {
 	return p
 }
 
-// route starts g and gives p a kubeconfig that points to it.
+// route starts the gate g, and gives the program p a kubeconfig that points to that gate.
 func (s *slot) route(p *program, g *gate) error {
 	gateURL, server, err := s.stack.startGate(g)
 	if err != nil {
@@ -85,7 +85,8 @@ func (s *slot) route(p *program, g *gate) error {
 	return nil
 }
 
-// close waits for the programs to exit and closes the gates. The slot's context must be done.
+// close waits for the programs to exit and closes the gates. The caller must first cancel the context that it
+// passed to openSlot, which stops the programs.
 func (s *slot) close() error {
 	var errs []error
 	for _, p := range []*program{s.worker, s.starter} {

@@ -76,7 +76,8 @@ func (a *actor) reset(ctx context.Context, id, runID string, roll uint64) error 
 	return err
 }
 
-// watchEnds verifies, until ctx is done, that no workflow ends on its own while its object has the finalizer.
+// watchEnds verifies that no workflow ends on its own while its Proxy still has Fairlead's finalizer. It repeats
+// the check until ctx is done.
 func (r *run) watchEnds(ctx context.Context) {
 	for sleep(ctx, endCheckEvery) == nil {
 		for _, s := range r.observer.all() {
@@ -99,7 +100,8 @@ func (r *run) checkEnd(ctx context.Context, ref wire.ProxyRef) error {
 	if err != nil || string(p.UID) != ref.UID || !controllerutil.ContainsFinalizer(&p, crawl.Finalizer) {
 		return client.IgnoreNotFound(err)
 	}
-	// A sweep or a reset may have started a new run in the meantime.
+	// Report a violation only if the ended run is still the workflow's latest. A periodic sweep or a workflow
+	// reset may have started a new run in the meantime.
 	again, _, err := r.endedByItself(ctx, ref)
 	if err == nil && again == ended {
 		r.fail(&violation{stuck, ref.UID, "its workflow ended as " + how + " while the object has our finalizer"})

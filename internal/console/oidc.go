@@ -13,9 +13,10 @@ import (
 // maxNext limits the length of the post-login redirect path, which must fit in a cookie.
 const maxNext = 1024
 
-// startURL returns the URL that starts single sign-on, or "" if it is disabled. That URL sets a cookie that the
-// OAuth callback must read, so it is on the same host as the callback. The login page links to the URL instead of
-// submitting a form, because the Content-Security-Policy stops a form from redirecting to another origin.
+// startURL returns the URL that starts single sign-on, or "" if single sign-on is disabled. The URL is on the same
+// host as the OAuth callback, because its handler sets a cookie that the callback must read. The handler then
+// redirects to the identity provider. The Content-Security-Policy would block that redirect after a form
+// submission, so the login page uses a link.
 func (c *console) startURL() string {
 	if c.SignIn == nil {
 		return ""
@@ -79,7 +80,7 @@ func attemptCookie(state string) string {
 }
 
 func (r *request) setAttemptCookie(state, sealed string, maxAge int) {
-	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- see setCookie
+	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- Secure is set only over TLS, so that a port-forward with plain HTTP works
 		Name: attemptCookie(state), Value: sealed, Path: signin.CallbackPath, MaxAge: maxAge,
 		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: r.overTLS(),
 	})

@@ -45,8 +45,8 @@ type cooldown struct {
 // Site reports whether the cooldown is for a single host.
 func (c cooldown) Site() bool { return c.Target != "" && c.Target != "*" }
 
-// Label returns the kind of cooldown and its target. The result rate_limited is shown as "Cooling down". "Rate
-// limited" could be wrong, because the API also reports that result for a cooldown that an operator started.
+// Label returns the kind of cooldown and its target. It shows the result rate_limited as "Cooling down" rather
+// than "Rate limited", because the API also uses that result for a cooldown that an operator started.
 func (c cooldown) Label() string {
 	target := cmp.Or(c.Target, "no target")
 	if target == "*" {
@@ -61,7 +61,8 @@ func (c cooldown) Label() string {
 // MoreCooldowns returns the number of active cooldowns other than the single one that the proxy list shows.
 func (p proxy) MoreCooldowns() int { return max(0, p.CoolingDown-1) }
 
-// State is the phase, corrected by probe results that the status does not reflect yet.
+// State returns the phase to show. A Ready proxy that is failing its probes is shown as Unhealthy, even though its
+// status does not say so yet.
 func (p proxy) State() string {
 	if p.Phase == string(crawl.PhaseReady) && !p.Healthy {
 		return string(crawl.PhaseUnhealthy)
@@ -103,8 +104,8 @@ func (r *request) getFleet(query, page string) (f fleet, err error) {
 	return f, err
 }
 
-// fleet returns the requested page of the proxies that pass the filter form. scope holds further query
-// parameters, such as a namespace, and is modified.
+// fleet returns the requested page of the proxies that pass the filter form. `scope` holds further query
+// parameters, such as a namespace. fleet adds the form's filters to that map.
 func (r *request) fleet(scope url.Values) (f fleet, err error) {
 	scope.Set("search", r.Form.Get("q"))
 	scope.Set("phase", r.Form.Get("phase"))

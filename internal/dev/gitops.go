@@ -19,8 +19,8 @@ import (
 )
 
 // setUpConsole completes the console's settings, and creates a GitSync for a local repository that the console can
-// commit to. With --kubeconfig it creates no GitSync, because Fairlead workers that run in that cluster could not
-// read a path on this machine.
+// commit to. It creates no GitSync if --kubeconfig selects an existing cluster, because Fairlead workers that run
+// in that cluster could not read a path on this machine.
 func (o *devOptions) setUpConsole(ctx context.Context, stack *local.Stack) error {
 	token, err := os.ReadFile(o.tokenFile())
 	if err != nil {

@@ -70,8 +70,9 @@ type activity struct {
 	previousSize int
 }
 
-// Quiet implements slots.Tunnel. It returns how long the tunnel has been idle, or a negative duration if the
-// tunnel must not be evicted. `sure` is true if the last request appears to have been answered.
+// Quiet implements slots.Tunnel, through which the gateway finds idle tunnels to close. It returns how long the
+// tunnel has been idle, or a negative duration if the tunnel must stay open. `sure` is true if the last request
+// appears to have been answered.
 //
 // The idle time is the time since the last write, minus three times the longest pause in the current response. The
 // subtraction keeps a slow stream from looking idle.
@@ -142,8 +143,8 @@ func (a *activity) serverRecord(kind byte, size int) {
 	case kind != applicationData:
 		a.handshake(kind, size)
 	case a.hello && !a.encrypted: // the handshake of TLS 1.3, which may end with tickets
-		// A record that follows the server's Finished message is a session ticket. Further records of the same
-		// size are tickets too.
+		// ticketsDone records that the tickets have arrived. This record is a session ticket if the previous one
+		// had the size of a Finished message, or was a ticket of the same size as this one.
 		a.ticketsDone = a.previousSize == finishedSHA256 || a.previousSize == finishedSHA384 || a.ticketsDone && size == a.previousSize
 		a.tls13, a.previousSize = true, size
 	default:
@@ -197,8 +198,9 @@ func (a *activity) isGreeting(size int) bool {
 	return greeting
 }
 
-// isControl reports whether a record has the size of an HTTP/2 acknowledgement, window update or ping. It is
-// always false unless the client offered HTTP/2.
+// isControl reports whether a record has the size of an HTTP/2 settings acknowledgement (9 bytes), window update
+// (13) or ping (17), or of an acknowledgement together with one of the others (22, 26). It is always false unless
+// the client offered HTTP/2.
 func (a *activity) isControl(size int) bool {
 	control := func(payload int) bool {
 		return payload == 9 || payload == 13 || payload == 17 || payload == 22 || payload == 26

@@ -43,7 +43,7 @@ type Options struct {
 	// OpenStore returns the store that holds each add-on's renders (its rendered manifests) and its inventory (the
 	// list of objects that it owns).
 	OpenStore func(context.Context) (kept.Store, error)
-	// Values returns the secrets that an Addon's spec references.
+	// Values returns the secret values that an Addon's spec references, so that they can be masked.
 	Values func(context.Context, *addons.Addon) ([][]byte, error)
 }
 
@@ -107,9 +107,10 @@ func (i *Inspector) Object(ctx context.Context, addon string, wanted api.Object)
 	})
 }
 
-// cached calls the function read for an add-on, unless the result is already in the cache. The parameter view is
-// part of the cache key: it is the path of one object, or "" for the list of all objects. Concurrent callers share
-// one call of read, which continues even if they cancel. Any change to the Addon invalidates the result.
+// cached calls `read` for an add-on, unless the result is already in the cache. `view` is part of the cache key:
+// it is the path of one object, or "" for the list of all objects. Concurrent callers share one call of `read`,
+// which continues even if they cancel. The key also has the Addon's resourceVersion, so any change to the Addon
+// invalidates the result.
 func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {
 	var a addons.Addon
 	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
@@ -177,7 +178,9 @@ func (r *release) addHooks() {
 	}
 }
 
-// find returns the member that matches wanted. It prefers an exact match, and then the add-on's namespace.
+// find returns the member that matches `wanted`, in which an empty group or namespace matches any. Among several
+// matches, it prefers those in the wanted namespace, which defaults to the add-on's. Among those, it prefers the
+// one whose group is exactly wanted.Group.
 func (r *release) find(wanted api.Object) (member, bool) {
 	matches := slices.DeleteFunc(slices.Clone(r.members), func(m member) bool {
 		return m.Name != wanted.Name || !strings.EqualFold(m.Kind, wanted.Kind) ||

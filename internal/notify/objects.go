@@ -15,8 +15,8 @@ import (
 
 // Objects selects what a Monitor checks.
 type Objects struct {
-	// Live is an uncached client. It reads the kinds whose CRD is optional, because an informer would block on
-	// a missing CRD. The Monitor also uses it for the state ConfigMap.
+	// Live is an uncached client. It reads the kinds whose CRD is optional, because an informer would block on a
+	// missing CRD. The Monitor also uses it for the ConfigMap in which it stores the active alerts.
 	Live client.Client
 	// Addons reads Addon objects. It is nil if the installation does not manage add-ons.
 	Addons client.Reader
@@ -27,9 +27,10 @@ type Objects struct {
 }
 
 type observation struct {
-	// findings has a key for every listed object, even if the object yields no finding.
+	// findings holds the current state of each object's alerts. Every listed object has a key, even if it has no
+	// findings, because a missing key means that the object was deleted.
 	findings map[subject][]finding
-	// listed has the kinds whose lists are complete.
+	// listed has the kinds that were listed completely. Only for those kinds does a missing key prove a deletion.
 	listed map[string]bool
 }
 

@@ -13,8 +13,8 @@ const (
 	// Proxy to 12 insert operations an hour there. An insert operation is a cloud provider's asynchronous creation
 	// of an instance.
 	placeRetry = 5 * time.Minute
-	// prepareRetry is the delay before a place is tried again after Prepare failed there with a transient error.
-	// Other places are tried in the meantime.
+	// prepareRetry is the delay before a place is tried again after Prepare, the provider call that precedes
+	// Create, failed there with a transient error. Other places are tried in the meantime.
 	prepareRetry = time.Minute
 	// firstInsertRetry is the delay after an insert operation fails for a reason other than capacity. It
 	// doubles up to placeRetry.
@@ -32,8 +32,8 @@ type rejection struct {
 // or a new insert operation, so retrying the same activity would not help. For such a failure, recordRejection
 // records a rejection for decideRejected and returns true. For any other failure, it returns false.
 //
-// After a failed insert operation, recordRejection always increments InsertNumber and removes FailureInsertPrefix
-// from t.Type.
+// FailureInsertPrefix in t.Type marks a failed insert operation. recordRejection always removes that prefix and
+// increments InsertNumber, so that the next Create starts a new operation.
 func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	r := s.find(step.Entry)
 	delay := min(firstInsertRetry<<min(max(r.InsertNumber, 0), 6), placeRetry)
@@ -66,7 +66,7 @@ func (s *State) rejectionAt(place string) rejection {
 	return rejection{}
 }
 
-// bestPlace returns the first untried place, or else the one that is due soonest.
+// bestPlace returns the first place without a rejection, or else the one that may be retried soonest.
 func (s *State) bestPlace(want wire.Claim) string {
 	return slices.MinFunc(want.Places, func(a, b string) int {
 		return s.rejectionAt(a).RetryAt.Compare(s.rejectionAt(b).RetryAt)
@@ -74,16 +74,17 @@ func (s *State) bestPlace(want wire.Claim) string {
 }
 
 // movable reports whether the instance `cur` may be created in another place. That requires a pending Create
-// (cur.Fresh) for an instance that the provider has never reported. A halted instance can have a pending Create
-// too, which restarts it. That instance already exists, so it cannot move.
+// (cur.Fresh) for an instance that the provider has never reported. An instance that was reported already exists,
+// so it cannot move; its pending Create only restarts it. Version 4 and older of the workflow logic (planAtMost4)
+// never move an instance.
 func (s *State) movable(want wire.Claim, cur *Record) bool {
 	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }
 
-// decideRejected handles an instance whose creation failed in its current place. If that place is full or
-// unreachable and another place may be tried now, it removes the instance's entry from status.instances, so that
-// decideNew chooses a place again. Otherwise it waits for the next retry. It returns false if a Create may go ahead
-// now.
+// decideRejected handles an instance whose creation failed in its current place. The instance may move if that
+// place is full (FailureQuota), or if no Create was sent there (cur.Unused). If it may move and another place may
+// be tried now, decideRejected removes its entry from status.instances, so that decideNew chooses a place again.
+// Otherwise it waits for the next retry. It returns false if a Create may go ahead now.
 func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decision, bool) {
 	last := s.rejectionAt(cur.Place)
 	if last.RetryAt.IsZero() || !cur.Fresh {
@@ -108,9 +109,9 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 }
 
 // decideNew adds the next instance to the ledger (status.instances), or waits if too many instances were lost
-// recently (see maxRecreations). The parameter vacant is nil, or the record of a deleted instance that left
-// resources behind, such as a static address. If vacant is set, the new instance is created in the same place and
-// inherits those resources.
+// recently (see maxRecreations). `vacant` is nil, or the record of a deleted instance that left resources behind,
+// such as a static address. If it is set, the new instance is created in the same place and inherits those
+// resources.
 func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision {
 	if until := s.budgetUntil(now); until.After(now) {
 		return decideBudget(s, until)

@@ -1,5 +1,5 @@
-// Package look gathers the state of an add-on without writing: its render, the plan for it,
-// and the health of its objects.
+// Package look gathers the state of an add-on without writing anything: its render (the rendered manifests), the
+// plan (the changes that applying them would make), and the health of its objects.
 package look
 
 import (
@@ -50,7 +50,8 @@ type Look struct {
 	// Made is when the plan was computed.
 	Made time.Time
 
-	// Previous is the digest of the inventory that the plan is based on.
+	// Previous is the digest of the inventory that the plan is based on. An inventory lists the objects that the
+	// add-on owns.
 	Previous setstore.Digest
 	// Inherited is set only while adopting a Helm release. It lists the release's live objects that the add-on
 	// does not render. The plan treats this list as the previous inventory, so the Previous field holds the list's
@@ -62,7 +63,8 @@ type Look struct {
 	// InventoryDigest identifies Inventory, and may equal Previous. It is empty if the add-on has no inventory.
 	InventoryDigest setstore.Digest
 
-	// Lifecycle is the kind of sync that is needed, and Hooks are the hooks that it runs.
+	// Lifecycle is the kind of sync that is needed, such as Install or Upgrade. Hooks are the Helm hooks that this
+	// sync runs.
 	Lifecycle string
 	Hooks     []Step
 	// Health covers the applied objects. It is zero if nothing has been applied.
@@ -73,7 +75,7 @@ type Look struct {
 	// Held is true if a rollback undid a change, and the source still has that change. The change must not be
 	// applied again automatically.
 	Held bool
-	// Risk explains why the plan needs approval even without manualSync.
+	// Risk explains why the plan needs approval even if spec.manualSync is false.
 	Risk string
 
 	Facts
@@ -84,7 +86,8 @@ func (l *Look) ToDo() bool {
 	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0
 }
 
-// Look renders an add-on, or reads the release that a rollback restores, and plans its sync.
+// Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
+// instead of rendering the source.
 func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	before, err := l.stored(ctx, a)
 	if err != nil {
@@ -122,8 +125,9 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 	}
 }
 
-// lastSync returns a string that distinguishes the last sync from earlier ones, for plan.Request.After. The
-// time alone is not enough, because it has a resolution of one second.
+// lastSync returns a string that distinguishes the last sync from earlier ones. The string is part of the plan's
+// hash, so that every sync invalidates earlier approvals. The sync's time alone is not enough, because it has a
+// resolution of one second.
 func lastSync(a *addons.Addon) string {
 	s := &a.Status
 	if s.LastSynced == nil {
@@ -138,5 +142,5 @@ func lastSync(a *addons.Addon) string {
 	return last
 }
 
-// Mask returns a mask for the secrets in set and the additional ones given.
+// Mask returns a mask that hides the secret values found in the rendered manifests, and also those in `secrets`.
 func Mask(set manifest.Set, secrets [][]byte) mask.Mask { return mask.ForSet(set, secrets) }

@@ -11,7 +11,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// appliedFields returns the fields of live that the add-on field manager has applied.
+// appliedFields returns the fields of the live object that Fairlead's field manager for add-ons has set with
+// server-side apply.
 func appliedFields(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return isAddonApply(e) })
 }
@@ -46,8 +47,8 @@ func ownedAt(live *unstructured.Unstructured, p pointer) bool {
 	return appliedFields(live).Has(path)
 }
 
-// abandonedFields returns the fields of live that only the add-on field manager owns and that desired no longer
-// has. Server-side apply would remove them.
+// abandonedFields returns the live object's fields that only the add-on field manager owns and that are missing
+// from the desired object. Server-side apply would remove them.
 func abandonedFields(live *unstructured.Unstructured, desired map[string]any) []pointer {
 	others := fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !isAddonApply(e) })
 	var out []pointer
@@ -90,7 +91,7 @@ func fieldsUnder(s *fieldpath.Set, path fieldpath.Path) *fieldpath.Set {
 	return s
 }
 
-// plainPointer converts path to a pointer. It returns false if path goes through a list.
+// plainPointer converts a managedFields path to a JSON pointer. It returns false if the path goes through a list.
 func plainPointer(path fieldpath.Path) (pointer, bool) {
 	out := make(pointer, len(path))
 	for i, element := range path {
@@ -102,14 +103,16 @@ func plainPointer(path fieldpath.Path) (pointer, bool) {
 	return out, true
 }
 
-// foreignFields returns the fields of live that other managers own, apart from its status.
+// foreignFields returns the live object's fields that other managers own, except those written through the status
+// subresource.
 func foreignFields(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !isAddonApply(e) && e.Subresource != "status" })
 }
 
 // changedBy describes one field that the plan reverts and the manager that changed it, as "PATH changed by
-// MANAGER". It returns "" if the drift consists only of removed fields, because managedFields does not record
-// who removed a field.
+// MANAGER". Reverting a field takes over its ownership, so changedBy looks for a field that another manager owns
+// in the live object but not in the planned one. It returns "" if the drift consists only of removed fields,
+// because managedFields does not record who removed a field.
 func changedBy(live, planned *unstructured.Unstructured) string {
 	for _, e := range live.GetManagedFields() {
 		if e.Manager == addons.FieldManager {

@@ -45,8 +45,9 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (be
 	return before, after
 }
 
-// restoreName puts the original name and namespace back into a masked object, unless the object's ID itself
-// contains a secret.
+// restoreName puts the original name and namespace back into a masked object. They may have been masked only
+// because a Secret holds the same word, for example as a user name. The mask normally exempts an object's full ID
+// (kind, namespace and name). If it changes even the ID, the ID contains a real secret, and nothing is restored.
 func (m masker) restoreName(masked, original map[string]any) {
 	id := manifest.IDOf(&unstructured.Unstructured{Object: original})
 	if masked != nil && id.Name != "" && m.Leaf(id.String()) == id.String() {
@@ -82,8 +83,8 @@ func maskValues(before, after map[string]any) {
 	}
 }
 
-// valuesOf returns the data of a Secret for masking in place, and whether the field is present. Data that is
-// not a map is masked as a whole.
+// valuesOf returns a Secret's data map, which the caller masks in place, and whether the data field is present. If
+// the field is not a map, valuesOf masks the whole field itself and returns an empty map.
 func valuesOf(secret map[string]any) (values map[string]any, in bool) {
 	raw, in := secret["data"]
 	if !in {

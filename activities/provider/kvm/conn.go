@@ -34,7 +34,7 @@ var errClosed = errors.New("connection closed")
 // interrupt a call.
 type conn struct {
 	libvirt *libvirt.Libvirt
-	// open is canceled, with the cause, when the connection closes.
+	// open is canceled when the connection closes. context.Cause then returns the reason.
 	open  context.Context
 	close context.CancelCauseFunc
 }
@@ -82,7 +82,8 @@ func (h *hostSettings) sshConfig() (*ssh.ClientConfig, error) {
 	}
 	return &ssh.ClientConfig{
 		User: h.User, Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)}, HostKeyCallback: known.HostKeyCallback(),
-		// Otherwise a host with several keys may present one that is not pinned.
+		// Accept only the key types that the known-hosts file lists for this host. Otherwise a host with several
+		// keys may present one that the file lacks, and fail verification.
 		HostKeyAlgorithms: known.HostKeyAlgorithms(h.Address),
 	}, nil
 }

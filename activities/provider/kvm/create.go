@@ -31,7 +31,7 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		return inst, err
 	}
 	inst, err := call(ctx, h, create)
-	if errors.Is(err, errNoBase) { // The image or the pool has changed since Prepare.
+	if errors.Is(err, errNoBase) { // The image or storage pool has changed since Prepare uploaded the base image.
 		if err := b.Prepare(ctx, req); err != nil {
 			return provider.Instance{}, err
 		}
@@ -57,9 +57,9 @@ func (b *backend) create(s *session, req provider.Request) (provider.Instance, e
 	if !d.active() {
 		return b.boot(s, req, d)
 	}
-	// The domain is paused because it has not finished starting. If libvirtd died during the start, the domain
-	// stays paused until it is resumed. If the start is merely slow, DomainResume waits for it and then fails, and
-	// the caller's retry finds the domain running.
+	// A domain that is Halted but has a QEMU process is paused because it has not finished starting. If libvirtd
+	// died during the start, the domain stays paused until it is resumed. If the start is merely slow,
+	// DomainResume waits for it and then fails, and the caller's retry finds the domain running.
 	if err := s.DomainResume(d.Domain); err != nil {
 		return provider.Instance{}, d.explainLock(err)
 	}
@@ -94,7 +94,7 @@ func (b *backend) boot(s *session, req provider.Request, d domain) (provider.Ins
 	if err != nil {
 		return provider.Instance{}, err
 	}
-	diskBytes := uint64(cmp.Or(spec.DiskGiB, defaultDiskGiB)) << 30 // #nosec G115 -- positive by the CRD
+	diskBytes := uint64(cmp.Or(spec.DiskGiB, defaultDiskGiB)) << 30 // #nosec G115 -- the CRD rejects negative values
 	err = s.steps(
 		func() error { return s.ensureOverlay(pool, d.diskName(), base, diskBytes) },
 		func() error { return s.writeSeed(pool, d, userData) },

@@ -22,7 +22,7 @@ const (
 	defaultDiskGiB   = 10
 )
 
-// metadata records a domain's owner. libvirt has no labels.
+// metadata records a domain's owner. It is stored in the domain's XML, because libvirt has no labels.
 type metadata struct {
 	// Declaration declares the XML namespace prefix "fairlead". libvirt requires a metadata element to have a
 	// namespace prefix.
@@ -67,7 +67,8 @@ func (s *session) describe(handle libvirt.Domain) (domain, error) {
 	return d, nil
 }
 
-// active reports whether the domain had a QEMU process when it was looked up.
+// active reports whether the domain had a QEMU process when it was looked up. libvirt gives only such a domain a
+// positive ID.
 func (d domain) active() bool { return d.ID > 0 }
 
 func (d domain) instanceID() string { return fmt.Sprintf("%s-%d", d.Name, d.Incarnation) }
@@ -95,8 +96,8 @@ func (d domain) definition(h *host, spec crawl.KVMSettings, poolDir string) (str
 		Name:     d.Name,
 		Title:    "Proxy " + d.Namespace + "/" + d.Proxy,
 		Metadata: &libvirtxml.DomainMetadata{XML: string(owner)},
-		Memory:   &libvirtxml.DomainMemory{Unit: "MiB", Value: uint(cmp.Or(spec.MemoryMiB, defaultMemoryMiB))}, // #nosec G115 -- positive by the CRD
-		VCPU:     &libvirtxml.DomainVCPU{Value: uint(cmp.Or(spec.CPUs, 1))},                                    // #nosec G115 -- positive by the CRD
+		Memory:   &libvirtxml.DomainMemory{Unit: "MiB", Value: uint(cmp.Or(spec.MemoryMiB, defaultMemoryMiB))}, // #nosec G115 -- the CRD rejects negative values
+		VCPU:     &libvirtxml.DomainVCPU{Value: uint(cmp.Or(spec.CPUs, 1))},                                    // #nosec G115 -- the CRD rejects negative values
 		OS:       &libvirtxml.DomainOS{Type: &libvirtxml.DomainOSType{Arch: "x86_64", Machine: "q35", Type: "hvm"}},
 		Features: &libvirtxml.DomainFeatureList{ACPI: &libvirtxml.DomainFeature{}, APIC: &libvirtxml.DomainFeatureAPIC{}},
 		Devices:  d.devices(cmp.Or(spec.Network, h.Network), poolDir),
@@ -106,8 +107,9 @@ func (d domain) definition(h *host, spec crawl.KVMSettings, poolDir string) (str
 	}
 	if spec.Firmware != "bios" {
 		def.OS.Firmware = "efi"
-		// Secure Boot is off if no keys are enrolled. Do not add secure-boot=no: on some hosts it excludes the
-		// ordinary firmware, and libvirt then selects a firmware for confidential VMs.
+		// Request firmware without enrolled keys, which turns Secure Boot off. Do not also request secure-boot=no:
+		// on some hosts that excludes the ordinary firmware, and libvirt then selects a firmware for confidential
+		// VMs.
 		def.OS.FirmwareInfo = &libvirtxml.DomainOSFirmwareInfo{Features: []libvirtxml.DomainOSFirmwareFeature{{Name: "enrolled-keys", Enabled: "no"}}}
 	}
 	return def.Marshal()

@@ -25,7 +25,8 @@ type Group struct {
 	err      error
 }
 
-// NewGroup returns an empty group that stores process records in dir/run and logs in dir/log.
+// NewGroup returns an empty group. It stores the children's logs in dir/log, and a record of each child's PID in
+// dir/run.
 func NewGroup(dir string) (*Group, error) {
 	g := &Group{
 		runDir: filepath.Join(dir, "run"),
@@ -61,7 +62,7 @@ func (g *Group) observe(p *Process) {
 	<-p.Done()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_ = os.Remove(p.recordFile) // failure is harmless: the next run ignores records of dead processes
+	_ = os.Remove(p.recordFile) // failure is harmless: the stack's next start ignores records of dead processes
 	if g.stopping || g.err != nil {
 		return
 	}

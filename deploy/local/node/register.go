@@ -67,8 +67,8 @@ func (n *Node) unregister(removeNetwork func() error) error {
 	})
 }
 
-// otherNodes returns the names of the other nodes on this host. It omits a registered node whose network
-// namespace does not exist.
+// otherNodes returns the names of the other nodes that are running on this host. A registered node counts as
+// running only if its network namespace exists.
 func (n *Node) otherNodes() ([]string, error) {
 	entries, err := os.ReadDir(nodesDir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

@@ -21,8 +21,8 @@ import (
 var (
 	publicImages = regexp.MustCompile(`projects/(ubuntu-os-cloud|debian-cloud|cos-cloud)/global/images/(family/)?(ubuntu|debian|cos)-`)
 
-	// A guest does not execute its user data. It takes its port and login from
-	// the first Squid http_port line and the first bcrypt password line.
+	// An emulated VM does not execute its user data. Its proxy takes the port from the first Squid http_port line
+	// in that data, and the login from the first line with a bcrypt password hash.
 	portLine = regexp.MustCompile(`(?m)^\s*http_port (\d+)$`)
 	userLine = regexp.MustCompile(`(?m)^\s*([^:\n]+):(\$2[aby]\$\S+)$`)
 )
@@ -53,8 +53,8 @@ func (e *Emulator) boot(vm *instance) *errorDetail {
 	return nil
 }
 
-// startGuest serves the VM's proxy on both of the given IP addresses, which may be equal. The proxy's outgoing
-// connections come from the exit address.
+// startGuest serves the VM's proxy on the IP addresses `exit` and `internal`, which may be equal. The proxy's
+// outgoing connections come from `exit`.
 func (e *Emulator) startGuest(vm *instance, exit, internal string) error {
 	userData, port := cmp.Or(vm.metadata()["user-data"], vm.metadata()["startup-script"]), "3128"
 	if match := portLine.FindStringSubmatch(userData); match != nil {
@@ -89,8 +89,8 @@ func (e *Emulator) reserved(ip, zone string) *address {
 	return nil
 }
 
-// loopbackAddress returns an address in 127.128.0.0/9. It is random because
-// emulators in different processes share the range.
+// loopbackAddress returns a random address in 127.128.0.0/9. Emulators in different processes share that range, so
+// addresses assigned in sequence would collide.
 func loopbackAddress() string {
 	var b [3]byte
 	_, _ = rand.Read(b[:]) // Never fails.
@@ -113,7 +113,7 @@ func requireLogin(userData string, next http.Handler) http.Handler {
 	if login == nil {
 		return next
 	}
-	var verified atomic.Value // The last valid header; bcrypt is too slow to run per request.
+	var verified atomic.Value // Caches the last valid header, because bcrypt is too slow to run per request.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if header := r.Header.Get("Proxy-Authorization"); verified.Load() != header {
 			user, password, _ := (&http.Request{Header: http.Header{"Authorization": {header}}}).BasicAuth()

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// maxLeaves is the Limit of the certificate cache. A recent.Map holds up to twice its Limit.
+	// maxLeaves sizes the cache of leaf (per-host) certificates. The cache holds up to twice this number.
 	maxLeaves    = 1024
 	leafLifetime = 7 * 24 * time.Hour
 	caLifetime   = 10 * 365 * 24 * time.Hour
@@ -46,7 +46,7 @@ type leaf struct {
 	issued      time.Time
 }
 
-// Load reads a CA from PEM files. The certificate file may continue with the CA's own chain.
+// Load reads a CA from PEM files. In certFile, the CA's certificate may be followed by those of its issuers.
 func Load(certFile, keyFile string) (*Authority, error) {
 	ca, err := tls.LoadX509KeyPair(certFile, keyFile)
 	switch {
@@ -80,7 +80,7 @@ func Ensure(certFile, keyFile string) error {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return err
 	}
-	// Write the key first: the certificate file marks the CA as complete.
+	// Write the key first, because the next call treats the CA as complete if certFile exists.
 	if err := os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encodedKey}), 0o600); err != nil {
 		return err
 	}

@@ -14,7 +14,8 @@ import (
 const (
 	// LabelVerdicts marks the Secret that holds a pool's Verdicts.
 	LabelVerdicts = "probe.crawl.example.com/verdicts"
-	// Passed is the verdict on a healthy member. Any other verdict is the reason for the probe's failure.
+	// Passed is the verdict on a healthy member of a pool. Any other verdict is the reason for the probe's
+	// failure.
 	Passed = "Healthy"
 
 	// idLength is how many trailing characters of a UID identify a member. 20,000 such IDs take 260 KB.
@@ -23,15 +24,15 @@ const (
 
 // Verdicts map the IDs of a pool's members to their probe results. They cover only bulk members (the Proxies of a
 // pool with a long proxy list, see Proxy.Bulk) whose status has no probe result yet. Such a member can wait a long
-// time for its workflow to write the status, and a verdict makes it leasable in the meantime. This takes one write
-// per pool instead of one per member. Verdicts are not confidential: they are stored in a Secret only because
-// every component already watches labeled Secrets.
+// time for its workflow to write the status, and a verdict makes it leasable in the meantime. Publishing verdicts
+// takes one write per pool, whereas the statuses take one per member. Verdicts are not confidential: they are
+// stored in a Secret only because every component already watches labeled Secrets.
 type Verdicts map[string]string
 
 // VerdictsName returns the name of the Secret that holds the Verdicts of a pool.
 func VerdictsName(pool string) string { return pool + ".probe-verdicts" }
 
-// AwaitsVerdict reports whether Verdicts apply to p.
+// AwaitsVerdict reports whether Verdicts apply to p: it is a bulk member, and its status has no probe result yet.
 func AwaitsVerdict(p *crawl.Proxy) bool {
 	if !p.Bulk() || p.Spec.Endpoint == nil {
 		return false

@@ -49,8 +49,8 @@ func CheckFile(name string, data []byte) error {
 	return nil
 }
 
-// Find returns the first object or hook of set that holds a stand-in, as text or in base64. It skips
-// SopsSecrets and CRDs.
+// Find searches rendered manifests, including their Helm hooks, and returns the first object that holds a
+// stand-in, as text or in base64. It skips SopsSecrets and CRDs.
 func Find(set manifest.Set) (holder manifest.Object, kind Kind, found bool) {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {

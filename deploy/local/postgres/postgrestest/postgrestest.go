@@ -23,7 +23,7 @@ const (
 
 // environment is the server that the tests of a package share.
 type environment struct {
-	dir string // empty unless Main runs
+	dir string // set by Main; empty if the package does not call Main
 
 	once  sync.Once
 	group *child.Group
@@ -56,7 +56,7 @@ func Main(m interface{ Run() int }) int {
 	return code
 }
 
-// newDir creates a temporary directory that the server's user can traverse.
+// newDir creates a temporary directory that any user can traverse, because PostgreSQL may run as a different user.
 func newDir() (string, error) {
 	dir, err := os.MkdirTemp("", "fairlead-postgres-")
 	if err != nil {
