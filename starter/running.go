@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// listPageSize is the page size of visibility queries.
+// listPageSize is the page size when listing workflows in Temporal.
 const listPageSize = 1000
 
 // Running reports whether the workflow of ref is open. It is strongly consistent, unlike

@@ -15,8 +15,8 @@ var (
 	errFatal = errors.New("a task queue worker failed permanently")
 )
 
-// stopAllTimeout limits the shutdown of all workers. The SDK's own timeout, stopTimeout, does not bound the
-// shutdown, because the SDK first calls Temporal and then waits up to stopTimeout for each task type in turn.
+// stopAllTimeout limits the shutdown of all workers. stopTimeout, which is passed to the Temporal SDK, is not
+// enough for that: the SDK first calls the server, and then waits up to stopTimeout for each task type in turn.
 // After the workers stop, queued Events are flushed for up to eventsTimeout. stopAllTimeout plus eventsTimeout
 // must fit in the process's grace period.
 const stopAllTimeout = stopTimeout + 2*time.Second

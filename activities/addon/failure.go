@@ -51,8 +51,8 @@ func classify(err error) error {
 
 // failure is the classified error of an apply or removal.
 type failure struct {
-	// moved and failed are messages for errors that a retry with the same plan cannot resolve. The field moved
-	// describes the objects that changed after the plan was computed; failed describes a persistent failure.
+	// These two messages describe errors that a retry with the same plan cannot resolve. `moved` names the objects
+	// that changed in the cluster after the plan was computed. `failed` describes any other such error.
 	moved, failed string
 	// retry is a transient error, which the activity returns so that Temporal retries it.
 	retry error

@@ -49,14 +49,15 @@ func (p *plan) pin(ctx context.Context, w *write) error {
 	return ctx.Err()
 }
 
-// fetchable reports whether a pinned commit is still on the branch. After a force push the
-// server may delete it.
+// fetchable reports whether a pinned commit is still on the branch. If a force push has removed the commit from
+// the branch, the git server may delete it.
 func (p *plan) fetchable(ctx context.Context, w *write, pinned string) (bool, error) {
 	last := p.sync.Status
 	skipped := slices.ContainsFunc(last.Invalid, func(f addons.InvalidFile) bool { return f.File == w.file })
 	if !skipped && last.PendingRemoval == nil && p.owns(w.current) {
-		// The last sync verified that the pinned commit was on the branch. If the branch has only moved forward
-		// since then, the commit is still on it.
+		// The last sync processed this Addon normally: its file was not skipped, and no removal was waiting for
+		// approval. That sync therefore verified that the pinned commit was on the branch. If the branch has only
+		// moved forward since then, the commit is still on it.
 		if ok, err := p.fastForward(); ok || err != nil {
 			return ok, err
 		}

@@ -37,11 +37,13 @@ const pollInterval = 2 * time.Second
 type Options struct {
 	// Client reads from and writes to the API server.
 	Client client.Client
-	// Cache holds the Proxies and the labelled Secrets.
+	// Cache holds the Proxies and the Secrets that have the label crawl.LabelCloudInit.
 	Cache client.Reader
-	// API counts leases. If it is nil or unavailable, a drain lasts its full timeout.
+	// API is the client of Fairlead's HTTP API, which reports each member's active leases. If it is nil or
+	// unavailable, a drain (the wait for a member's leases to end) lasts its full timeout.
 	API *apiclient.Client
-	// ListHosts are the hosts that list.url may name. "*.example.com" matches subdomains.
+	// ListHosts are the hosts from which a pool may download its proxy list (spec.list.url). "*.example.com"
+	// matches subdomains.
 	ListHosts []string
 	Clock     clock.PassiveClock
 }
@@ -56,7 +58,7 @@ type Activities struct {
 	sources sync.Map
 }
 
-// snapshot is the input of a plan.
+// snapshot is the observed state of a pool, from which its changes are planned.
 type snapshot struct {
 	pool *crawl.ProxyPool
 	// members and secrets may share memory with the cache, and must not be modified.
@@ -69,7 +71,8 @@ type snapshot struct {
 	// pool's label, by name.
 	source  source
 	secrets map[string]*corev1.Secret
-	// usage is the API's view of the members by name, or nil if it was not consulted.
+	// usage maps member names to their lease state, as Fairlead's API reports it. It is nil if the API was not
+	// queried or did not respond.
 	usage map[string]usage
 	now   time.Time
 	// restoring is set if the pool was restored from a backup and is waiting for its members to be restored too.
@@ -128,8 +131,9 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 }
 
 func (a *Activities) readMembers(ctx context.Context, s *snapshot) error {
-	// The members of a list are read from the cache: they are many and have deterministic names, so a stale
-	// read is harmless. Counting replicas and removing the finalizer need a live read.
+	// If the pool imports a proxy list, read its members from the cache, because there are many. Their names are
+	// deterministic, so a stale read cannot lead to duplicates. Other pools need a live read to count their
+	// replicas, and a pool that is being deleted needs one before its finalizer is removed.
 	var reader client.Reader = a.Client
 	if s.pool.Spec.List != nil && !deleting(s.pool) {
 		reader = a.Cache

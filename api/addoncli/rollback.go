@@ -109,8 +109,9 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	if err := f.follow(ctx, r.timeout); err != nil {
 		return err
 	}
-	// After a rollback, the add-on gets a pending plan that would restore the source. Refresh now, so that the
-	// user's next command sees that plan. An error is ignored, because the rollback has succeeded.
+	// After a rollback, the add-on no longer matches its source, so it gets a pending plan that would apply the
+	// source again. Refresh now, so that the user's next command sees that plan. An error is ignored, because the
+	// rollback has succeeded.
 	_, _ = api.RefreshAddon(ctx, name)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
 	return err

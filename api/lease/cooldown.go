@@ -16,7 +16,8 @@ const (
 	// strikeRetention is how long the count of consecutive bans (strikes) is retained after the cooldown has
 	// elapsed. A successful trial clears the count sooner.
 	strikeRetention = 24 * time.Hour
-	// maxCooldowns is the limit per proxy. It is needed because clients may report arbitrary targets.
+	// maxCooldowns limits the number of cooldowns per proxy. Each target has its own cooldown, and clients may
+	// report arbitrary targets.
 	maxCooldowns = 1000
 )
 

@@ -101,8 +101,8 @@ func startFailed(cmd *cobra.Command, name string, err error) error {
 	return &Ended{codeNotFound}
 }
 
-// supervise runs child until it exits, forwarding signals to it. The signal handler is installed before the
-// child starts, so that no signal kills this process in between.
+// supervise runs child until it exits, forwarding signals to it. The signal handler is installed before the child
+// starts. Otherwise an early signal could kill this process and leave the child running.
 func supervise(ctx context.Context, child *exec.Cmd, lease *client.Lease, warn func(...any)) error {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)

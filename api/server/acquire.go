@@ -31,8 +31,9 @@ type acquireRequest struct {
 	AtLeast     *int              `json:"atLeast"`
 	WaitSeconds int               `json:"waitSeconds"`
 	Priority    int               `json:"priority"`
-	// The fields below were added after the first release. They are omitted when empty, so that a request
-	// without them still matches the fingerprint stored for its Idempotency-Key.
+	// A hash of this struct's JSON (its fingerprint) is stored with the request's Idempotency-Key. The first
+	// Fairlead version lacks the fields below. They are omitted when empty, so that a repeated request still
+	// matches a fingerprint which that version stored.
 	Strategy lease.Strategy      `json:"strategy,omitempty"`
 	Schemes  []string            `json:"schemes,omitempty"`
 	AnyOf    map[string][]string `json:"anyOf,omitempty"`
@@ -152,7 +153,8 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 }
 
 // acquireWithCredentials acquires leases and reads their credentials. It skips proxies whose credentials are
-// unusable, so that one broken Secret does not fail requests that other proxies can serve.
+// unusable, so that one broken Secret does not fail requests that other proxies can serve. To skip a proxy,
+// readCredentials excludes it from leasing, and the loop undoes the grant and acquires again.
 func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
 	s.fleet.noteRequest(req.Selector)
 	deadline := s.Clock.Now().Add(req.Wait)

@@ -38,7 +38,7 @@ func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 	return firstOf(onlyFields(n, "the file", "targets"), n.Decode((*plain)(f)))
 }
 
-// UnmarshalYAML rejects unknown fields and records the line.
+// UnmarshalYAML rejects unknown fields and records the entry's line number for error messages.
 func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
@@ -59,7 +59,8 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	return nil
 }
 
-// Targets holds the budgets and ban rules of a targets file, which is reloaded when it changes.
+// Targets holds the budgets and ban rules of a targets file, which is reloaded when it changes. A budget limits
+// how many leases per minute are granted for a target host.
 type Targets struct {
 	file watched[*targetPolicies]
 }

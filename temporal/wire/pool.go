@@ -33,7 +33,8 @@ type PoolResult struct {
 	Gone bool `json:"gone,omitempty"`
 }
 
-// Activities of the pool workflow. Runs that predate version 1 of its logic call ActivityReconcilePool instead.
+// Activities of the pool workflow. A workflow run that an older Fairlead version started calls
+// ActivityReconcilePool instead of these.
 const (
 	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan.
 	ActivityPlanPool = "PlanPool"

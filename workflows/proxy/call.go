@@ -19,12 +19,13 @@ const (
 	retryDelay = 10 * time.Second
 	// rejectedDelay is the wait after the API server permanently rejects a status.
 	rejectedDelay = 5 * time.Minute
-	// prepareAttempt bounds one attempt of Prepare.
+	// prepareAttempt bounds one attempt of Prepare, the provider call that sets up the resources which Create
+	// needs.
 	prepareAttempt = 2 * time.Hour
 	// scheduleToStart is how long a call may wait for a worker that serves the provider.
 	scheduleToStart = 90 * time.Second
-	// The initial and maximum values of waitInterval for the two waiting steps. Settle waits for an instance to
-	// start, and Vanish waits for its deletion.
+	// The Settle step waits for an instance to start, and the Vanish step waits for its deletion. These are the
+	// initial and maximum times that each polls before it may return to the workflow (see waitInterval).
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
 	// firstAttempts limits the attempts of a provider call before its failure is reported in the status. The
@@ -63,8 +64,8 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 			in.Patience = 0
 		}
 	}
-	// A signal may interrupt the steps that can take long: Prepare, Settle, Vanish and a Quiet retry. A first
-	// Create or Delete is not interrupted, because it would take effect even if it were cancelled.
+	// A signal may interrupt the steps that can take long: Prepare, Settle, Vanish and a Quiet retry. A Create or
+	// Delete that is not a Quiet retry runs to its end, because it would take effect even if it were cancelled.
 	if s.Kind == Prepare || s.Kind == Settle || s.Kind == Vanish || s.Quiet && s.Kind != Disown {
 		wait, cancel := workflow.WithCancel(ctx)
 		future := workflow.ExecuteActivity(withCallOptions(wait, s), stepActivities[s.Kind], in)
@@ -108,7 +109,7 @@ func (r *run) awaitOrCancel(ctx workflow.Context, future workflow.Future, cancel
 
 // interrupted handles the cancellation of a provider call.
 func (r *run) interrupted(ctx workflow.Context, s Step) error {
-	if !r.dirty { // the workflow itself is being cancelled
+	if !r.dirty { // no signal interrupted the call, so the workflow itself is being cancelled
 		return ctx.Err()
 	}
 	if s.Kind == Create {
@@ -168,14 +169,15 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 	return r.recordFailure(ctx, s, r.state.classifyFailure(s, err))
 }
 
-// recordFailure records a provider failure in the state, so that Next reports it and decides whether to retry.
+// recordFailure records a provider failure in the state, so that Next, the function that plans the workflow's next
+// step, reports it and decides whether to retry.
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 	t.Config = r.providerConfig
 	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
-		// After a failed Prepare, the planner (Next) may assume that no Create was sent, and drop the instance's
-		// record without calling the provider. That could leak an instance if the workflow was reset (rewound to an
-		// earlier event) in Temporal, because the original run may have sent a Create. Setting r.dirty makes the
-		// workflow read the Proxy again first, and that read detects a reset.
+		// After a failed Prepare, Next may assume that no Create was sent, and drop the instance's record without
+		// calling the provider. That could leak an instance if the workflow was reset (rewound to an earlier
+		// event) in Temporal, because the original run may have sent a Create. Setting r.dirty makes the workflow
+		// read the Proxy again first, and that read detects a reset.
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}
@@ -192,9 +194,10 @@ func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 // createEnded runs after a Create has returned. It updates the entry's AttemptUntil, the time until which a Create
 // may still be running.
 //
-// If the result came from the first attempt, and the workflow has not been reset since it last read the Proxy,
-// this Create is certainly over. Otherwise another attempt may still be running, and createEnded records the
-// deadline of that attempt.
+// `by` identifies the activity attempt and the workflow run that produced the result. This Create is certainly
+// over if that was the first attempt, and that run is the one that last read the Proxy (r.claimedBy). A different
+// run means that the workflow was reset. After a retry or a reset, another attempt may still be running, so
+// createEnded records the deadline of that attempt.
 func (r *run) createEnded(ctx workflow.Context, e wire.Entry, by wire.FailureDetail) {
 	if by.Attempt != 1 || by.Run != r.claimedBy {
 		r.boundLostAttempt(ctx, e)

@@ -16,9 +16,9 @@ type confirmation struct {
 	suspects []wire.Suspect
 }
 
-// confirmSuspects treats an instance as an orphan if both sweeps suspect it, and selects up to
-// current.KillBudget orphans for deletion. A partial sweep confirms nothing and passes the previous suspects
-// on.
+// confirmSuspects treats an instance as an orphan if both sweeps suspect it, and selects up to current.KillBudget
+// orphans for deletion. If the provider's list of instances was incomplete (current.Partial), nothing is
+// confirmed, and the previous suspects are passed to the next sweep.
 //
 // A selected orphan is not passed on as a suspect, so it must be confirmed again before another attempt. This
 // keeps undeletable orphans from using up the budget of every sweep.

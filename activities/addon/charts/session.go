@@ -62,7 +62,8 @@ func (s *session) get(ctx context.Context, u *url.URL, header http.Header) (*htt
 	return checkResponse(ctx, resp)
 }
 
-// checkResponse converts a status of 400 or above to an error, and classifies the body's read errors.
+// checkResponse converts a status of 400 or above to an error. For any other status, it wraps the body so that
+// read errors are classified as temporary or permanent.
 func checkResponse(ctx context.Context, resp *http.Response) (*http.Response, error) {
 	if resp.StatusCode >= http.StatusBadRequest {
 		return nil, errors.Join(statusError(resp.Request.URL, resp.StatusCode), resp.Body.Close())
@@ -71,8 +72,8 @@ func checkResponse(ctx context.Context, resp *http.Response) (*http.Response, er
 	return resp, nil
 }
 
-// classifyTransportError marks a net/http error as temporary, unless it is already classified. If ctx has
-// ended, it reports the context's cause instead.
+// classifyTransportError marks a net/http error as temporary, unless it is already marked as temporary or
+// permanent. If ctx has ended, it reports the context's cause instead.
 func classifyTransportError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return fetch.Temporary("%w", cause)

@@ -25,7 +25,7 @@ const (
 	discoveryTTL = 30 * time.Second
 	// minRefreshAge is how old the data must be before an unknown kind triggers another discovery.
 	minRefreshAge = 5 * time.Second
-	// maxPartialBytes bounds the description of failed groups, in bytes.
+	// maxPartialBytes limits the length of the message that lists the API groups whose discovery failed.
 	maxPartialBytes = 500
 )
 
@@ -51,7 +51,7 @@ func newDiscoveryCache(c *discovery.DiscoveryClient, now func() time.Time) *disc
 	return &discoveryCache{client: c, now: now, lock: make(chan struct{}, 1)}
 }
 
-// invalidate clears the cache, including the result of a discovery in progress.
+// invalidate clears the cache. If a discovery is in progress, it waits and discards that result too.
 func (c *discoveryCache) invalidate() {
 	c.lock <- struct{}{}
 	c.last = nil

@@ -12,7 +12,8 @@ import (
 // publicFields are the non-sensitive fields of Secrets and their patches.
 var publicFields = []string{"apiVersion", "kind", "metadata", "name", "namespace", "type", "op", "path", "from"}
 
-// secretsInPatch returns the values in a patch that targets Secrets.
+// secretsInPatch returns the potentially secret values in a kustomize patch. The caller has checked that the patch
+// targets Secrets.
 func (t *tree) secretsInPatch(patch map[string]any, dir string) [][]byte {
 	inline, _ := patch["patch"].(string)
 	file, _ := patch["path"].(string)
@@ -75,7 +76,7 @@ func valueAfterKey(text string) [][]byte {
 		return nil
 	}
 	value = strings.TrimSpace(value)
-	if strings.HasPrefix(value, "!") { // a tag
+	if strings.HasPrefix(value, "!") { // skip a YAML tag, such as !!binary
 		_, value, _ = strings.Cut(value, " ")
 	}
 	if value = strings.Trim(value, `'"`); len(value) < minGuessLength {

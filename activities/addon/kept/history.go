@@ -38,16 +38,16 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 	return s.PutHistory(ctx, a.Name, data)
 }
 
-// Status returns the status that PutStatus stored. ok is false if there is none, or if it has no inventory. It
-// is also false if the status belongs to another namespace or release name, because resuming that history would
-// prune the other release.
+// Status returns the status that PutStatus stored. ok is false if there is none, or if it has no inventory (the
+// list of the add-on's objects). It is also false if the status belongs to another namespace or release name,
+// because resuming that history would prune the other release.
 func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.AddonStatus, ok bool, err error) {
 	data, err := s.History(ctx, a.Name)
 	if err != nil {
 		return status, false, err
 	}
-	// A history that cannot be decoded counts as absent. That is safe: running objects are then adopted, and an
-	// adoption that would change them is blocked.
+	// A history that cannot be decoded counts as absent. That is safe: the add-on then has to adopt its objects
+	// that already exist in the cluster, and an adoption that would change them is blocked.
 	var h history
 	ok = json.Unmarshal(data, &h) == nil && h.Release == releaseOf(a) && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
 	return h.Status, ok, nil

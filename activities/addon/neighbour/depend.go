@@ -21,8 +21,9 @@ func (d *Directory) Dependents(ctx context.Context, name string) ([]*addons.Addo
 	return out, err
 }
 
-// Behind returns the dependencies of a that must sync before a does. A dependency counts if it follows the same
-// git branch as a, and either is not ready or has not applied what its source renders now.
+// Behind returns the dependencies that must sync before the given add-on does. It considers only those that follow
+// the same git branch as the add-on. Such a dependency is behind if it is not ready, or if it has not yet applied
+// the manifests that its source currently renders.
 func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addon, error) {
 	var out []*addons.Addon
 	for _, dependency := range a.Spec.DependsOn {
@@ -33,7 +34,7 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 		if b == nil || !sameBranch(a, b) {
 			continue
 		}
-		if !b.ReadyForDependents() { // b may have started to sync the commit since the caller checked its readiness
+		if !b.ReadyForDependents() { // b was ready when checked earlier, but may have started a sync since
 			out = append(out, b)
 			continue
 		}

@@ -40,8 +40,8 @@ func (p Planner) hookHash(h manifest.Hook) string {
 	}{h.ID().String(), h.Events, h.Weight, h.DeletePolicies, h.Object.Object})
 }
 
-// planHash hashes the identifier of the last sync (Request.After), followed by the hashes of all items and hooks
-// in order.
+// planHash hashes the identifier of the last sync (s.After), followed by the hashes of all items and hooks in
+// order.
 func (s *session) planHash(all *Plan) string {
 	hashes := make([]string, 0, len(all.Items)+len(all.Hooks)+1)
 	hashes = append(hashes, s.After)

@@ -38,7 +38,7 @@ func ruleMatches(i addons.IgnoredDifference, id manifest.ID) bool {
 		(i.Namespace == "" || same(i.Namespace, id.Namespace)) && (i.Name == "" || same(i.Name, id.Name))
 }
 
-// ignored returns the fields of t whose live values are preserved.
+// ignored returns JSON pointers to the fields of t that a sync must leave at their live values.
 func (s *session) ignored(t *target) []pointer {
 	var out []pointer
 	for _, p := range append(s.ignoreRulePointers(t), s.delegatedFields(t)...) {

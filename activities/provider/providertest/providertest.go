@@ -21,7 +21,7 @@ type Harness struct {
 	// New returns a provider for the cluster. All providers of one Harness share the backend, so a second one
 	// for the same cluster simulates a restart.
 	New func(clusterID string) provider.Provider
-	// Place is where instances are created.
+	// Place is the location, such as a zone or host, where instances are created.
 	Place string
 	// Spec is the spec of every request, for providers that have required fields.
 	Spec crawl.ProxySpec
@@ -43,9 +43,9 @@ type Harness struct {
 	// HasNoSilence must give the reason.
 	Silence      func(t *testing.T, id provider.ID) (target string, restore func())
 	HasNoSilence string
-	// Kill runs the call for req and stops it after the given number of steps, as if the caller had crashed.
-	// The harness defines what a step is, for example an interval of time. Kill reports whether the call
-	// finished first; the tests increase steps from zero until it does.
+	// Kill runs a provider call (Create or Delete) for req, and stops it after the given number of steps, as if
+	// the caller had crashed. The harness defines what a step is, for example an interval of time. Kill reports
+	// whether the call finished first; the tests increase steps from zero until it does.
 	Kill func(t *testing.T, call Call, req provider.Request, steps int) (finished bool)
 	// Left lists all instance resources on the backend, without using the provider.
 	Left func() []string

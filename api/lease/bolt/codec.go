@@ -20,7 +20,8 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// entry is a lease.Change whose bytes point into the mapped file. It is valid only during the transaction.
+// entry is a lease.Change whose bytes point into bbolt's memory-mapped file. It is valid only during the
+// transaction.
 type entry struct {
 	kind       lease.Kind
 	key, value []byte

@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// compact runs one compaction per wake-up until ctx is done. A full disk postpones the compaction; any other
-// error fails the journal.
+// compact runs one compaction per wake-up until ctx is done. A full disk postpones the compaction. Any other error
+// marks the journal as failed, so that every later commit fails.
 func (j *journal) compact(ctx context.Context) {
 	for {
 		select {
@@ -34,7 +34,7 @@ func (j *journal) compact(ctx context.Context) {
 	}
 }
 
-// compaction prepares a compaction of the current generation.
+// compaction returns a compaction, not yet started, that will merge the current snapshot and log.
 func (j *journal) compaction() *compaction {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -101,7 +101,8 @@ func (c *compaction) discard() error {
 	return c.db.Update(func(tx *bbolt.Tx) error { return discard(tx, snapshotBucket(c.generation+1)) })
 }
 
-// step reads the next part of the sources and writes its live records to the new snapshot.
+// step reads the next part of the sources and writes its live records to the new snapshot. A record is live if no
+// later change has overwritten or deleted it.
 func (c *compaction) step() error {
 	pack := pack{limit: c.sizes.value}
 	if err := c.db.View(func(tx *bbolt.Tx) error { return c.read(tx, &pack) }); err != nil {

@@ -188,10 +188,10 @@ func bodyLength(lengths, encodings string, defaultLength int64) (int64, error) {
 	length := int64(-1)
 	for text := range strings.SplitSeq(lengths, ",") {
 		n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
-		if err != nil || length >= 0 && int64(n) != length { // #nosec G115 -- it has 63 bits
+		if err != nil || length >= 0 && int64(n) != length { // #nosec G115 -- ParseUint limited n to 63 bits
 			return 0, fmt.Errorf("%w: invalid Content-Length", ErrMalformed)
 		}
-		length = int64(n) // #nosec G115 -- it has 63 bits
+		length = int64(n) // #nosec G115 -- ParseUint limited n to 63 bits
 	}
 	return length, nil
 }

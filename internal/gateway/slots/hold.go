@@ -11,9 +11,9 @@ import (
 
 // Tunnel is a connection that the broker may close. Its methods must not block.
 type Tunnel interface {
-	// Quiet returns how long the tunnel has been idle. The duration is negative if the tunnel must not be
-	// evicted, for example while it waits for a response. sure is true if its last request has evidently been
-	// answered.
+	// Quiet returns how long the tunnel has been idle. The duration is negative if the tunnel must not be evicted,
+	// for example while it waits for a response. `sure` is true if the tunnel's last request appears to have been
+	// answered. A tunnel for which it is false must be idle for longer before it is evicted.
 	Quiet(now time.Time) (quiet time.Duration, sure bool)
 	// Close closes an idle tunnel normally. Abort resets a tunnel that may be in use.
 	Close()
@@ -35,8 +35,8 @@ type Hold struct {
 	slot *Slot
 }
 
-// Attach gives slot s, which was obtained with r, to a tunnel. The caller must call Hold.Release instead of
-// Put.
+// Attach gives slot s to a tunnel. r is the request that obtained the slot. To free the slot afterwards, the
+// caller must call Hold.Release instead of Broker.Put.
 func (b *Broker) Attach(r Request, s *Slot, t Tunnel) *Hold {
 	h := &Hold{broker: b, tunnel: t, session: r.Session, request: Request{Token: r.Token, Selection: r.Selection, Host: r.Host, only: s.Proxy.UID}}
 	h.attach(s)

@@ -24,7 +24,7 @@ type Install struct {
 	// Fields maps field keys to values. A missing key takes the Field's Default. An empty value sets nothing,
 	// so the chart's own default applies.
 	Fields map[string]Scalar `json:"fields"`
-	// ValuesYAML is merged over the fields.
+	// ValuesYAML holds further Helm values. If it sets the same key as Fields, ValuesYAML takes precedence.
 	ValuesYAML string `json:"valuesYaml"`
 	ManualSync *bool  `json:"manualSync"`
 	Adopt      bool   `json:"adopt"`
@@ -50,8 +50,8 @@ func (s *Scalar) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// The file type is the YAML form of an add-on definition. Its field order determines the order of the keys in the
-// generated text.
+// file is an add-on definition as it is written in YAML. The struct's field order determines the order of the keys
+// in the generated text.
 type file struct {
 	Name            string     `yaml:"name"`
 	Title           string     `yaml:"title,omitempty"`

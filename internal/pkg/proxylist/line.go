@@ -15,15 +15,15 @@ var (
 
 	countryCode     = regexp.MustCompile(`^[A-Z]{2}$`)
 	trailingComment = regexp.MustCompile(`\s+(#|//).*$`)
-	// noteStart matches the first word of a note after an entry. That word is a country code with optional
-	// flags ("DE", "DE-H"), flags alone ("-H"), an opening bracket, a mark ("+"), a latency ("120ms") or a
-	// level of anonymity ("elite").
+	// noteStart matches the first word of a note after an entry. Published proxy lists add such notes. The word is
+	// a country code ("DE"), flag letters ("-H"), both ("DE-H"), the start of a bracketed remark, a mark ("+"), a
+	// latency ("120ms") or a level of anonymity ("elite").
 	noteStart = regexp.MustCompile(`^([A-Z]{2}(-[A-Z!-]+)?|-[NAH][S!-]*|[(\[].*|[-+!*]+|[\d.]+m?s|(?i:elite|anonymous|transparent))$`)
 )
 
-// splitItems returns the entries on a line. Passwords may contain separators, so a line is split only if at
-// least two of its parts are entries. It also strips stray separators around a single entry, if the line does
-// not parse with them.
+// splitItems returns the entries on a line. Passwords may contain separators, so a line is split only if at least
+// two of its parts are entries. If stray separators around a single entry keep the line from parsing, they are
+// stripped.
 func splitItems(line string) []string {
 	for _, separator := range ";, \t" {
 		if !strings.ContainsRune(line, separator) {
@@ -46,7 +46,7 @@ func splitItems(line string) []string {
 	return []string{line}
 }
 
-// parseLine parses an entry that may have a note, or a row of a table without a header.
+// parseLine parses a line that is either an entry, optionally followed by a note, or a row of a headerless table.
 func parseLine(line string) (item, error) {
 	line = strings.TrimSpace(line)
 	e, err := parseItem(line)
@@ -98,7 +98,7 @@ func hasLogin(text string) bool {
 // parseCells reads the cells of a row without a header. It reports whether they hold an address.
 func parseCells(cells []string) (e item, found bool, err error) {
 	e, rest, found := takeAddress(cells)
-	found = found && hostRank(e.Host) > 0 // "Total,250" is not an address
+	found = found && hostRank(e.Host) > 0 // rejects single-label hosts, so that "Total,250" is not an address
 	rest = slices.DeleteFunc(rest, func(cell string) bool { return cell == "" })
 	if len(rest) == 1 && strings.Contains(rest[0], ":") {
 		rest = strings.SplitN(rest[0], ":", 2)

@@ -56,7 +56,8 @@ type decoder struct {
 	mac   hash.Hash
 }
 
-// begin unwraps the data key and starts the MAC.
+// begin starts the MAC and decrypts the data key, the AES key that encrypts the file's values. The key is not
+// needed if d.redact is set, because encrypted values are then replaced with placeholders.
 func (d *decoder) begin(meta metadata) error {
 	d.meta, d.mac = meta, sha512.New()
 	if d.onlyEncrypted() {
@@ -147,8 +148,8 @@ func (d *decoder) comment(path []string, text string) string {
 	return text
 }
 
-// open decrypts one ENC[…] value. context is its AES-GCM additional data: the value's path or, for the MAC,
-// the file's modification time.
+// open decrypts one ENC[…] value. `context` is the AES-GCM additional data, which is normally the value's path.
+// When decrypting the file's stored MAC, it is the file's modification time.
 func (d *decoder) open(text, context string) (plain, kind string, ok bool) {
 	m := valueForm.FindStringSubmatch(text)
 	if m == nil {
