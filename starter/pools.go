@@ -52,8 +52,8 @@ type poolWatch struct {
 	signaller *Signaller
 }
 
-// Reconcile signals the pool's workflow if the status is out of date. It also restarts a terminated workflow,
-// because the pool would otherwise stop refreshing its proxy list and finishing its drains.
+// Reconcile signals the pool's workflow if the pool's status is out of date. It also restarts a terminated
+// workflow, because without one the pool would neither refresh its proxy list nor finish draining its members.
 func (w *poolWatch) Reconcile(ctx context.Context, k key) (reconcile.Result, error) {
 	result, err := w.watch.Reconcile(ctx, k)
 	var p crawl.ProxyPool

@@ -38,8 +38,9 @@ type Providers interface {
 	Changed() <-chan struct{}
 }
 
-// Schedules maintains the Temporal Schedules of the provider, object and add-on sweeps. It runs only in the
-// elected replica.
+// Schedules maintains the Temporal Schedules that start the sweeps, which are periodic checks for changes that
+// produce no event. There is one sweep for each provider, one for the Kubernetes objects and one for the add-ons.
+// Schedules runs only in the elected replica.
 type Schedules struct {
 	Temporal temporalclient.Client
 	// Providers supplies the providers to sweep. Nil disables the provider sweeps and the object sweep.
@@ -95,8 +96,9 @@ func (s *Schedules) wait(ctx context.Context, changed <-chan struct{}, due <-cha
 	}
 }
 
-// lost reports whether Temporal has lost the Schedules, judging by the first one. Recreating them also restores
-// the objects' workflows: a new Schedule runs immediately, and its sweep starts the workflows that are missing.
+// lost reports whether Temporal has lost the Schedules. It checks only the first Schedule. The objects' workflows,
+// which are lost at the same time, need no check of their own: a recreated Schedule runs immediately, and its
+// sweep starts the workflows that are missing.
 func (s *Schedules) lost(ctx context.Context) bool {
 	wanted := s.desired()
 	if len(wanted) == 0 {

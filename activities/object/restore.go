@@ -33,14 +33,14 @@ type restoration struct {
 }
 
 // record sets the origin annotation of dst, in memory. The annotation lets Fairlead recognize a copy of the Proxy
-// after a restore. It holds r.cluster and the UID after which p's instances are named. record does nothing if the
-// cluster is unknown or foreign, or if the instance lookup failed.
+// after a restore. It holds r.cluster and the UID from which the names of p's instances are derived. record does
+// nothing if the cluster is unknown or foreign, or if the instance lookup failed.
 func (r restoration) record(dst, p *crawl.Proxy) (changed bool) {
 	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(dst, types.UID(p.InstanceUID()), r.cluster)
 }
 
-// restore recognizes a Proxy that was restored from a backup under a new UID, and
-// records its instance in p.Status, in memory.
+// restore checks whether p was restored from a backup under a new UID. If so, p inherits the original Proxy's
+// instance: restore records that instance in p.Status, in memory only.
 func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID string) restoration {
 	r := restoration{cluster: origin.Of(p).Cluster}
 	if r.foreign = r.cluster != "" && r.cluster != clusterID; r.foreign {
@@ -60,8 +60,8 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 	return r
 }
 
-// inherit records in p.Status the newest candidate that belonged to the Proxy from which p was restored. It
-// reports whether there was such a candidate.
+// inherit looks among the candidate instances for those of the original Proxy, from which p was restored. It
+// records the newest one in p.Status, and reports whether it found any.
 func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) bool {
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(inst provider.Instance) bool {
 		uid := inst.Owner.UID

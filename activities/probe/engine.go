@@ -34,11 +34,11 @@ type Options struct {
 	// Targets lists the proxies to probe. A target that is no longer listed is forgotten. After
 	// an error, the previous list stays in use. Required.
 	Targets func(context.Context) ([]Target, error)
-	// Report delivers a transition, and may block without delaying any probe. It logs its own
-	// errors; a failed report is retried after the next probe. Required.
+	// Report publishes a change in a target's health. It may block without delaying any probe. It must log its own
+	// errors; the engine retries a failed report after the next probe. Required.
 	Report func(context.Context, Transition) error
-	// OnOutage, if set, is called once when a probe URL goes down and once when it recovers. It is never called
-	// if the Probe field is set.
+	// OnOutage, if set, is called once when a probe URL (the URL that probes request through the proxies) goes
+	// down, and once when it recovers. It is never called if the Probe field is set.
 	OnOutage func(Outage)
 	// Metrics, if set, receives every result.
 	Metrics Metrics
@@ -69,15 +69,16 @@ type Engine struct {
 
 	mu     sync.Mutex
 	states map[key]*state
-	// pacers has an entry for each host of an External proxy. A pacer spaces out the probes of the proxies that
-	// share that host.
+	// pacers has an entry for each host that serves External proxies (those that Fairlead did not start). A pacer
+	// spaces out the probes of the proxies that share that host.
 	pacers map[string]*pacer
 	// detailAt is when the engine last reported a minor change (a detailChange), such as a new latency or exit
 	// address. It reports at most one per second, across all targets.
 	detailAt time.Time
 }
 
-// key identifies an instance, so that a replacement starts with fresh counters.
+// key identifies one instance of a proxy. The incarnation changes when the instance is replaced, so the
+// replacement starts with fresh counters.
 type key struct {
 	uid         string
 	incarnation int64
@@ -132,8 +133,8 @@ func (e *Engine) Run(ctx context.Context) {
 	}
 }
 
-// Latest returns the current verdict on t, reported or not. It returns false if no probe has
-// established one.
+// Latest returns the current health of t, even if it has not been passed to Report yet. It returns false if no
+// probe has shown t to be healthy or unhealthy.
 func (e *Engine) Latest(t Target) (Transition, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -33,8 +33,8 @@ type transport struct {
 
 // Transport returns a copy of base that sends requests through the leased proxy. If base is nil, it copies
 // http.DefaultTransport. The transport reports bans, rate limits and an unreachable proxy to the API in the
-// background. It reports a success only on a trial lease (see Grant.Trial). Once the lease is over, new requests
-// fail with Lease.Err; use Lease.Context to also cancel requests in progress.
+// background. It reports a success only on a trial lease, which tests whether a ban is over (see Grant.Trial).
+// Once the lease is over, new requests fail with Lease.Err; use Lease.Context to also cancel requests in progress.
 func (l *Lease) Transport(base *http.Transport) http.RoundTripper {
 	if base == nil {
 		base, _ = http.DefaultTransport.(*http.Transport)
@@ -81,8 +81,8 @@ func (t *transport) observe(req *http.Request, resp *http.Response) {
 	case "":
 		return
 	case OK:
-		// A success matters only on a trial lease, where it clears the proxy's ban. If the lease has a target, a
-		// response from another host says nothing about that ban.
+		// A success matters only on a trial lease, where it clears the proxy's ban. If the lease was acquired for
+		// a target host, the ban is for that host, so a success from any other host is ignored.
 		if own := t.lease.host(); !t.lease.grant.Trial || own != "" && own != report.Target {
 			return
 		}
@@ -93,7 +93,8 @@ func (t *transport) observe(req *http.Request, resp *http.Response) {
 	t.lease.reports.enqueue(report)
 }
 
-// hostOf returns the request's host, normalized like a target.
+// hostOf returns the request's host in lower case and without a trailing dot, for comparison with a lease's
+// target.
 func hostOf(req *http.Request) string { return normalizeHost(req.URL.Hostname()) }
 
 // host returns the lease's normalized target, which may be empty.

@@ -11,17 +11,18 @@ import (
 // fleet holds the proxies and their indexes.
 type fleet struct {
 	proxies map[string]*proxy
-	// byKey holds the proxies that have an address, by Candidate.Key. It excludes those known only from the
-	// journal.
+	// byKey holds the proxies that have an address, by Candidate.Key (namespace/name). It excludes proxies that
+	// were loaded from the journal and have not been confirmed since (see proxy.unconfirmed).
 	byKey map[string]*proxy
 	// byAttribute indexes the proxies by attribute name and value.
 	byAttribute map[attribute]map[*proxy]struct{}
-	// placeholders counts, for each attribute name, the proxies that accept any value of it.
+	// placeholders counts, for each attribute name, the proxies that match any requested value of that attribute
+	// (see Candidate.Placeholders).
 	placeholders map[string]int
 	// classes holds the selector indexes. A class lists the proxies that match one selector, in order of
 	// preference.
 	classes map[string]*class
-	// classesWithWaiters counts the classes that have waiters.
+	// classesWithWaiters counts the classes in which a lease request is waiting for a proxy.
 	classesWithWaiters int
 	// uses is a logical clock for evicting the least recently used class.
 	uses uint64
@@ -56,17 +57,19 @@ type proxy struct {
 	reserved []*waiter
 	// exclusive is true if the proxy's only lease or reserved slot is exclusive.
 	exclusive bool
-	// unconfirmed is set while the proxy is known only from the journal.
+	// unconfirmed is set from when the proxy is loaded from the journal until the engine receives an up-to-date
+	// Candidate for it.
 	unconfirmed *unconfirmed
 	// setAside is the alarm that ends an exclusion by Engine.SetAside. The proxy is excluded while the alarm is
 	// scheduled.
 	setAside alarm
-	// cooldowns is indexed by target.
+	// cooldowns is indexed by target, the host that is crawled.
 	cooldowns map[string]*cooldown
 	// bans holds the times of the latest reported bans, at most Bans.Count.
 	bans []instant
-	// rejections are the latest bans and rate limits reported on a rotating proxy. Never modify the slice in place,
-	// because the updates that are sent to gateways (see feed.go) refer to it. Assign a new slice instead.
+	// rejections are the latest bans and rate limits reported on a rotating proxy (one whose exit address changes
+	// with each connection). Never modify the slice in place, because the updates that are sent to gateways (see
+	// feed.go) refer to it. Assign a new slice instead.
 	rejections []reservation.Rejection
 	// classes lists the selector indexes (see class) that the proxy belongs to.
 	classes []*class
@@ -171,7 +174,8 @@ func (e *Engine) updateProxy(p *proxy, change func()) {
 	}
 }
 
-// availabilityChanged updates the fleet and target counts after p became available or unavailable.
+// availabilityChanged updates the count of available proxies after p became available or unavailable. It also
+// updates each target's set of proxies in cooldown, because that set holds only otherwise available proxies.
 func (e *Engine) availabilityChanged(p *proxy) {
 	n := -1
 	if p.available() {

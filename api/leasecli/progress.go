@@ -13,15 +13,16 @@ type progress struct {
 	print func(...any)
 
 	mu sync.Mutex
-	// waiting is the timer for the "waiting for a proxy" message. It is nil until wait starts it.
+	// waiting is the timer for the "waiting for a proxy" message. It is nil until p.wait is called.
 	waiting *time.Timer
 }
 
-// retrying is called before each retry of an API request. It postpones the "waiting for a proxy" message.
+// retrying is called before each retry of an API request. It postpones the "waiting for a proxy" message, because
+// the command is then waiting for the API and not for a proxy.
 func (p *progress) retrying(pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.waiting != nil && p.waiting.Stop() { // the delay is due to the API, not to a lack of proxies
+	if p.waiting != nil && p.waiting.Stop() {
 		p.waiting.Reset(pause + cli.Quiet)
 	}
 }

@@ -17,7 +17,8 @@ import (
 var planHashPattern = regexp.MustCompile(`^[0-9a-v]{52}$`)
 
 type syncRequest struct {
-	// Plan is the hash of the plan to approve. Empty means the plan in the status.
+	// Plan is the hash of the plan (the pending changes) to approve. If it is empty, the plan in the Addon's
+	// status is approved.
 	Plan string `json:"plan"`
 }
 

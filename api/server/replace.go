@@ -25,8 +25,9 @@ type Objects interface {
 }
 
 const (
-	// replaceTimeLayout and replaceRandomChars define the unique prefix of a replace annotation value: a
-	// timestamp and random characters.
+	// The API requests a replacement by setting an annotation on the Proxy. The annotation's value is a unique
+	// prefix followed by the caller's reason. The prefix is a timestamp in replaceTimeLayout plus
+	// replaceRandomChars random characters.
 	replaceTimeLayout  = "20060102T150405Z-"
 	replaceRandomChars = 8 // 5 random bits each
 	// maxReason is the number of bytes left for the reason after the prefix and a space.
@@ -85,7 +86,7 @@ func (s *server) requestReplacement(r *http.Request, namespace, name string) (*c
 		return nil, "", err
 	}
 	if len(validation.IsDNS1123Label(namespace)) > 0 || len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return nil, "", replace.ErrGone // not a valid object name
+		return nil, "", replace.ErrGone // no Proxy can have an invalid name, so report it as not found
 	}
 	value := strings.TrimSpace(newReplaceValue(time.Now()) + " " + body.Reason)
 	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)

@@ -39,9 +39,9 @@ func checkLists(field string, lists map[string][]string) error {
 	return nil
 }
 
-// explainSelector returns the error message for terms that match no proxy. The message lists the attributes and
-// values that do exist. It returns "" if the terms match a pool that has no members yet, because matching
-// proxies may still appear.
+// explainSelector returns the error message for a selector that matches no proxy. The message lists the attributes
+// and values that do exist. If the selector matches a pool that has no members yet, matching proxies may still
+// appear, so explainSelector returns "".
 func (s *server) explainSelector(terms selector.Terms) string {
 	var existing attributeValues
 	proxies := s.fleet.all()

@@ -33,8 +33,8 @@ func violated(v verdict, format string, args ...any) *violation {
 // never is the time of an event that has not happened. It is later than any other time.
 const never = time.Duration(1<<63 - 1)
 
-// span is the interval from sending a request to receiving its response; the request took effect somewhere
-// within it. While the outcome is unknown, got is the constant never.
+// span is the interval from sending a request to receiving its response; the request took effect somewhere within
+// it. Until a response arrives, `got` is `never`.
 type span struct{ sent, got time.Duration }
 
 // before reports whether s ended before o began.
@@ -45,7 +45,7 @@ type pair struct{ proxy, target string }
 
 func (p pair) String() string { return fmt.Sprintf("%s for target %q", p.proxy, p.target) }
 
-// grant is a lease as seen by its client. Its fields change only under the ledger's lock.
+// grant is a lease as seen by its client. Its fields change only while ledger.mu is held.
 type grant struct {
 	span
 
@@ -86,13 +86,13 @@ type cooldown struct {
 	span
 
 	pair pair
-	// duration is the minimum length of the cooldown, counted from sent.
+	// duration is the minimum length of the cooldown, counted from when the request was sent.
 	duration time.Duration
 	// ban is true for a "banned" report. After such a cooldown, the API grants a single trial lease to test the
 	// proxy.
 	ban bool
-	// leased is when the client requested the lease that this report is about. The API ignores a ban report if
-	// its lease was granted before the previous ban began.
+	// leased is when the client requested the lease that this report is about. It matters because the API ignores
+	// a ban report if the lease was granted before the pair's latest ban began.
 	leased time.Duration
 }
 
@@ -104,7 +104,8 @@ func (r *cooldown) String() string {
 	return fmt.Sprintf("%s of %s, sent at %s, answered at %s, for %s", kind, r.pair, seconds(r.sent), seconds(r.got), r.duration)
 }
 
-// clearance is a request that may end a pair's cooldowns: an operator's delete, or an "ok" report on a trial.
+// clearance is a request that may end a pair's cooldowns: an operator's request to delete them, or an "ok" report
+// on a trial lease.
 type clearance struct {
 	span
 

@@ -65,7 +65,7 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 }
 
 // runInTempDir calls runAll with a temporary directory, which it retains for debugging if the run fails. A run
-// also fails if it exceeded a recovery limit.
+// also fails if the API took longer to recover than the flag -serving or -failover allows.
 func runInTempDir(ctx context.Context, o options) (*result, error) {
 	got := &result{}
 	var err error

@@ -18,9 +18,9 @@ func (s *addonSettings) addWorkerFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.workerURL, flagWorkerURL, "", "`URL` of a worker's --metrics-address, which then reads the live objects of add-ons (default: impersonate the add-on service account)")
 }
 
-// apiInspector returns the Inspector with which the API reads the live objects of add-ons. With --worker-url,
-// it queries a worker. Otherwise it impersonates the add-on service account, and is nil if that client cannot
-// be created.
+// apiInspector returns the Inspector with which the API reads the live objects of add-ons. With --worker-url, the
+// Inspector queries a worker. Otherwise it uses a Kubernetes client that impersonates the add-on service account.
+// apiInspector returns nil if that client cannot be created.
 func (r *runner) apiInspector(sets *addonSets) server.Inspector {
 	if address := r.addons.workerURL; address != "" {
 		direct := &http.Client{Transport: &http.Transport{}} // ignores HTTP_PROXY, which is meant for git hosts
@@ -28,13 +28,14 @@ func (r *runner) apiInspector(sets *addonSets) server.Inspector {
 	}
 	c, err := cluster.Open(r.rest, r.addons.identity())
 	if err != nil {
-		r.log.Error("the API cannot show the live objects of add-ons", "error", err) // the API can still serve leases
+		r.log.Error("the API cannot show the live objects of add-ons", "error", err) // not fatal: the API can still serve leases
 		return nil
 	}
 	return r.inspector(c)
 }
 
-// serveInspector lets an API with --worker-url use this worker's access to the cluster.
+// serveInspector serves the live objects of add-ons on this worker's metrics address. An API that runs with
+// --worker-url reads them from there, using the worker's access to the cluster instead of its own.
 func (r *runner) serveInspector(c *cluster.Cluster, sign func([]byte) string) error {
 	if err := r.mgr.AddMetricsServerExtraHandler(inspect.Path, r.inspector(c).Handler(sign)); err != nil {
 		return fmt.Errorf("serve the objects of add-ons: %w", err)

@@ -45,8 +45,8 @@ type managerSettings struct {
 	namespaces []string
 	// proxyNamespace reports whether a namespace was selected with --proxy-namespace.
 	proxyNamespace bool
-	// only is the value of --only: the controllers to run. If it is empty, both proxies and add-ons are managed,
-	// or just proxies if the namespaces field is set.
+	// only is the value of --only: the controllers to run. Empty means both proxies and add-ons, except that with
+	// --namespace it means just proxies.
 	only []string
 
 	leaderElect       bool
@@ -99,8 +99,8 @@ func (s *managerSettings) kinds() []client.Object {
 	return kinds
 }
 
-// electionID names the Lease with which starters elect a leader. It is also the prefix of the name of the
-// ConfigMap that stores the active alerts.
+// electionID names the Kubernetes Lease with which the starter's replicas elect a leader. The ConfigMap that
+// stores the active alerts is named after it too.
 func (s *managerSettings) electionID() string {
 	if s.managesProxies() {
 		return s.scopedName("fairlead-starter")
@@ -109,7 +109,8 @@ func (s *managerSettings) electionID() string {
 }
 
 // scopedName appends a hash of the watched namespaces to name, so that installations with different --namespace
-// values do not share a Lease or an activity timeline. It returns name unchanged if all namespaces are watched.
+// values do not share a leader election Lease or the stored timeline of recent activity. It returns name unchanged
+// if all namespaces are watched.
 func (s *managerSettings) scopedName(name string) string {
 	if len(s.namespaces) == 0 {
 		return name
@@ -186,7 +187,7 @@ func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live cl
 		LeaderElectionID:        s.manager.electionID(),
 		GracefulShutdownTimeout: &grace,
 
-		// Safe because the process exits when the manager stops.
+		// Releasing the Lease on shutdown is safe, because the process exits when the manager stops.
 		LeaderElectionReleaseOnCancel: true,
 	}
 	if s.manager.leaderElect {

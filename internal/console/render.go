@@ -29,7 +29,8 @@ type page struct {
 	Data                any
 
 	Live template.HTML
-	// Version is a hash of Live. A poll that sends the current version gets 204.
+	// Version is a hash of Live, the rendered "live" block. The browser sends its version with each poll, and gets
+	// 204 No Content if the block is unchanged.
 	Version string
 }
 
@@ -80,7 +81,7 @@ func (c *console) parseTemplates() error {
 	return err
 }
 
-// show renders a page. A problem, if not nil, appears above it and sets the status code.
+// show renders a page. If `problem` is not nil, its message appears at the top and it determines the status code.
 func (r *request) show(name, title string, data any, problem error) error {
 	httpErr, done := httpErrorOf(problem), r.URL.Query().Get("done")
 	p := page{
@@ -144,7 +145,7 @@ func ago(t time.Time) string {
 // short abbreviates the commit IDs and plan hashes in a text.
 func short(s string) string { return longHash.ReplaceAllString(s, "$1$2") }
 
-// host returns only the host of a URL, because vendors put API keys in the other components.
+// host returns only the host of a URL, because proxy vendors put API keys in the rest of the URL.
 func host(address string) string {
 	if u, err := url.Parse(address); err == nil {
 		return u.Host

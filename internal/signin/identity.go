@@ -20,7 +20,7 @@ import (
 // recorded in a field that holds at most 253 bytes.
 const maxName = 200
 
-// person is the content of a session.
+// person is the signed-in user, as stored in the session cookie.
 type person struct {
 	Name   string
 	Groups []string
@@ -43,7 +43,8 @@ func (c *Client) identify(ctx context.Context, p pendingAttempt, code string) (p
 	if err != nil {
 		return person{}, fmt.Errorf("%w: invalid ID token: %w", ErrRejected, err)
 	}
-	// In the code flow, a provider may leave the requested claims out of the ID token.
+	// In the authorization code flow, a provider may leave the requested claims out of the ID token. In that case,
+	// read them from the UserInfo endpoint.
 	incomplete := found.list(c.config.GroupsClaim) == nil || found.text(cmp.Or(c.config.NameClaim, "email")) == ""
 	if incomplete && provider.UserInfoEndpoint() != "" {
 		if err := found.addUserInfo(ctx, provider, token); err != nil && found.list(c.config.GroupsClaim) == nil {
@@ -88,8 +89,9 @@ func (c *Client) verify(ctx context.Context, provider *oidc.Provider, token *oau
 	return found, nil
 }
 
-// admit returns ErrNoAccess unless the person is in a group that is mapped to a scope. It removes the unmapped
-// groups from who.Groups, because the full list might not fit in the session cookie.
+// admit returns ErrNoAccess unless the person is in a group that the configuration maps to a scope (a set of
+// permissions). It removes the unmapped groups from who.Groups, because the full list might not fit in the session
+// cookie.
 func (c *Client) admit(who *person) error {
 	total := len(who.Groups)
 	who.Groups = slices.DeleteFunc(who.Groups, func(group string) bool { return len(c.config.Groups[group]) == 0 })
@@ -124,7 +126,7 @@ func (c claims) addUserInfo(ctx context.Context, provider *oidc.Provider, token 
 // name returns the person's name, sanitized for use as a commit author and on one line of a commit message.
 func (c claims) name(claim string) string {
 	name := c.text(claim)
-	// An unverified email address could be anyone's.
+	// If no name claim is configured, use the email address. Skip an unverified address, which could be anyone's.
 	if unverified := strings.Trim(string(c["email_verified"]), `"`) == "false"; claim == "" && !unverified {
 		name = c.text("email")
 	}
@@ -154,8 +156,8 @@ func (c claims) list(claim string) (all []string) {
 	return all
 }
 
-// find returns the raw value of a claim. claim is first looked up as a name, which may contain dots, and then
-// as a path into nested objects, such as realm_access.roles.
+// find returns the raw value of a claim. It first looks up the whole string as one name, which may contain dots.
+// If there is no such claim, it treats the string as a path into nested objects, such as realm_access.roles.
 func (c claims) find(claim string) json.RawMessage {
 	first, rest, nested := strings.Cut(claim, ".")
 	var inner claims

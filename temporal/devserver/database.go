@@ -19,7 +19,8 @@ import (
 	sqliteschema "go.temporal.io/server/schema/sqlite"
 )
 
-// databaseConfig selects the database file from the command line, or an in-memory database.
+// databaseConfig configures the database file named on the command line, or an in-memory database if none is
+// named.
 func databaseConfig(o options) *config.SQL {
 	db := &config.SQL{
 		PluginName:        sqlite.PluginName,

@@ -46,7 +46,8 @@ func reservePorts(n int) ([]int, error) {
 // reserved. The lock is an abstract unix socket, which leaves no file and is released when its process exits.
 // deploy/local/ports uses the same lock.
 //
-// The descriptor is a raw one because the garbage collector would close an unreferenced net.Listener.
+// markPort uses a raw descriptor and not a net.Listener, because the garbage collector would close an unreferenced
+// listener and so release the lock.
 func markPort(port int) (int, error) {
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -63,7 +64,8 @@ func markPort(port int) (int, error) {
 	return -1, fmt.Errorf("reserve port %d: %w", port, err)
 }
 
-// checkPorts returns an error that names any port in use. Without this check, the server would panic.
+// checkPorts returns an error if the server's port or the UI's port is in use. Without this check, the server
+// would panic.
 func checkPorts(o options) error {
 	err := flagged("--port", checkFree(o.IP, o.Port))
 	if o.Headless {

@@ -1,6 +1,7 @@
 package wire
 
-// Schedule IDs. Temporal appends a timestamp to form the workflow IDs.
+// The IDs of the Temporal Schedules that start the sweeps, which are periodic checks for changes that produce no
+// event. Temporal appends a timestamp to a Schedule's ID to form each workflow ID.
 const (
 	// SweepPrefix begins the ID of every Schedule that the starter manages.
 	SweepPrefix = "sweep/"
@@ -34,8 +35,8 @@ const (
 	suspectOverhead = 80
 )
 
-// BoundSuspects returns the longest prefix of the list that is within the limits. Callers should use the same
-// order in each sweep, so that the same suspects are retained.
+// BoundSuspects returns the longest prefix of the list that is within the limits. Callers should order the list
+// the same way in each sweep, because a suspect is confirmed only if two consecutive sweeps retain it.
 func BoundSuspects(all []Suspect) []Suspect {
 	size := 0
 	for i, s := range all {
@@ -65,8 +66,8 @@ type Sweep struct {
 	KillBudget int `json:"killBudget,omitempty"`
 }
 
-// SweepResult is the result of WorkflowSweep. The next run reads its suspects; the other fields are
-// informational.
+// SweepResult is the result of WorkflowSweep. The provider's next sweep reads Suspects to confirm orphans; the
+// other fields are informational.
 type SweepResult struct {
 	Sweep
 	// Orphans counts the suspects that this sweep confirmed.

@@ -36,7 +36,8 @@ type remoteBase struct{ url, revision string }
 var (
 	// gitURL splits a remote path into its host and the rest.
 	gitURL = regexp.MustCompile(`(?i)^((?:https?|ssh)://[^/]+/|[a-z][a-z0-9-]*@[^:/]+[:/]|github\.com[/:])(.+)$`)
-	// gitOnlyURL matches the forms that mark a URL as a git repository, such as ".git", "//" and "?ref=".
+	// gitOnlyURL matches a URL that has the markings of a git repository, such as ".git", "?ref=" or a "//" in its
+	// path.
 	gitOnlyURL = regexp.MustCompile(`[^:]//|\.git($|[/?])|/_git/|[?&](ref|version)=`)
 	// repositoryPatterns split a URL path into the repository and the folder within it. They are in the order
 	// in which kustomize tries them.
@@ -132,7 +133,8 @@ func (e *expander) clone(at location, base remoteBase) (*tree, error) {
 	return t, nil
 }
 
-// downloadFiles replaces the URLs in the fields of k that name single files.
+// downloadFiles downloads the single files, such as patches, that k refers to by URL. It replaces each URL in k
+// with the file's path in the buildFS.
 func (e *expander) downloadFiles(at location, k *types.Kustomization) error {
 	for _, field := range fileFields(k) {
 		key, address := "", *field

@@ -8,15 +8,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// separator matches a document separator. As in Helm, it also matches in "---apiVersion: v1", which real charts
-// produce.
+// separator matches a YAML document separator. As in Helm, no line break has to follow the "---", because real
+// charts produce lines such as "---apiVersion: v1".
 var separator = regexp.MustCompile(`(?m)^---[ \t]*`)
 
 var byteOrderMark = []byte("\xef\xbb\xbf")
 
-// Parse reads the objects in YAML or JSON documents, with the values that Helm and kubectl would
-// send. It flattens lists and skips empty documents. Integers beyond int64 become float64. Parse accepts
-// an object that has a generateName instead of a name; Check rejects such an object unless it is a hook.
+// Parse reads the objects in YAML or JSON documents. It decodes field values as Helm and kubectl do. It replaces a
+// Kubernetes list object with its items, and skips empty documents. Integers beyond int64 become float64. Parse
+// accepts an object that has a generateName instead of a name; Check later rejects such an object unless it is a
+// hook.
 func Parse(source string, data []byte) ([]Object, error) {
 	file := reader{source: source}
 	if err := eachDocument(source, data, decode, file.add); err != nil {
@@ -36,7 +37,8 @@ func Values(source string, data []byte) ([]any, error) {
 	return values, err
 }
 
-// eachDocument decodes the documents in data with read, and calls visit with every non-empty one.
+// eachDocument decodes each document in data by calling `read`, and passes every non-empty result to `visit`. All
+// calls of `read` share one budget, which limits the number of values in the file after YAML aliases are expanded.
 func eachDocument(source string, data []byte, read func(document, *int) (any, error), visit func(value any) error) error {
 	budget := maxValues
 	for i, doc := range split(data) {
@@ -77,7 +79,7 @@ func split(data []byte) []document {
 	return docs
 }
 
-// firstLine returns the first line of d that is not blank or a comment.
+// firstLine returns the line number, within the file, of d's first line that is neither blank nor a comment.
 func (d document) firstLine() int {
 	line := d.line
 	for text := range bytes.Lines(d.text) {
@@ -93,7 +95,7 @@ func (d document) firstLine() int {
 type reader struct {
 	source  string
 	objects []Object
-	// warning applies to the current document.
+	// warning is copied to each object of the document that is being read. It reports a duplicate YAML key.
 	warning string
 }
 

@@ -7,8 +7,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// validateObject checks the type and object metadata. The accessors of unstructured would silently treat
-// a value of the wrong type as missing.
+// validateObject checks an object's apiVersion, kind and metadata. Without this check, the getters of
+// unstructured.Unstructured would silently treat a value of the wrong type as missing.
 func validateObject(object map[string]any) error {
 	apiVersion, err := stringField(object, "apiVersion")
 	if err != nil {

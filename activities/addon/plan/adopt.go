@@ -22,23 +22,24 @@ var formerManagers = []string{
 	"argocd-controller", "argocd-application-controller", "kustomize-controller", "helm-controller",
 }
 
-// Former reports whether e belongs to a former manager: a tool, such as Helm or kubectl, from which add-ons
-// adopt objects. On adoption the add-on takes over that manager's fields, and those that it does not render are
-// removed.
+// Former reports whether e belongs to a former manager: a tool, such as Helm or kubectl, from which add-ons adopt
+// objects. On adoption the add-on takes over that manager's fields, and removes the ones that are not in its own
+// manifest.
 func Former(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && slices.Contains(formerManagers, e.Manager)
 }
 
-// adopts reports whether t exists and the add-on would become its owner for the first time. Unlike Item.Adopts,
-// it is also true for a handover from another add-on.
+// adopts reports whether the object t exists in the cluster and the add-on would become its owner for the first
+// time. That includes an object that another add-on hands over, although the plan's Item.Adopts is false for such
+// an object.
 func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
-// migrate predicts the adoption of t. The parameter result is the outcome of a dry-run apply, from which migrate
-// removes the fields that only former managers own. Most of these fields are defaults, which the API server sets
-// again. If the API server rejects the removal as invalid, as for an immutable field, the former managers retain
-// all their fields and t.migrates is false.
+// migrate predicts the object t as it will be after its adoption. It starts from `result`, the outcome of a
+// dry-run apply, and removes the fields that only former managers own. Most of these fields hold default values,
+// which the API server sets again. If the API server rejects the removal as invalid, as for an immutable field,
+// the former managers retain all their fields and t.migrates is false.
 //
 // If any field is removed, the call to dryUpdate sets t.rewrite, so that the object is later written with an
 // update. Server-side apply is unsuitable here: if the manifest has an empty map, an apply would delete that map

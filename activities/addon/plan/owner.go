@@ -48,8 +48,9 @@ func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) err
 			return err
 		}
 		item.Owner = OwnerOf(label)
-		// Taking the object counts as an adoption only if the other add-on has abandoned it and just its label
-		// remains (Left). A handover between add-ons is not an adoption.
+		// Taking the object counts as an adoption only if the other add-on has abandoned it, so that just that
+		// add-on's label remains (hold is Left). If the other add-on still tracks the object but lets this one
+		// take it, that is a handover and not an adoption.
 		item.Adopts = item.Adopts && hold == Left
 		if hold == Held {
 			item.Blocked = fmt.Sprintf("it belongs to the add-on %s: remove it from one of the two", label)
@@ -80,7 +81,8 @@ func (s *session) shareCRD(ctx context.Context, t *target) error {
 	return err
 }
 
-// unmarked reports whether the live object lacks the add-on's label or its Helm annotations.
+// unmarked reports whether the live object lacks this add-on's ownership marks: the add-on label or, for a chart,
+// the annotations that name the Helm release.
 func (s *session) unmarked(t *target) bool {
 	want, have := t.GetAnnotations(), t.live.GetAnnotations()
 	lacksRelease := s.Chart && !t.CRD && (want[helmName] != have[helmName] || want[helmNamespace] != have[helmNamespace])

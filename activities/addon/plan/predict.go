@@ -6,8 +6,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// predict estimates the result of applying t without the API server. It does not add defaults, and each list
-// gets exactly the entries of the render.
+// predict estimates the result of applying t, without calling the API server. It adds no default values. A list in
+// the rendered manifest replaces the live list, so entries that exist only in the live list are dropped.
 func (s *session) predict(t *target) map[string]any {
 	desired := s.body(t).Object
 	if t.id.GroupKind == secretKind {
@@ -50,8 +50,8 @@ func overlay(base, top any) any {
 	return top
 }
 
-// counterpart returns a copy of the element of list that corresponds to entry: the first one that has the same
-// name, or all of entry's fields. It returns nil if there is none.
+// counterpart returns a copy of the element of `list` that corresponds to `entry`, or nil if there is none. That
+// is the first element that has the same name as `entry`, or that contains all of its fields with equal values.
 func counterpart(list []any, entry any) any {
 	for _, live := range list {
 		if _, isMap := live.(map[string]any); isMap && listKeys(nil).resembles(live, entry) {

@@ -10,10 +10,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AdoptRestoredKey switches the store to a key that was restored from a backup. The store computes the digests of
-// its sets with a key that it loaded from the Secret named by KeySecret, and a restore can put a different key in
-// that Secret. AdoptRestoredKey switches to the Secret's key only if some set was stored with it, because such a
-// set shows that the key came from a backup.
+// AdoptRestoredKey switches the store to a key that was restored from a backup. The store identifies each set (an
+// add-on's stored render, plan or inventory) by a keyed digest. It loaded its key from the Secret named by
+// KeySecret, but a later restore can put a different key in that Secret. AdoptRestoredKey switches to the Secret's
+// key only if some set was stored with that key, because such a set shows that the key came from a backup.
 //
 // Call it before an add-on stores its first set. Otherwise the store switches only when it reads a restored set,
 // and the sets that it stored until then with the old key become unreadable.
@@ -31,7 +31,8 @@ func (s *Store) AdoptRestoredKey(ctx context.Context) error {
 	if err := s.Client.List(ctx, &chunks, client.InNamespace(s.Namespace), client.MatchingLabels{labelChunk: "0"}); err != nil {
 		return fmt.Errorf("list the stored sets of namespace %s: %w", s.Namespace, err)
 	}
-	// Read each set in turn. As a side effect, s.get switches keys when a set's digest matches the Secret's key.
+	// The list has the first chunk of each set. Read each set in turn: as a side effect, s.get switches to the
+	// Secret's key if the set's digest was computed with that key.
 	for i := 0; i < len(chunks.Items) && !inUse(); i++ {
 		labels := chunks.Items[i].Labels
 		if _, err := s.get(ctx, labels[labelAddon], Kind(labels[labelKind]), Digest(labels[labelDigest])); err != nil && !IsLost(err) {

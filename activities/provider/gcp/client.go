@@ -102,10 +102,12 @@ func newTransport(s settings) *transport {
 	limiter := rate.NewLimiter(rate.Limit(s.RequestsPerSecond), int(math.Ceil(s.RequestsPerSecond)))
 	base := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSHandshakeTimeout: requestTimeout, IdleConnTimeout: time.Minute,
-		// All requests share one connection. Without pings, it is reused after it has died.
+		// With HTTP/2, all requests share one connection. Pings detect that it has died; without them, requests
+		// would keep using the dead connection.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: requestTimeout},
 	}
-	// Trace headers are not sent, and requests outside a trace are not recorded.
+	// The empty propagator keeps trace headers out of the requests. The filter creates a span only for a request
+	// that is already part of a recorded trace.
 	traced := otelhttp.NewTransport(base, otelhttp.WithPropagators(propagation.NewCompositeTextMapPropagator()),
 		otelhttp.WithFilter(func(r *http.Request) bool { return trace.SpanFromContext(r.Context()).IsRecording() }),
 		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string { return "gcp " + r.Method }))

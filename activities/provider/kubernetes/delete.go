@@ -10,14 +10,15 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Delete starts deleting the pod and its Secret. It ignores an object of the same name that neither belongs to
-// this cluster nor was created by the legacy operator.
+// Delete starts deleting the pod and its Secret. It deletes an object only if it is labelled with this cluster's
+// ID, or if the legacy operator (Fairlead's predecessor) created it. Any other object of the same name is left
+// alone.
 func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
 	if _, err := p.checkPlace(ctx, id); err != nil {
 		return err
 	}
-	// The pod owns the Secret, but a slow or missing garbage collector would leave the Secret for the next pod
-	// of this name.
+	// Delete the Secret explicitly, although the pod owns it. If Kubernetes garbage collection is slow or not
+	// running, the next pod of this name would otherwise find the old Secret.
 	for _, o := range []client.Object{&corev1.Pod{}, &corev1.Secret{}} {
 		if err := p.deleteOwned(ctx, id, o); err != nil {
 			return classify("delete", id, err)

@@ -14,8 +14,8 @@ import (
 // pageSize is the number of pods per list request.
 const pageSize = 500
 
-// Get returns an instance. It returns ErrNotFound for a pod that this cluster does not own, unless the legacy
-// operator created the pod.
+// Get returns the instance for a pod that is labelled with this cluster's ID, or that the legacy operator
+// (Fairlead's predecessor) created. For any other pod, it returns ErrNotFound.
 func (p *Provider) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
 	suffix, err := p.checkPlace(ctx, id)
 	if err != nil {

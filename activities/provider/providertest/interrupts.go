@@ -95,7 +95,7 @@ func testKilledCreate(t *testing.T, h Harness) {
 	for steps, finished := 0, false; !finished; steps++ {
 		finished = h.Kill(t, Create, req, steps)
 		p := h.New(Cluster)
-		eventually.Until(t, "the next create succeeds", func() bool { // The killed call's process may still be starting.
+		eventually.Until(t, "the next create succeeds", func() bool { // retry, because a process that the killed call launched may still be starting
 			_, err := p.Create(t.Context(), req)
 			if err != nil && !errors.Is(provider.Class(err), provider.ErrTransient) {
 				t.Fatalf("killed after %d steps, the next create has class %v: %v", steps, provider.Class(err), err)

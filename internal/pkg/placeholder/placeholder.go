@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// Session is the name of the placeholder that selects an exit address: connections with the same value share
-// one.
+// Session is the name of the placeholder that selects an exit address. Connections that fill it with the same
+// value get the same exit address.
 const Session = "session"
 
 const (
@@ -45,8 +45,8 @@ func Names(texts ...string) []string {
 // with all kinds of punctuation, so only letters and digits are safe.
 func Valid(v string) bool { return len(v) <= maxValue && value.MatchString(v) }
 
-// Fill replaces the placeholders in text. A placeholder without a valid value takes its default.
-// Without a default it is removed with its label, which leaves the choice to the vendor.
+// Fill replaces the placeholders in text. A placeholder without a valid value takes its default. If it has no
+// default either, it is removed along with its label, such as "-country-", so the vendor chooses the value.
 func Fill(text string, values map[string]string) string {
 	if !strings.Contains(text, "{") {
 		return text

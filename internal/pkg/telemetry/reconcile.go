@@ -10,9 +10,10 @@ import (
 	"go.temporal.io/sdk/workflow"
 )
 
-// reconcileTracing adapts the SDK's tracing interceptor to workflows that live as long as
-// their object. The SDK puts all runs of a workflow in the trace that started the first one.
-// Here, activities join the trace of the latest signal, which yields one trace per reconcile.
+// reconcileTracing adapts the Temporal SDK's tracing interceptor to workflows that live as long as their
+// Kubernetes object. The SDK would put all runs of such a workflow in one trace, the one that started the first
+// run. With reconcileTracing, activities join the trace of the latest signal instead. Signals trigger the
+// reconciles, so each reconcile gets its own trace.
 //
 // A call into the workflow passes through runTracing, then the SDK's interceptor, then signalTracing.
 type reconcileTracing struct {
@@ -25,7 +26,8 @@ func (t *reconcileTracing) InterceptWorkflow(ctx workflow.Context, next intercep
 	return &runTracing{WorkflowInboundInterceptor: t.Interceptor.InterceptWorkflow(ctx, inner), inner: inner}
 }
 
-// runTracing decides which runs get a RunWorkflow span.
+// runTracing lets the SDK's interceptor create its RunWorkflow span only for the first run of a workflow, and not
+// for the runs that follow a continue-as-new.
 type runTracing struct {
 	interceptor.WorkflowInboundInterceptor
 	inner *signalTracing
@@ -48,8 +50,8 @@ type signalTracing struct {
 	interceptor.WorkflowInboundInterceptor
 	tracer interceptor.Tracer
 	signal interceptor.TracerSpan
-	// continueAsNew holds the workflow's continue-as-new error. runTracing returns it directly, because the
-	// SDK's interceptor would record it as a failure.
+	// continueAsNew holds the workflow's continue-as-new error. ExecuteWorkflow hides that error from the SDK's
+	// interceptor, which would record it as a failure. runTracing then returns it from this field.
 	continueAsNew error
 }
 

@@ -27,8 +27,8 @@ var (
 type File struct {
 	// Data is what `sops decrypt` prints.
 	Data []byte
-	// Secrets are the values that were encrypted, except comments and an object's apiVersion, kind, name and
-	// namespace.
+	// Secrets are the decrypted values, for masking. They do not include comments, or a Kubernetes object's
+	// apiVersion, kind, name and namespace.
 	Secrets [][]byte
 }
 
@@ -64,8 +64,8 @@ func (k Keys) Decrypt(name string, data []byte) (File, error) {
 	return (&decoder{keys: k}).file(name, data)
 }
 
-// Redact replaces each encrypted value with a placeholder of its type. It omits a document if its kind field is
-// encrypted. It needs no key and verifies nothing.
+// Redact replaces each encrypted value with a placeholder of the same type, such as Placeholder for a string. It
+// omits any document whose Kubernetes "kind" field is encrypted. Redact needs no key and verifies nothing.
 func Redact(name string, data []byte) ([]byte, error) {
 	file, err := (&decoder{redact: true}).file(name, data)
 	return file.Data, err
