@@ -57,8 +57,9 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	return out, a.finishApply(ctx, p, done, before, &out)
 }
 
-// prune deletes the objects that the plan prunes. It postpones the deletion of ConfigMaps and Secrets that pods
-// of the previous render may still use; see look.Retire.
+// prune deletes the objects that the plan prunes. It postpones the deletion of ConfigMaps and Secrets that pods of
+// the previous render may still use; see look.Retire. A later sync, marked LifecyclePrune, performs those
+// deletions, so it does not postpone them again.
 func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loadedPlan) error {
 	if sets := p.addon.Status.Sets; p.Counts.Prune > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, p.addon.Name, setstore.Digest(sets.Render))
@@ -111,9 +112,10 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	return p, nil
 }
 
-// checkCurrentPlan returns an error unless hash equals status.sync.planHash, the plan of the sync in progress.
-// The hashes differ if someone edited the status, or reset the Temporal workflow to a step of an earlier sync.
-// The earlier sync's plan must not be applied again, because its approval has already been used.
+// checkCurrentPlan returns an error unless hash, the hash of the plan about to be applied, equals
+// status.sync.planHash, which identifies the plan of the sync in progress. The hashes differ if someone edited the
+// status, or reset the Temporal workflow to a step of an earlier sync. The earlier sync's plan must not be applied
+// again, because its approval has already been used.
 func checkCurrentPlan(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
 	case s == nil:
@@ -134,9 +136,9 @@ func classifyLost(err error) error {
 }
 
 // part returns the objects to apply in the given part of a sync. A sync applies its objects either all at once or
-// in two parts. The early part consists of the CRDs from the chart's crds folder and the add-on's Namespace, and
-// the second part is everything else. For the second part, it also returns the early objects, which have already
-// been applied.
+// in two parts. The early part consists of the add-on's Namespace and the CRDs from the chart's crds folder. The
+// second part is everything else. For the second part, the result `before` holds the early objects, which have
+// already been applied.
 func (p *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
 		return p.set.Objects, nil

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// load restores the state of e from its journal. The proxies that the records refer to are marked as
-// unconfirmed: they cannot be leased until Sync or Put supplies their current state.
+// load restores the state of e from its journal. The proxies that the journal's records refer to are marked as
+// unconfirmed: they cannot be leased until Engine.Sync or Engine.Put supplies their current state.
 func (e *Engine) load(ctx context.Context) error {
 	l := loader{engine: e, snapshots: map[string]*proxySnapshot{}}
 	if err := e.journal.Load(ctx, l.add); err != nil {
@@ -64,8 +64,8 @@ func (l *loader) read(c Change) error {
 	return d.end()
 }
 
-// journaledProxy finds or creates the unconfirmed proxy that c describes. If records hold different versions of
-// the proxy, the highest Version wins.
+// journaledProxy returns the proxy that c describes, and adds it as unconfirmed if it is not known yet. Several
+// journal records can each hold a copy of the same proxy; the copy with the highest Version wins.
 func (e *Engine) journaledProxy(c Candidate) *proxy {
 	p := e.fleet.proxies[c.UID]
 	if p == nil {
@@ -81,7 +81,8 @@ func (e *Engine) journaledProxy(c Candidate) *proxy {
 	return p
 }
 
-// link rebuilds the references and counts between the loaded records, and schedules their alarms.
+// link rebuilds the references and counts between the loaded records, and schedules their alarms (timers, such as
+// a lease's expiry).
 func (l *loader) link() {
 	e := l.engine
 	var ended []*record

@@ -55,7 +55,7 @@ type addonDetails struct {
 	Generation         int64            `json:"generation"`
 	ObservedGeneration int64            `json:"observedGeneration"`
 	Spec               addons.AddonSpec `json:"spec"`
-	// Definition is the source in git, as file@commit.
+	// Definition is where the Addon is defined in git, as file@commit.
 	Definition string `json:"definition,omitempty"`
 	// GitSync names the GitSync that manages the add-on.
 	GitSync string `json:"gitSync,omitempty"`
@@ -76,10 +76,10 @@ type addonDetails struct {
 
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk,omitempty"`
-	// Releases has the newest revision last.
+	// Releases lists the revisions of the add-on's release, newest last.
 	Releases []addons.ReleaseRecord `json:"releases"`
 	Rollback *addons.RollbackStatus `json:"rollback,omitempty"`
-	// RollbackRequest is the revision of a rollback that was requested and has not finished.
+	// RollbackRequest is the target revision of a rollback that was requested and has not finished.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
 	// Dependents names the add-ons that list this one in dependsOn.
 	Dependents []string `json:"dependents"`

@@ -18,8 +18,8 @@ var (
 // metrics holds the metrics of lease requests.
 type metrics struct {
 	requests *prometheus.CounterVec
-	// granted is the counter in the requests vector for the outcome "granted". It is the most frequent outcome, so
-	// its counter is looked up only once.
+	// granted caches the counter that `requests` holds for the outcome "granted". That outcome is the most
+	// frequent, so caching saves a label lookup on most requests.
 	granted prometheus.Counter
 	wait    prometheus.Histogram
 	grant   prometheus.Histogram

@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// killPoint says when to kill the worker: at which of its Kubernetes API writes during one add-on's lifecycle,
-// from install to uninstall. The zero value means that the worker is not killed.
+// killPoint selects the Kubernetes API write at which to kill the worker. Writes are counted over one lifecycle,
+// which takes one add-on from install to uninstall. The zero value means that the worker is not killed.
 type killPoint struct {
 	// step is the number of the write. The first write is 1.
 	step int
-	// If after is true, the worker is killed once the API server has handled the write, so only the response is
+	// If `after` is true, the worker is killed once the API server has handled the write, so only the response is
 	// lost. If it is false, the request never reaches the API server.
 	after bool
 }

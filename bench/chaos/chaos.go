@@ -27,13 +27,13 @@ import (
 const (
 	kubeNamespace     = "chaos"
 	temporalNamespace = "default"
-	// concurrent is the number of objects whose steps run at the same time. Objects that are only waiting to
-	// converge or to be deleted do not count.
+	// concurrent is the number of Proxy objects whose scripted test steps run at the same time. Objects that are
+	// only waiting to converge or to be deleted do not count.
 	concurrent = 60
 	exporters  = 2
 )
 
-// providerNames are the providers that the objects move between.
+// providerNames are the two providers that the test moves Proxies between.
 var providerNames = []string{"red", "blue"}
 
 func otherProvider(name string) string {
@@ -55,7 +55,8 @@ type options struct {
 	out    io.Writer
 }
 
-// result counts the completed lifecycles and the violations.
+// result counts the completed lifecycles and the violations of Fairlead's guarantees. A lifecycle is one test
+// case, which takes a Proxy from creation to deletion.
 type result struct {
 	lifecycles, leaked, duplicates, stuck int
 	// broken counts all other violations.
@@ -75,7 +76,7 @@ func (r result) String() string {
 type run struct {
 	options
 	canary    string
-	secrets   [][]byte // encodings of canary, the secret value that must not leak
+	secrets   [][]byte // encodings of r.canary, the secret value that must not leak
 	role      roleSettings
 	stack     *stack
 	live      client.WithWatch
@@ -88,7 +89,7 @@ type run struct {
 
 	slots, exports chan struct{}
 	admission      sync.Mutex
-	settled        sync.WaitGroup // done when every lifecycle has ended or is waiting for the channel below to close
+	settled        sync.WaitGroup // done when every lifecycle has ended or is blocked on r.idle
 	idle           chan struct{}  // closed once checkIdle finds every remaining object Ready and nothing leaked
 	target         net.Listener   // probe target
 
@@ -160,8 +161,8 @@ func (r *run) fail(v *violation) {
 const allFaultsThreshold = 100
 
 // checkFaultCoverage reports the faults that never fired and so were not tested. They fail a run of at least
-// allFaultsThreshold lifecycles; a shorter run only prints them. With -gcp, it checks the emulator's faults
-// instead of allFaults.
+// allFaultsThreshold lifecycles; a shorter run only prints them. If the run uses Compute Engine emulators (r.gcp),
+// it checks the emulators' faults instead of allFaults.
 func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {

@@ -30,9 +30,9 @@ var cloudFaults = map[string]gce.Fault{
 	cloudLostReply: {LoseReply: true},
 	cloudRateLimit: {Status: http.StatusForbidden, Reason: "rateLimitExceeded"},
 	cloudSlow:      {Delay: 5 * time.Second},
-	// This insert finishes after attemptUntil, the time until which Fairlead assumes that a create call may be
-	// running. To avoid a leak, Fairlead must notice the pending operation and keep the entry in
-	// status.instances.
+	// Fairlead assumes that a create call has ended by a deadline, attemptUntil in status.instances. This fault
+	// makes the insert finish after that deadline. To avoid leaking the VM, Fairlead must notice the pending
+	// operation and keep the VM's entry in status.instances.
 	cloudLate:     {LoseReply: true, Delay: 100 * time.Second},
 	cloudStockout: {OperationError: gce.Stockout},
 	cloudError:    {OperationError: "INTERNAL_ERROR"},
@@ -166,9 +166,9 @@ func (o *observer) cloudResources(part string) (links []string) {
 	return slices.DeleteFunc(links, func(link string) bool { return !strings.Contains(link, part) })
 }
 
-// countCloud adds the running VMs to found.processes. It returns an error while any operation is unfinished,
-// because an operation could still create a resource. It also returns an error if a Proxy that was deleted
-// without skip-cleanup left a resource behind.
+// countCloud counts each running VM as a proxy process in found.processes. It returns an error while any operation
+// is unfinished, because an operation could still create a resource. It also returns an error if a deleted Proxy
+// left a resource behind, unless the Proxy had the skip-cleanup annotation (s.abandoned).
 func (o *observer) countCloud(found inventory) error {
 	if pending := o.cloudResources("/operations/"); len(pending) > 0 {
 		return fmt.Errorf("operations are unfinished: %v", pending)

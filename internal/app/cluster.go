@@ -15,7 +15,8 @@ const (
 	clusterPoll = 3 * time.Second
 )
 
-// connect waits for the Kubernetes API and returns the cluster ID. It runs r.duringOutage while it waits.
+// connect waits for the Kubernetes API and returns the cluster ID. While it waits, it runs r.duringOutage, if set.
+// The API component uses that function to keep renewing and releasing leases without Kubernetes.
 func (r *runner) connect(ctx context.Context) (id string, err error) {
 	if r.duringOutage == nil {
 		return r.awaitCluster(ctx)
@@ -51,7 +52,7 @@ func (r *runner) awaitCluster(ctx context.Context) (string, error) {
 	}
 }
 
-// followCluster rebuilds the providers whenever a restore changes the cluster ID.
+// followCluster rebuilds the proxy providers whenever `fairlead restore` changes the cluster ID.
 func (r *runner) followCluster(ctx context.Context) error {
 	tick := time.NewTicker(clusterPoll)
 	defer tick.Stop()

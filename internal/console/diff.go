@@ -35,8 +35,8 @@ func (r *request) changes(a *addon) (*changes, error) {
 	if a.Plan.Hash == "" {
 		return nil, nil
 	}
-	// The status message is part of the key, because a plan with the same hash can be blocked for different
-	// reasons.
+	// The cache key includes the add-on's status message. The hash alone is not enough: the reason why a plan is
+	// blocked can change while its hash stays the same.
 	key := func(hash string) [3]string { return [3]string{a.UID, a.Message, hash} }
 	cached, _ := r.console.plans.Get(key(a.Plan.Hash))
 	if c, ok := cached.(*changes); ok {

@@ -63,7 +63,8 @@ func (c *console) handle(h handler) http.HandlerFunc {
 			return
 		}
 		if r.isHTMX() && httpErrorOf(err).status == http.StatusNotFound {
-			w.Header().Set("HX-Refresh", "true") // the polled object was deleted, so reload to show the error page
+			// The open page is polling an object that was deleted. Make htmx reload it, to show the error page.
+			w.Header().Set("HX-Refresh", "true")
 		}
 		if err := r.show("error", http.StatusText(httpErrorOf(err).status), nil, err); err != nil {
 			c.Log.ErrorContext(r.Context(), "cannot render the error page", "error", err)
@@ -119,8 +120,8 @@ func (r *request) objectPath() string {
 	return path + url.PathEscape(r.PathValue("name"))
 }
 
-// act calls an API subresource of the object in the URL, then redirects to the object's page. The notice parameter
-// is a key in the notices map, and selects the confirmation that the page shows.
+// act calls an API subresource of the object in the URL, then redirects to the object's page. The parameter
+// `notice` selects the confirmation message that the page shows; it is a key of the map `notices`.
 func (r *request) act(method, subresource string, body any, notice string) error {
 	if err := r.call(method, "/v1"+r.objectPath()+subresource, body, nil); err != nil {
 		return err
@@ -150,5 +151,5 @@ type recorder struct {
 func (w *recorder) Header() http.Header    { return w.header }
 func (w *recorder) WriteHeader(status int) { w.status = status }
 
-// SetWriteDeadline lets a slow API call, such as a push, extend the page's deadline.
+// SetWriteDeadline lets a slow API call, such as a git push, extend the write deadline of the page's response.
 func (w *recorder) SetWriteDeadline(t time.Time) error { return w.outer.SetWriteDeadline(t) }

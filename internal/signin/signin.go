@@ -1,6 +1,6 @@
-// Package signin signs people in to the console with OpenID Connect, using the authorization code
-// flow with PKCE. Attempts and sessions are encrypted values that the browser holds, so any replica
-// of the API can serve any step.
+// Package signin signs people in to the console with OpenID Connect, using the authorization code flow with PKCE.
+// Sign-ins in progress (attempts) and sessions are stored in the browser as encrypted values, so any replica of
+// the API can serve any step.
 package signin
 
 import (
@@ -45,9 +45,9 @@ type Config struct {
 	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
 	// provider supports it.
 	Scopes []string
-	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. An empty NameClaim
-	// selects email, unless the provider marks the address as unverified. If that yields no name,
-	// preferred_username is used, and then sub.
+	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. If NameClaim is empty, the
+	// name is the first of these claims that has a value: email, preferred_username, sub. An email address that
+	// the provider marks as unverified is skipped.
 	NameClaim, GroupsClaim string
 	// Groups maps a group to the API scopes of its members.
 	Groups map[string][]server.Scope
@@ -95,10 +95,10 @@ func New(c Config) (*Client, error) {
 	return &Client{config: c, sealer: s}, err
 }
 
-// RedirectURL returns the address at which the provider expects the console.
+// RedirectURL returns the console URL to which the provider sends the browser after a sign-in.
 func (c *Client) RedirectURL() string { return c.config.RedirectURL }
 
-// Start begins a sign-in. next is the page to open afterwards, which Finish returns.
+// Start begins a sign-in. The parameter `next` is the page to open afterwards; Finish returns it as Result.Next.
 func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
 	defer cancel()

@@ -1,6 +1,6 @@
 // Package pool is the workflow of one ProxyPool. It alternates between computing a plan and running its steps
-// until no work remains, so that one run covers one rollout. The plan is computed in an activity, because
-// neither 20,000 members nor their credentials belong in a history.
+// until no work remains, so that one workflow run covers one rollout. The plan is computed in an activity, so that
+// the pool's members (as many as 20,000 Proxies) and their credentials stay out of the workflow history.
 package pool
 
 import (
@@ -25,8 +25,8 @@ const (
 	stepTimeout      = 15 * time.Minute
 	// maxBackoff limits the wait after failed steps.
 	maxBackoff = 2 * time.Minute
-	// recheckAfter limits how long the workflow waits for a signal about its members before it plans again. The
-	// timer's summary records the reason for the wait in the history.
+	// recheckAfter limits how long the workflow waits for a signal about the pool's members before it plans again.
+	// The timer also makes the wait visible in the history, with the reason as the timer's summary.
 	recheckAfter = time.Hour
 )
 
@@ -35,8 +35,9 @@ type Input struct {
 	Pool wire.PoolRef `json:"pool"`
 	// Idle makes the run wait for a signal before it reconciles.
 	Idle bool `json:"idle,omitempty"`
-	// Known is the pool's state (see wire.PoolPlan.State) at the end of the previous run. If Known is set and no
-	// signal is pending, the new run polls the pool's proxy list until the state changes or a step is due.
+	// Known is a summary of the pool's state (see wire.PoolPlan.State) at the end of the previous run. If Known is
+	// set and no signal is pending, the new run starts by polling, for example for a changed proxy list. It polls
+	// until the state differs from Known or there are steps to run.
 	Known string `json:"known,omitempty"`
 }
 
@@ -55,8 +56,8 @@ func Workflow(ctx workflow.Context, in Input) error {
 	}
 	r := &run{changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known}}
 	plan, settled := r.reconcile(ctx)
-	// Do not block between this drain and the return. A signal that arrived while the workflow was blocked would
-	// stay unread, and unread signals are lost when the run ends.
+	// Do not block between this call of `drain` and the return. A signal that arrived while the workflow was
+	// blocked would stay unread, and unread signals are lost when the run ends.
 	signaled := drain(changed)
 	if plan.Gone || ctx.Err() != nil {
 		return ctx.Err()
@@ -71,7 +72,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 type run struct {
 	changed workflow.ReceiveChannel
 	request wire.PoolPlanRequest
-	// state describes the last plan.
+	// state is the reason and message of the last plan, for display in the Temporal UI.
 	state   string
 	backoff time.Duration
 }
@@ -101,9 +102,10 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 	return wire.PoolPlan{}, false
 }
 
-// plan runs the planning activity. If r.request.Known is set, the activity may poll, for example for a finished
-// drain or a changed proxy list. It does so by returning a retryable error until there is something new, and
-// Temporal's retries add no history events. A signal cancels the poll, but lets a running attempt finish.
+// plan runs the planning activity. If r.request.Known is set, the activity may poll, for example until a member's
+// leases have ended or the proxy list has changed. It polls by returning a retryable error until there is
+// something new; Temporal's retries add no history events. A signal cancels the poll, but lets a running attempt
+// finish.
 func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
 	if drain(r.changed) {
 		r.request.Known = ""

@@ -9,21 +9,22 @@ import (
 
 // How long a provider call may take, including its retries. createWindow applies to a first Create, Get or Delete.
 // quietWindow applies when a call is repeated after the status has reported its failure (Step.Quiet). It also
-// applies to every Prepare, Settle and Vanish.
+// applies to the slow steps: Prepare (such as an image upload), Settle (waiting for an instance to start) and
+// Vanish (waiting for its deletion).
 const (
 	createWindow = 3 * time.Minute
 	quietWindow  = 24 * time.Hour
 )
 
-// Next returns the next step for the Proxy, given the workflow's state and the claim (a snapshot of the Proxy's
-// desired state and status). It is a pure function.
+// Next returns the next step for the Proxy, given the workflow's state and `want`, a snapshot of the Proxy's
+// desired state and status. It is a pure function.
 func Next(s State, want wire.Claim, now time.Time) Step {
 	if want.ClusterID != s.ClusterID {
 		return nextInWrongCluster(s, want, now)
 	}
 	if want.Gone {
-		// The finalizer was removed manually. The orphan sweep finds the remaining instances once this workflow
-		// has ended, and deletes them, subject to its limit on deletions.
+		// The Proxy no longer exists, so its finalizer was removed manually. End the workflow. The orphan sweep
+		// then finds the remaining instances and deletes them, subject to its limit on deletions.
 		return Step{Kind: End}
 	}
 	v := decide(s, want, now)
@@ -76,14 +77,14 @@ func decide(s State, want wire.Claim, now time.Time) decision {
 	}
 }
 
-// nextInWrongCluster handles a Proxy that is managed in a different cluster than the one the worker is
-// connected to. It changes no instance, because a wrong kubeconfig or a restored backup must not delete a
+// nextInWrongCluster handles the case that the worker is connected to a different cluster than the one in which
+// the Proxy is managed. It changes no instance, because a wrong kubeconfig or a restored backup must not delete a
 // fleet.
 func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	switch {
 	case want.Gone:
 		return Step{Kind: Park}
-	case want.Deleting && want.SkipCleanup: // safe, because it deletes no instance
+	case want.Deleting && want.SkipCleanup: // Release only removes the finalizer, and deletes no instance
 		return Step{Kind: Release}
 	}
 	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
@@ -113,8 +114,8 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	case s.Trouble != nil:
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
 	case v.step.Kind == Delete && s.providerMissing(r, want):
-		// The instance's provider is not in the providers file. Report that only while the next step is Delete.
-		// Once a Delete has been accepted, some worker evidently does serve the provider.
+		// The instance's provider is not in the providers file. Report that only while the next step is Delete. A
+		// later step means that the provider has accepted the deletion, so some worker does have it configured.
 		v.reason = wire.ReasonUnavailable
 		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true
@@ -161,8 +162,8 @@ func decideExternal(s State, want wire.Claim, now time.Time) decision {
 	return decideEndpoint(s, want, now)
 }
 
-// withAttemptDeadline returns a copy of e with a new AttemptUntil. No Create may run after that time, so it is set
-// far enough ahead for one more Create and its retries.
+// withAttemptDeadline returns a copy of e with a new AttemptUntil, the time by which every Create call for the
+// instance must have ended. The new time is far enough ahead for one more Create and its retries.
 func withAttemptDeadline(e wire.Entry, quiet bool, now time.Time) wire.Entry {
 	e.AttemptUntil = now.Add(window(quiet) + wire.AttemptSlack).Truncate(time.Second)
 	return e

@@ -29,7 +29,9 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 	serving := false
 	cur := s.statusRecord(want)
 	if v.phase == wire.PhaseDraining || v.step.Kind == AwaitTurn {
-		cur = s.find(v.step.Entry) // keep showing the old instance, which still has leases, even if the replacement goes to another place
+		// The old instance is draining or waiting for permission to be replaced, so it may still have leases. Keep
+		// showing it. statusRecord would not return it if the spec has moved to another provider, zone or host.
+		cur = s.find(v.step.Entry)
 	}
 	if e := s.endpoint(want, v, cur); e != nil {
 		status.Host, status.Port = e.Host, e.Port
@@ -41,7 +43,7 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 			s.setInstanceFields(&status, want, cur)
 		}
 	}
-	if !serving { // Probe results of a removed instance are stale.
+	if !serving { // Without a serving instance, any probe result is stale.
 		health = nil
 	}
 	if health != nil {
@@ -51,9 +53,9 @@ func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.Proxy
 	return status
 }
 
-// endpoint returns the External endpoint to show in the status, or nil to show a managed instance instead.
-// After a change to External mode, the old instance is still shown while it drains. A paused Proxy keeps the
-// address that is already published.
+// endpoint returns the address to show in the status of an External proxy, one that Fairlead does not run. It
+// returns nil if the status should show the managed instance `cur` instead. After a change to External mode, the
+// old instance is still shown while it drains. A paused Proxy keeps the address that is already published.
 func (s *State) endpoint(want wire.Claim, v decision, cur *Record) *wire.Endpoint {
 	switch {
 	case v.phase == wire.PhaseDraining, s.paused(want) && cur != nil:
@@ -66,8 +68,9 @@ func (s *State) endpoint(want wire.Claim, v decision, cur *Record) *wire.Endpoin
 	return nil
 }
 
-// serving reports whether clients can be sent to cur: the provider reports it as running, or did so before and
-// has not reported it down since.
+// serving reports whether clients can be sent to the instance `cur`. They can if the provider reports it as
+// running. They also can if it was running before (the stored status has its address) and the provider has not
+// reported it down since.
 func (s *State) serving(cur *Record) bool {
 	if cur == nil || cur.Deleting {
 		return false
@@ -90,7 +93,8 @@ func (s *State) setInstanceFields(status *wire.ProxyStatus, want wire.Claim, cur
 		status.ProviderID, status.Host, status.Port = s.Stored.ProviderID, s.Stored.Host, s.Stored.Port
 	}
 	status.SpecHash = cur.Hash
-	// An instance requires the credentials that it was created with, until it is replaced.
+	// An instance keeps the credentials that it was created with. So report the desired credentials version only
+	// if the instance was created from the desired spec.
 	status.CredentialsVersion = s.Stored.CredentialsVersion
 	if want.Hash == cur.Hash {
 		status.CredentialsVersion = want.CredentialsVersion
@@ -123,10 +127,12 @@ func healthy(h *wire.Health) wire.Condition {
 // ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. Ready is true if
 // both are true, unless the proxy is draining and so accepts no new leases.
 //
-// Ready takes its reason and message from Provisioned if the proxy is not provisioned, is draining, or has
-// something to report (a reason other than Created or ExternalEndpoint). Otherwise it takes them from Healthy if
-// Healthy is not true. The exception is a banned proxy that is still in service: if Healthy is not true, Ready
-// reports the reason from Healthy instead of the ban.
+// Ready takes its reason and message from the first case that applies:
+//
+//  1. The proxy is not provisioned, or is draining: from Provisioned.
+//  2. Provisioned has a notable reason (any but Created and ExternalEndpoint): from Provisioned. If that reason
+//     is a ban, this case applies only while Healthy is true.
+//  3. Healthy is not true: from Healthy.
 func (s *State) ready(phase string, prov, health wire.Condition) wire.Condition {
 	notable := prov.Reason != wire.ReasonCreated && prov.Reason != wire.ReasonExternal
 	bans := prov.Reason == wire.ReasonBanned || prov.Reason == wire.ReasonSameAddress

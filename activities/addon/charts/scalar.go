@@ -24,7 +24,7 @@ func (s *scanner) skipQuoted(quote byte) error {
 	return errorAt(line, "a quote is never closed")
 }
 
-// take consumes one byte and appends it to s.text, in case the scalar turns out to be a key.
+// take consumes one byte and appends it to s.text, in case the scalar being read turns out to be a mapping key.
 func (s *scanner) take() {
 	if len(s.text) < maxKey {
 		s.text = append(s.text, s.peek())
@@ -63,8 +63,9 @@ func (s *scanner) skipPlainRest() error {
 	return nil
 }
 
-// plainEnds reports whether the unquoted scalar ended before the current line. The scanner must be at the
-// line's first non-blank byte.
+// plainEnds reports whether the unquoted scalar ended before the current line. A continuation line must be
+// indented more than s.parent, the column of the scalar's key or list dash. The scanner must be at the line's
+// first non-blank byte.
 func (s *scanner) plainEnds() bool {
 	return s.ended() || s.column <= s.parent || s.peek() == '#' || s.column == 0 && s.isDocumentMarker()
 }

@@ -11,13 +11,15 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// maxCharts limits the number of charts in an index, which bounds the size of its cached table of contents.
+// maxCharts limits the number of charts in the index.yaml of a Helm repository. That bounds the size of the
+// index's table of contents (see splitIndex), which is cached.
 const maxCharts = 20_000
 
 // errFlow means that an index is JSON or flow-style YAML, and so cannot be split by lines.
 var errFlow = errors.New("the index is in flow style")
 
-// section is a range of whole lines in an index.
+// section is a range of whole lines in an index. `start` and `end` are byte offsets, and `line` is the number of
+// the first line.
 type section struct {
 	start, end int64
 	line       int
@@ -29,7 +31,7 @@ type block struct {
 
 	// inline is set when the chart's versions start on the same line as its name, as in a flow-style list.
 	inline bool
-	// duplicateLine is the line of a duplicate definition, or 0.
+	// duplicateLine is the line at which the index defines the same chart again, or 0 if it does not.
 	duplicateLine int
 }
 

@@ -9,8 +9,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// planning holds the state of one call of Looker.Look. That call runs these methods in order: `inherit`, `plan`,
-// `reconsider`, `awaitRollout` and `summarize`.
+// planning holds the state of one call of Looker.Look, which compares an add-on with the cluster and plans a sync.
+// That call runs these methods in order: `inherit`, `plan`, `reconsider`, `awaitRollout` and `summarize`.
 type planning struct {
 	*Looker
 	addon    *addons.Addon
@@ -20,8 +20,9 @@ type planning struct {
 	out      *Look
 }
 
-// inherit prepares the adoption of a Helm release. The release's objects that the add-on does not render become
-// the previous inventory, so that the plan can prune them.
+// inherit prepares the adoption of a release that Helm itself installed. The release may have objects that the
+// add-on does not render (p.helm.extra). These become the previous inventory, the list of objects that the add-on
+// already owns, so that the plan can prune them.
 func (p *planning) inherit(ctx context.Context) (err error) {
 	if p.helm, err = p.helmRelease(ctx, p.addon, p.rendered.Render); err != nil || p.helm.extra == nil {
 		return err
@@ -75,8 +76,8 @@ func (p *planning) reconsider(ctx context.Context) error {
 }
 
 // awaitRollout handles retired objects: ConfigMaps and Secrets that are no longer rendered, but that old pods may
-// still use (see Retire). It postpones their prune until the add-on is healthy and has nothing else to do. At that
-// point it sets the lifecycle to Prune.
+// still use (see Retire). It postpones pruning them until the add-on is healthy and the plan has no other changes.
+// At that point it leaves the deletions in the plan and sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
@@ -125,7 +126,8 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	r.Before = p.before.applied.Set
 	r.Applied = r.Applied && lifecycle != Upgrade && lifecycle != Rollback
 	r.Set.Hooks = hooksFor(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)
-	// An object that became a hook is replaced by that hook, and must not be pruned afterwards.
+	// A chart may turn an ordinary object into a hook of the same name. List the hooks as skipped, so that the
+	// plan does not prune such an object after the hook has replaced it.
 	r.Set.Skipped = slices.Clone(r.Set.Skipped)
 	for _, h := range r.Set.Hooks {
 		r.Set.Skipped = append(r.Set.Skipped, h.ID())

@@ -26,13 +26,14 @@ var errOtherRelease = errors.New("the spec describes another release")
 // Follow adopts the live changes that `helm upgrade` would not revert, so that drift correction does not revert
 // them either. These are changes to values that the chart reads back with lookup, or that it sets only on install.
 //
-// Follow checks only the changed objects that the caller lists. It returns the render k, updated with the
-// adopted values and with any values that the chart derives from them. It returns false if there is nothing to
-// adopt.
+// The parameter k is a stored render of the chart. Follow compares it with the cluster, but only for the objects
+// listed in `changed`. It returns k updated with the adopted values, and with any values that the chart derives
+// from them. It returns false if there is nothing to adopt.
 //
-// The check requires rendering the chart again. If that fails and k has already been applied, Follow provisionally
-// accepts the live data of the Secrets that the chart looks up. That is the safer mistake: a password that is
-// wrongly reverted is lost, whereas a value that is wrongly accepted is corrected later.
+// To find out what an upgrade would revert, Follow must render the chart again. If that fails and k has already
+// been applied, Follow provisionally accepts the live data of the Secrets that the chart looks up. That is the
+// safer mistake: a password that is wrongly reverted is lost, whereas a value that is wrongly accepted is
+// corrected later.
 func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
 	drift, err := s.drift(ctx, a, k, changed)
 	if err != nil || len(drift) == 0 {
@@ -52,9 +53,9 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
-	// The Unpatched field stores the chart's raw output. It is left nil if that output can be recovered from the Set
-	// field. The output cannot be recovered from out.Set, which includes the adopted values. So recover it from
-	// k.Set, and store it in out.Unpatched.
+	// A render's Unpatched field stores the chart's raw output. It may be nil only if that output can be recovered
+	// from the render's Set. That is possible for k.Set, but not for out.Set, which includes the adopted values.
+	// So recover the output from k.Set, and store it in out.Unpatched.
 	if k.Unpatched == nil && r != nil && r.unmodified(k) {
 		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		out.Unpatched, err = manifest.Encode(output)
@@ -107,8 +108,9 @@ func isLookedUpData(k kept.Render, f render.Field) bool {
 	return f.Path.Object.Kind == "Secret" && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil && LookedUp(k, f.Path.Object)
 }
 
-// acceptProvisionally sets fields in k to their live values without checking that the chart would preserve
-// them. It clears k.Input.Cluster, which forces a new render that does check them.
+// acceptProvisionally sets fields in k to their live values without checking that the chart would preserve them.
+// It also clears k.Input.Cluster, a digest of some of the render's inputs. k then looks out of date, which forces
+// a new render that does check the values.
 func acceptProvisionally(k kept.Render, fields []render.Field) kept.Render {
 	k.Set, k.Followed, k.Input.Cluster = render.WithFields(k.Set, fields), mergeFields(k.Followed, fields), ""
 	return k
@@ -159,12 +161,13 @@ func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields [
 	return out, nil
 }
 
-// follow updates k with those of the given live fields that `helm upgrade` would leave unchanged. Normally that
-// means that the upgrade renders the same value. A field that the upgrade omits from a rendered object also
-// qualifies, but only if `applied` is true, meaning that k has already been applied to the cluster.
+// follow copies into k each of the given live values that `helm upgrade` would leave unchanged. A value qualifies
+// if the upgrade renders the same value. It also qualifies if the upgrade renders the object without that field,
+// but only if k has already been applied to the cluster (the parameter `applied`).
 func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
-	// Leave out the fields that were removed from the live objects, so that lookups still find their values from
-	// k. A chart that found them missing would generate a new value or fail.
+	// Simulate an upgrade on a cluster that holds k's objects with the live values. A field that was removed from
+	// a live object (nil Value) keeps its value from k in this simulation. Otherwise the chart's lookup would find
+	// the field missing, and the chart would generate a new value or fail.
 	present := slices.DeleteFunc(slices.Clone(fields), func(f render.Field) bool { return f.Value == nil })
 	next, _, err := r.asUpgrade(ctx, k, render.WithFields(k.Set, present))
 	if err != nil {
@@ -190,8 +193,9 @@ func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.F
 	return k, nil
 }
 
-// asUpgrade renders what `helm upgrade` would apply over k if the cluster held the given objects. It returns
-// the set with the spec's options applied, and the chart's raw output.
+// asUpgrade renders what `helm upgrade` would apply over k if the cluster held the given objects. It returns the
+// rendered objects twice: with the Addon's options, such as patches, applied (`set`), and as the chart produced
+// them (`output`).
 func (r *rendering) asUpgrade(ctx context.Context, k kept.Render, objects manifest.Set) (set, output manifest.Set, err error) {
 	v := r.newView(k)
 	v.assumed = objects.Objects

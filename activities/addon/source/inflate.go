@@ -23,7 +23,7 @@ type inflater struct {
 	renderer Renderer
 	hash     func([]byte) string
 	// known holds the outputs of earlier renders, by the digest of their inputs. Reusing an output preserves its
-	// random values. Without it, every reconcile would render the chart again and rotate passwords.
+	// random values. Without this reuse, every reconcile would render the chart again and rotate passwords.
 	known map[string]string
 }
 
@@ -96,7 +96,8 @@ func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.R
 	return req, nil
 }
 
-// templateOutput applies the flags --include-crds, --no-hooks and --skip-tests.
+// templateOutput returns the objects that `helm template` would print. It honors the options that correspond to
+// Helm's flags --include-crds, --no-hooks and --skip-tests.
 func templateOutput(set manifest.Set, options types.HelmChart) []manifest.Object {
 	objects := slices.DeleteFunc(set.Objects, func(o manifest.Object) bool { return o.CRD && !options.IncludeCRDs })
 	for _, hook := range set.Hooks {

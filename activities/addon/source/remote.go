@@ -28,7 +28,7 @@ type remote struct {
 	access  git.Access
 }
 
-// File implements folder.Remote. A redirect must lead to an allowed host too.
+// File implements folder.Remote. The host of the address, and of every redirect, must be allowed.
 func (r remote) File(ctx context.Context, address string, limit int64) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -104,7 +104,8 @@ func repositoryURL(address string) *url.URL {
 	return u
 }
 
-// allow accepts a host that is listed as name, name:port, *.domain or *.
+// allow returns an error unless the host of u matches an entry of r.hosts. An entry has the form name, name:port,
+// *.domain or *.
 func (r remote) allow(u *url.URL) error {
 	o := fetch.OriginOf(u)
 	matches := func(allowed string) bool {

@@ -35,8 +35,8 @@ func parseNetwork(text string) (netip.Prefix, error) {
 }
 
 // candidates yields the addresses to try for an instance, skipping the network and broadcast addresses. The
-// starting point is a hash of uid and incarnation. The incarnation number increases with each new instance of a
-// Proxy, so a replacement usually gets a new address.
+// starting point is a hash of the Proxy's UID and the incarnation number. That number increases with each new
+// instance of the Proxy, so a replacement usually gets a new address.
 func candidates(network netip.Prefix, uid string, incarnation int64) func(yield func(netip.Addr) bool) {
 	hosts := uint64(1)<<(32-network.Bits()) - 2
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", uid, incarnation))
@@ -54,8 +54,8 @@ func candidates(network netip.Prefix, uid string, incarnation int64) func(yield 
 	}
 }
 
-// chooseAddress returns an address that is neither assigned to an instance nor in use. To assign it, the caller
-// must hold lockAddresses.
+// chooseAddress returns an address that is not assigned to an instance and on which the port is free. The caller
+// must hold the lock from lockAddresses until it has recorded the assignment.
 func (p *Provider) chooseAddress(ctx context.Context, req provider.Request, port int32) (netip.Addr, error) {
 	owners, err := p.addressOwners()
 	if err != nil {

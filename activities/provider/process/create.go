@@ -11,10 +11,12 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Create starts the process of req and returns once it listens. A new instance that fails to start is removed.
+// Create starts a proxy process for req and returns once it listens. A new instance that fails to start is
+// removed.
 //
-// If the instance already exists and its process has exited, Create returns it as Stopped. If the machine has
-// rebooted since the process started, Create restarts the process at the same address.
+// If the instance already exists but its process is not running, the result depends on the cause. After a reboot
+// of the machine, Create restarts the process at the same address. Otherwise the process has exited, and Create
+// returns the instance as Stopped.
 func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
 	p, err := p.forPlace(req.Place)
 	if err != nil {
@@ -105,7 +107,7 @@ func (p *Provider) checkCapacity() error {
 // ensureRunning starts the process if it has never run or was halted by a reboot, and returns the instance.
 func (p *Provider) ensureRunning(ctx context.Context, id provider.ID, dir string, r *record) (provider.Instance, error) {
 	state, err := p.readState(dir, r)
-	if errors.Is(err, os.ErrNotExist) { // The lock file was removed externally.
+	if errors.Is(err, os.ErrNotExist) { // The process's lock file (r.LifeFile) was removed externally.
 		return p.instance(id, dir, r, dead), nil
 	}
 	if err != nil {
@@ -115,7 +117,7 @@ func (p *Provider) ensureRunning(ctx context.Context, id provider.ID, dir string
 	switch state {
 	case listening, dead:
 		return p.instance(id, dir, r, state), nil
-	case starting: // An earlier call was killed while it waited for the process.
+	case starting: // An earlier Create started the process, but was killed while waiting for it to listen.
 		err = (&child{dir: dir, lockPath: lifePath}).waitListening(ctx)
 	case halted:
 		err = p.start(ctx, dir, r)

@@ -42,10 +42,12 @@ func (p *Provider) Get(_ context.Context, id provider.ID) (provider.Instance, er
 	return inst, err
 }
 
-// List returns all instances of this cluster. A damaged record makes the listing incomplete.
+// List returns all instances of this cluster. If an instance's record file is damaged, List omits the instance and
+// marks the listing as incomplete.
 func (p *Provider) List(context.Context) (provider.Listing, error) {
 	stateID, err := readDirIdentity(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // The identity file is written before any instance, so there are none.
+	// The directory's identity file is written before the first instance, so no file means no instances.
+	if errors.Is(err, os.ErrNotExist) {
 		return provider.Listing{}, nil
 	}
 	if err != nil {

@@ -21,8 +21,8 @@ const (
 	maxConditions   = 8
 )
 
-// Maximum sizes of the strings and lists in a status, in bytes of JSON. The schema cannot bound the size,
-// because it counts characters and an escaped character takes up to six bytes.
+// Maximum sizes of the strings and lists in a status, in bytes of JSON. The CRD schema cannot enforce these: its
+// limits count characters, and one character takes up to six bytes when escaped.
 const (
 	diffBytes        = 3000
 	longMessageBytes = 4 << 10
@@ -43,8 +43,8 @@ const (
 // Cut is the suffix of a truncated string.
 const Cut = " … (cut)"
 
-// Fit truncates s to the status size limits. It retains the first objects and plan items, the newest hook runs
-// and syncs, and the start of each string. Counts still reflect the full lists.
+// Fit truncates s to the status size limits. It retains the first objects and plan items, the newest hook runs and
+// history entries, and the start of each string. Counts, such as ObjectsTotal, still reflect the full lists.
 func (s *AddonStatus) Fit() {
 	s.Message = truncate(s.Message, longMessageBytes)
 	s.Warning = truncate(s.Warning, longMessageBytes)
@@ -122,7 +122,7 @@ func first[T any](items []T, maxItems, bytes int) []T {
 	return items
 }
 
-// last is like first, but returns a suffix.
+// last is like the function `first`, but returns the longest suffix.
 func last[T any](items []T, maxItems, bytes int) []T {
 	for i := len(items); i > 0; i-- {
 		if bytes -= size(items[i-1]) + 1; bytes < 0 || len(items)-i == maxItems {

@@ -47,18 +47,19 @@ var (
 		Status: http.StatusProxyAuthRequired, Code: "unauthorized", Final: true,
 		Message: `proxy authentication required: use "any" as the user name and an API token as the password`,
 	}
-	// ErrNoOther means that no proxy is left for another attempt.
+	// ErrNoOther means that a failed request cannot be retried on another proxy, because none is available.
 	ErrNoOther = errors.New("no other proxy is available")
 
 	errUnavailable = &Refusal{Status: http.StatusServiceUnavailable, Code: "api_unavailable", Message: "the lease API is unavailable"}
 	errBusy        = &Refusal{Status: http.StatusServiceUnavailable, Code: codeNoMatch, Message: "no proxy is available: all that match are at capacity"}
 )
 
-// api is the broker's HTTP client for the lease API.
+// api is the HTTP client with which the gateway's Broker calls the lease API.
 type api struct {
 	base   string
 	client *http.Client
-	// sendsTraffic is true if the gateway sends traffic statistics.
+	// sendsTraffic is true if the gateway sends its own traffic statistics to the API. Each call then carries
+	// traffic.HeaderCounted, so that the API does not count the same requests again from lease reports.
 	sendsTraffic bool
 }
 
@@ -108,7 +109,7 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 
 func refusalOf(status int, body []byte) error {
 	var r reservation.Refusal
-	switch _ = json.Unmarshal(body, &r); { // another server's error page leaves r empty
+	switch _ = json.Unmarshal(body, &r); { // r stays empty if the body is not from the API, such as a load balancer's page
 	case r.Error == "unauthorized", r.Error == "too_many_failures":
 		return ErrLogin
 	case r.Error == "forbidden":

@@ -28,7 +28,8 @@ type Entry struct {
 	// Event is "request" or "tunnel" for gateway traffic. For a lease, it is "acquire", "renew", "release" or
 	// "report".
 	Event string `json:"event"`
-	// Start and End are when the use began and ended. For acquire and renew, End is when the lease will expire.
+	// Start and End are when the use of the proxy began and ended. For "acquire" and "renew", End is when the
+	// lease will expire.
 	Start Time `json:"start"`
 	End   Time `json:"end"`
 	// Client is the token's name, and Remote the address that the client connected from. Remote is empty if
@@ -40,7 +41,8 @@ type Entry struct {
 	// Proxy is namespace/name, and Address its host:port.
 	Proxy   string `json:"proxy"`
 	Address string `json:"address"`
-	// ExitIP is the address that the latest probe saw. A rotating proxy has none.
+	// ExitIP is the address that the proxy's traffic came from in the latest health probe. It is empty for a
+	// rotating proxy, whose exit address keeps changing.
 	ExitIP        string `json:"exitIP,omitempty"`
 	Host          string `json:"host,omitempty"`
 	Status        int    `json:"status,omitempty"`
@@ -148,7 +150,7 @@ func (l *Log) reopen() error {
 		l.file = os.Stdout
 		return nil
 	}
-	open, _ := l.file.Stat() // open is nil on the first call
+	open, _ := l.file.Stat() // on the first call l.file is nil, so `open` is nil and matches no file
 	if named, err := os.Stat(l.path); err == nil && os.SameFile(open, named) {
 		return nil
 	}

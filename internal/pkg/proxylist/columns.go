@@ -7,7 +7,8 @@ import (
 	"unicode"
 )
 
-// Column names without separators, in order of preference.
+// The column names that are recognized for each field of a proxy, in order of preference. They are written without
+// separators, so "ipaddress" also matches "ip_address".
 var (
 	hostColumns = strings.Fields(`host hostname entrypoint endpoint ip ipaddress address server proxy url hostport ipport addr ipaddr
 		adresse ipadresse adresseip hôte serveur servidor dirección direcciónip endereço indirizzo хост адрес ipадрес сервер прокси
@@ -21,7 +22,7 @@ var (
 		wachtwoord hasło haslo heslo lösenord salasana losenord şifre sifre parola пароль 密码 密碼 パスワード 비밀번호`)
 	schemeColumns = strings.Fields(`scheme protocol protocols proto protokoll protocole protocolo протокол 协议`)
 
-	// descriptiveWords occur in the names of columns that are known not to hold a login.
+	// descriptiveWords are words that mark a column as descriptive, meaning that it does not hold a login.
 	descriptiveWords = strings.Fields(`country city region state continent location geo zip postal timezone latitude longitude lat lon
 		asn isp org organization carrier provider vendor network datacenter zone subnet ip port type kind category tier plan group tag tags label id
 		anonymity anonymous level latency ping speed timeout time uptime score percent count valid alive active status working verification
@@ -56,8 +57,9 @@ func findColumn(names, aliases []string) int {
 	return column
 }
 
-// A kind classifies a column, and determines whether its values may become attributes of the proxy. The address,
-// scheme and login columns never become attributes, so their kind is `ignored`.
+// A kind classifies a column, and determines whether its values may become attributes of the proxy: metadata, such
+// as its country, that every API client can see. The address, scheme and login columns never become attributes, so
+// their kind is `ignored`.
 type kind int
 
 const (
@@ -69,8 +71,7 @@ const (
 
 func kindOf(heading string) kind {
 	name := words(camelHump.ReplaceAllString(heading, "$1 $2"), "")
-	// Trailing digits are trimmed, because a second password column may have a heading such as "Password2" or
-	// "Clave2" (Spanish).
+	// Ignore trailing digits, so that a numbered heading such as "Clave2" (Spanish for password) still matches.
 	isPassword := func(word string) bool {
 		word = strings.TrimRight(word, "0123456789")
 		return word == "pin" || word == "otp" || slices.Contains(passwordColumns, word)

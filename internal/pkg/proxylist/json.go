@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// jsonStart matches the start of a JSON list, but not lines such as "[::1]:80" and
-// "{session}:password@host:80".
+// jsonStart matches the start of a proxy list in JSON. It does not match plain-text lines that also begin with a
+// bracket, such as "[::1]:80" and "{session}:password@host:80".
 var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
 
 // plainKey matches the JSON keys that are safe to quote in errors and warnings. Any other key may contain a
@@ -37,7 +37,8 @@ func (p *parser) parseJSON(text string) error {
 	return nil
 }
 
-// walk adds the entries found in value. outer holds the scheme and login inherited from enclosing objects.
+// walk adds the proxy entries found in a decoded JSON value. The parameter `outer` holds the scheme and login
+// inherited from enclosing objects.
 func (p *parser) walk(value any, outer Entry) {
 	add := func(e item, err error) {
 		e.Scheme = cmp.Or(e.Scheme, outer.Scheme)
@@ -97,7 +98,8 @@ func holdsRecords(object map[string]any) bool {
 	return false
 }
 
-// flatten turns an object into a row. {"ports": {"http": 80}} becomes the column ports_http.
+// flatten turns a JSON object into a row, and also returns the table that describes the row's columns. Nested keys
+// are joined: {"ports": {"http": 80}} becomes the column ports_http.
 func (p *parser) flatten(object map[string]any) (*table, row) {
 	var names, keys []string
 	var r row

@@ -41,8 +41,8 @@ func (d *decoder) tree(name string, data []byte) ([]byte, error) {
 	return append(out.Bytes(), '\n'), err
 }
 
-// documents decrypts each document. One MAC covers all documents that were encrypted together;
-// a file may be a concatenation of several such groups.
+// documents decrypts each YAML document in data, and verifies the MACs (sops's integrity checksums). One MAC
+// covers all documents that were encrypted together; a file may be a concatenation of several such groups.
 func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 	var all []*yaml.Node
 	for stream := yaml.NewDecoder(bytes.NewReader(data)); ; {
@@ -53,7 +53,8 @@ func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 			return nil, err
 		}
 		// When redacting, encrypted values are replaced with placeholders instead of being decrypted. A
-		// placeholder is not a valid kind, so omit an object whose kind is encrypted.
+		// placeholder is not a valid Kubernetes kind, so omit an object whose kind is encrypted (matches
+		// valueForm).
 		_, kind := find(document.Content[0], "kind")
 		if d.redact && kind != nil && valueForm.MatchString(kind.Value) {
 			continue
@@ -104,7 +105,7 @@ func find(mapping *yaml.Node, key string) (int, *yaml.Node) {
 	return 0, nil
 }
 
-// add flattens node into m.
+// add stores each scalar under node in m. The key is the scalar's flattened path, such as age__list_0__map_enc.
 func (m metadata) add(name string, node *yaml.Node) {
 	for i, child := range node.Content {
 		switch {
@@ -201,7 +202,7 @@ func typed(plain, kind string) (any, error) {
 	return plain, nil
 }
 
-// canonical returns a scalar as sops adds it to the MAC.
+// canonical returns the text of a scalar in the form that sops uses to compute the MAC.
 func canonical(node *yaml.Node) string {
 	var value any
 	if node.Decode(&value) != nil {

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// memoryPollInterval is the time between checks of a child's memory. A child can allocate 100 MiB in that time.
+// memoryPollInterval is the time between checks of a child process's memory. It is short because a child can
+// allocate 100 MiB even in that time.
 const memoryPollInterval = 25 * time.Millisecond
 
 var peakMemoryPattern = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
