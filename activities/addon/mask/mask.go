@@ -32,9 +32,8 @@ type Mask struct {
 	// names are the texts by which messages refer to the add-on's objects, such as "Secret shop/db", longest
 	// first. To keep these texts readable, `long` and `short` are not applied inside them; only `private` is.
 	names []string
-	// private masks long secrets everywhere, even inside an object's name, because a template may put a real
-	// secret there. The exception is a secret that equals a name that is public anyway, such as the Helm release
-	// name. Masking that would make object names unreadable. See ForSet.
+	// private is a subset of `long`: it omits each secret that equals a public name, such as the Helm release name.
+	// It is applied even inside an object's name, because a template may put a real secret there. ForSet sets it.
 	private *strings.Replacer
 }
 

@@ -192,10 +192,11 @@ func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	return slices.Concat(v.liveList.Items, cached), err
 }
 
-// trustedPlan summarizes b's pending plan. The summary is empty if b has no pending plan. ok is false if the
-// stored plan is lost, or if b's status may not reflect its source. The latter includes a b that follows the same
-// git branch as v.a, because b may not have seen the latest commit yet. If ok is false, the caller must render b
-// instead.
+// trustedPlan summarizes b's pending plan. The summary is empty if b has no pending plan.
+//
+// If ok is false, the caller must render b instead. That happens if the stored plan is lost, or if b's status is
+// out of date. It also happens if both add-ons follow one git branch, because b may not have seen the latest
+// commit yet.
 func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSummary, ok bool, err error) {
 	if !statusCurrent(b) || sameBranch(v.a, b) {
 		return setSummary{}, false, nil

@@ -48,9 +48,8 @@ func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) err
 			return err
 		}
 		item.Owner = OwnerOf(label)
-		// Taking the object counts as an adoption only if the other add-on has abandoned it, so that just that
-		// add-on's label remains (hold is Left). If the other add-on still tracks the object but lets this one
-		// take it, that is a handover and not an adoption.
+		// Taking the object counts as an adoption only if the other add-on has abandoned it (hold is Left). If the
+		// other add-on still tracks the object but lets this one take it, that is a handover and not an adoption.
 		item.Adopts = item.Adopts && hold == Left
 		if hold == Held {
 			item.Blocked = fmt.Sprintf("it belongs to the add-on %s: remove it from one of the two", label)

@@ -183,11 +183,9 @@ func deploys(parent, child *app) bool {
 
 // hideSecretVariables keeps secret values out of the add-on definitions that the import writes for an app.
 //
-// When Flux deployed the app, it may have replaced ${NAME} in the app's manifest with a value from the parent's
-// Secrets. For a HelmRelease, restoreVariables puts ${NAME} back. The add-on for any other kind of app does not
-// get the parent's variables, and so could not resolve ${NAME}. For such an app, each secret value in the fields
-// below is replaced with the marker `unresolved`. If the marker ends up in a definition, app.format refuses the
-// app.
+// Flux may have substituted values from Secrets into the app's manifest. This function replaces each such value
+// with the marker `unresolved`, and the import later refuses an app whose definition contains that marker.
+// A HelmRelease is skipped, because its add-on can substitute the variables itself (see restoreVariables).
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return

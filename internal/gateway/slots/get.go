@@ -206,8 +206,8 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 }
 
 // acceptsAnySlot reports whether w accepts any suitable slot. After w has ordered a slot from the API, it waits
-// for that slot for up to slowOrder, because taking another would skip a proxy in the round-robin rotation. The
-// exception is an order that queues at the API until there is capacity: w then accepts any suitable slot at once.
+// for that slot for up to slowOrder, because taking another would skip a proxy in the round-robin rotation. An order
+// that waits at the API for capacity has the state `queued` instead of `ordered`, so w then accepts any slot.
 func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }
