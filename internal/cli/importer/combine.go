@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -86,10 +85,10 @@ func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 	return generated
 }
 
-// restoreVariables undoes Flux's substitution: it puts the ${VARIABLE} references back into the values and
-// patches. With -f, the original manifest still has the references. A cluster has only the substituted manifest,
-// so an import from a cluster restores only the variables that come from Secrets. It finds them by searching the
-// manifest for their values.
+// restoreVariables undoes Flux's substitution: it puts the ${VARIABLE} references back into the values,
+// patches and images. An import from files reads the references from the original manifest. A cluster has only the
+// substituted manifest. An import from a cluster therefore restores only what must not be written to git: it
+// searches the manifest for the values that come from Secrets, and replaces each with its reference.
 func (im *importer) restoreVariables(a *app, d *addon) {
 	v, raw := a.parent.variables, a.raw
 	if v == nil || !v.appliesTo(raw) && d.Spec.Substitute == nil {
@@ -110,14 +109,26 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 	(&app{}).decode(raw, &spec) // discard any problems: before substitution, a field such as a boolean may hold "${NAME}"
 	images := d.Spec.Images
 	d.setValues(spec)
-	if text, _ := json.Marshal([]any{d.values, d.Spec.Patches}); bytes.ContainsRune(text, '$') {
+	im.resolveImageNames(a, d, images)
+	if text, _ := json.Marshal([]any{d.values, d.Spec.Patches, d.Spec.Images}); bytes.ContainsRune(text, '$') {
 		d.Spec.Substitute = v.spec
 	}
-	if im.live == nil {
-		// With -f, the images are the exception: they keep their substituted values.
-		d.Spec.Images = images
-	} else if text := fmt.Sprint(d.Spec.Images); variable.MatchString(text) {
-		a.refuse("an image in postRenderers has a value from a Secret")
+}
+
+// resolveImageNames resets the name and digest of d's images to their values after substitution. These two fields
+// cannot hold a reference, because an add-on substitutes variables only in newName and newTag.
+func (im *importer) resolveImageNames(a *app, d *addon, substituted []addons.Image) {
+	if len(d.Spec.Images) != len(substituted) { // the list could not be decoded before substitution
+		d.Spec.Images = substituted
+		return
+	}
+	for i := range d.Spec.Images {
+		image := &d.Spec.Images[i]
+		if im.live != nil && variable.MatchString(image.Name+" "+image.Digest) {
+			a.refuse("the name or digest of an image in postRenderers has a value from a Secret")
+			return
+		}
+		image.Name, image.Digest = substituted[i].Name, substituted[i].Digest
 	}
 }
 
