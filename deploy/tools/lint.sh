@@ -4,9 +4,8 @@ set -euo pipefail
 . "$(dirname "$0")/common.sh"
 # The analysers spend much of their time in the garbage collector at its default setting.
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
-# golangci-lint reuses the findings of another checkout with that checkout's paths, which match no exclusion
-# rule (golangci/golangci-lint#6656). Each checkout therefore has its own cache.
-export GOLANGCI_LINT_CACHE=${cache%/*}/lint/$(digest <<< "$root")
+lint_dir=${cache%/*}/lint
+export GOLANGCI_LINT_CACHE=$lint_dir/cache
 
 # The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
 if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
@@ -26,8 +25,14 @@ check() {
 }
 
 # in_module DIR: golangci-lint checks one module at a time.
+# Its cache stores findings with absolute paths, and the paths of another checkout match no exclusion rule
+# (golangci/golangci-lint#6656). Every checkout is therefore linted through the same symbolic link, one at a time.
 in_module() (
-  cd "$root/$1"
+  mkdir -p "$lint_dir"
+  exec 8> "$lint_dir/lock"
+  flock 8
+  ln -sfn "$root" "$lint_dir/checkout"
+  cd "$lint_dir/checkout/$1"
   "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" ./...
 )
 
