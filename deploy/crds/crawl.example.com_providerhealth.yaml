@@ -66,7 +66,8 @@ spec:
                 format: date-time
                 type: string
               ready:
-                description: ready is True if all targets are ready.
+                description: ready is True if all of the provider's targets, such
+                  as its KVM hosts or its GCP project, are ready.
                 type: string
               summary:
                 description: summary is the number of ready targets out of the total,

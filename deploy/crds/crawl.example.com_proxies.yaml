@@ -333,8 +333,9 @@ spec:
                         duration(self) > duration('0s')
                   startupGracePeriod:
                     description: |-
-                      startupGracePeriod is how long unanswered probes do not count as failures after a new instance gets its
-                      address. It ends early when a probe passes. Defaults to 5m for virtual machines, and otherwise to 0s.
+                      startupGracePeriod is the time that a new instance has to start, counted from when it gets its address.
+                      During this time, unanswered probes do not count as failures. It ends early when a probe passes. Defaults to
+                      5m for virtual machines, and otherwise to 0s.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -624,9 +625,9 @@ spec:
                         duration(self) >= duration('1m')
                   unhealthyAfter:
                     description: |-
-                      unhealthyAfter replaces an instance that has not responded to probes (reason
-                      Dead) for this long, such as 10m. If unset or 0s, an unhealthy instance is not
-                      replaced. Replacement stops if new instances never pass a probe.
+                      unhealthyAfter is how long an instance may fail to respond to probes (reason Dead) before it is replaced,
+                      such as 10m. With 0s, an unhealthy instance is not replaced. Defaults to 10m for the members of a pool, and
+                      otherwise to 0s. Replacement stops if new instances never pass a probe.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -759,8 +760,9 @@ spec:
                       maximum: 9007199254740991
                       type: integer
                     insertNumber:
-                      description: insertNumber counts the failed insert operations
-                        of this incarnation.
+                      description: |-
+                        insertNumber counts the create operations for this instance that the provider finished with an error. The
+                        count is part of the request ID, so that each retry gets a new ID.
                       format: int64
                       type: integer
                     name:
@@ -797,8 +799,9 @@ spec:
                 type: integer
               messageHash:
                 description: |-
-                  messageHash identifies the content of the Provisioned condition's message, independent of its wording. It
-                  is empty if there is no message, or if the message is an error that was passed on verbatim.
+                  messageHash identifies the cause that the Provisioned condition's message describes, so that a reworded
+                  message does not count as a change. It is empty if there is no message, or if the message is an error that
+                  was passed on verbatim.
                 type: string
               observedGeneration:
                 description: observedGeneration is the metadata.generation that was
@@ -860,9 +863,9 @@ spec:
                 type: string
               unprovenInstances:
                 description: |-
-                  unprovenInstances counts the consecutive instances, including the current one, that have not passed a
-                  probe. Automatic replacement stops at two. It stops at one in a pool that has no healthy member of the
-                  same revision.
+                  unprovenInstances counts the consecutive instances, including the current one, that have not passed a probe.
+                  Automatic replacement stops when the count reaches 2. For a pool member, it already stops at 1 if no member
+                  created from the same template is healthy.
                 format: int32
                 type: integer
             type: object

@@ -169,14 +169,14 @@ spec:
                 - type: string
                 description: |-
                   maxUnavailable is how many of the desired replicas may be unavailable during a rolling update: a number,
-                  or a percentage that is rounded down. Defaults to 25%. At least 1 if maxSurge is 0.
+                  or a percentage that is rounded down. Defaults to 25%. If maxSurge is 0, a value of 0 is treated as 1.
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: must be a non-negative number or a percentage such as 25%
                   rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
               replicas:
-                description: replicas is the number of Managed proxies to run. With
-                  autoscale, Fairlead sets it.
+                description: replicas is the number of Managed proxies to run. If
+                  autoscale is set, Fairlead writes this field.
                 format: int32
                 maximum: 20000
                 minimum: 0
@@ -184,8 +184,9 @@ spec:
               template:
                 default: {}
                 description: |-
-                  template describes the members. A change to provider, port, authSecretRef, cloudInit, kubernetes, gcp or
-                  kvm replaces Managed members in a rolling update. Other changes apply in place.
+                  template describes the pool's members, which are Proxy objects. A change to provider, port, authSecretRef,
+                  cloudInit, kubernetes, gcp or kvm replaces Managed members in a rolling update. Other changes apply in
+                  place.
                 properties:
                   spec:
                     default: {}
@@ -426,8 +427,9 @@ spec:
                                 && duration(self) > duration('0s')
                           startupGracePeriod:
                             description: |-
-                              startupGracePeriod is how long unanswered probes do not count as failures after a new instance gets its
-                              address. It ends early when a probe passes. Defaults to 5m for virtual machines, and otherwise to 0s.
+                              startupGracePeriod is the time that a new instance has to start, counted from when it gets its address.
+                              During this time, unanswered probes do not count as failures. It ends early when a probe passes. Defaults to
+                              5m for virtual machines, and otherwise to 0s.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:
@@ -728,9 +730,9 @@ spec:
                                 && duration(self) >= duration('1m')
                           unhealthyAfter:
                             description: |-
-                              unhealthyAfter replaces an instance that has not responded to probes (reason
-                              Dead) for this long, such as 10m. If unset or 0s, an unhealthy instance is not
-                              replaced. Replacement stops if new instances never pass a probe.
+                              unhealthyAfter is how long an instance may fail to respond to probes (reason Dead) before it is replaced,
+                              such as 10m. With 0s, an unhealthy instance is not replaced. Defaults to 10m for the members of a pool, and
+                              otherwise to 0s. Replacement stops if new instances never pass a probe.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:
@@ -873,8 +875,8 @@ spec:
                     type: string
                   sequence:
                     description: |-
-                      sequence increases whenever the revision changes. It keeps a worker from applying a
-                      download that another worker has superseded.
+                      sequence increases whenever the revision changes. A worker uses it to detect that another worker has applied
+                      a newer download of the list, and then discards its own.
                     format: int64
                     type: integer
                 type: object
@@ -884,8 +886,9 @@ spec:
                 format: int64
                 type: integer
               observedInputs:
-                description: observedInputs is a hash of the spec, Secret version
-                  and member states last reconciled.
+                description: |-
+                  observedInputs is a hash of what the last reconcile read: the spec, the state of the members, and the
+                  versions of the Secrets that hold the pool's list and probe results.
                 type: string
               readyReplicas:
                 description: readyReplicas is the number of members that are Ready

@@ -72,8 +72,8 @@ spec:
                   would change. With nothing to take over, the first sync is a normal install.
                 type: boolean
               allowAdoptChanges:
-                description: allowAdoptChanges allows adoption to modify existing
-                  objects.
+                description: allowAdoptChanges allows taking over existing objects
+                  (see adopt) even if that changes them.
                 type: boolean
               approve:
                 description: approve approves the plan with this hash (status.plan.hash)
@@ -106,8 +106,9 @@ spec:
                 description: decryption decrypts files that SOPS encrypted with age.
                 properties:
                   secretRef:
-                    description: secretRef names a Secret with age identities, under
-                      any keys.
+                    description: |-
+                      secretRef names a Secret that holds age identities (private keys). Every entry of the Secret is read,
+                      whatever its name.
                     properties:
                       name:
                         description: name is the name of the Secret or ConfigMap.
@@ -453,8 +454,8 @@ spec:
                 type: string
               namespaceMetadata:
                 description: |-
-                  namespaceMetadata sets labels and annotations on spec.namespace, which the add-on then
-                  creates and manages. The namespace is never deleted.
+                  namespaceMetadata sets labels and annotations on the namespace named in spec.namespace. If this field is set,
+                  the add-on creates and manages that namespace, but never deletes it.
                 properties:
                   annotations:
                     additionalProperties:
@@ -526,8 +527,9 @@ spec:
                       minLength: 1
                       type: string
                     value:
-                      description: value is read as by helm --set, except that commas
-                        outside {a,b} need no escaping.
+                      description: |-
+                        value is parsed like a value of helm --set, except that commas need no escaping. Commas separate items only
+                        if the whole value is a list in braces, such as {a,b}.
                       maxLength: 65536
                       type: string
                   required:
@@ -618,8 +620,8 @@ spec:
               replacePolicy:
                 default: Never
                 description: |-
-                  replacePolicy controls changes to immutable fields. Never blocks the sync; OnApproval
-                  deletes and recreates the object once the plan is approved.
+                  replacePolicy controls changes to immutable fields. With the policy Never, such a change blocks the sync.
+                  With OnApproval, the object is deleted and recreated once the plan is approved.
                 enum:
                 - Never
                 - OnApproval
@@ -635,8 +637,9 @@ spec:
                 description: source is the chart, the git folder, or both.
                 properties:
                   git:
-                    description: git is a folder in a git repository. With helm, it
-                      supplies manifests and valuesFiles.
+                    description: |-
+                      git is a folder in a git repository. If source.helm is also set, the repository supplies additional
+                      manifests and the files in spec.valuesFiles.
                     properties:
                       credentialsSecretRef:
                         description: |-
@@ -652,8 +655,9 @@ spec:
                         - name
                         type: object
                       manifests:
-                        description: manifests is a folder of manifests that is applied
-                          together with the chart in path.
+                        description: |-
+                          manifests is a folder of additional manifests, for use when source.git.path is a Helm chart. They are
+                          applied together with that chart.
                         maxLength: 1024
                         type: string
                       path:
@@ -742,8 +746,9 @@ spec:
                         type: string
                       versionMetadata:
                         description: |-
-                          versionMetadata replaces the build metadata of .Chart.Version, the part after "+". Flux sets
-                          it to 12 digits of the digest for a chart from an OCIRepository.
+                          versionMetadata replaces the build metadata of .Chart.Version, the part after "+". For a chart from an
+                          OCIRepository, Flux puts 12 digits of the digest there. Charts copy the version into labels, so set this
+                          field to preserve those labels when migrating from Flux.
                         maxLength: 63
                         pattern: ^([-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*)?$
                         type: string
@@ -801,7 +806,8 @@ spec:
                           description: optional ignores a missing Secret or ConfigMap.
                           type: boolean
                         secretRef:
-                          description: secretRef names a Secret. Its values are masked.
+                          description: secretRef names a Secret. Its values are masked
+                            in plans, diffs, statuses, Events and logs.
                           properties:
                             name:
                               description: name is the name of the Secret or ConfigMap.
@@ -835,7 +841,7 @@ spec:
                     additionalProperties:
                       type: string
                     description: values maps variable names to values. They override
-                      the variables in from.
+                      the variables that substitute.from reads.
                     type: object
                 type: object
               suspend:
@@ -938,8 +944,8 @@ spec:
                       type: object
                     targetPath:
                       description: |-
-                        targetPath sets this one value, such as auth.password, to the content of the key. It has the
-                        syntax of helm --set, and overrides spec.values.
+                        targetPath is the path of a single chart value, such as auth.password, in the syntax of helm --set. That
+                        value is set to the content of the Secret's or ConfigMap's key, and overrides spec.values.
                       maxLength: 253
                       type: string
                   type: object
@@ -1203,8 +1209,8 @@ spec:
                 type: string
               missingSets:
                 description: |-
-                  missingSets names the entries of status.sets whose Secrets are missing or damaged. The status lists that
-                  are derived from those Secrets are empty.
+                  missingSets names the entries of status.sets whose Secrets are missing or damaged. If the plan is missing,
+                  status.plan and status.preview list no items. If the inventory is missing, status.objects is empty.
                 items:
                   maxLength: 16
                   type: string
@@ -1485,12 +1491,15 @@ spec:
                       - Stopped
                       type: string
                     render:
-                      description: render is the digest of the stored render.
+                      description: |-
+                        render is the digest of the revision's rendered manifests, which are stored so that a rollback can restore
+                        them.
                       maxLength: 64
                       type: string
                     revision:
-                      description: 'revision is the source revision: chart-version
-                        or a commit.'
+                      description: |-
+                        revision is the version of the source that was synced: a chart's name and version, such as longhorn-1.10.2,
+                        or a commit.
                       maxLength: 512
                       type: string
                   required:
@@ -1517,8 +1526,8 @@ spec:
                 type: object
               revision:
                 description: |-
-                  revision is the source revision: chart-version or a commit. While a plan is pending, it is the revision
-                  that the plan would apply.
+                  revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a commit. While a
+                  plan is pending, it is the revision that the plan would apply.
                 maxLength: 512
                 type: string
               rollback:
@@ -1535,8 +1544,8 @@ spec:
                     maxLength: 1024
                     type: string
                   revision:
-                    description: revision is the number in status.releases that was
-                      restored.
+                    description: revision is the number of the restored revision in
+                      status.releases.
                     format: int32
                     type: integer
                   sourceHash:
@@ -1555,12 +1564,14 @@ spec:
                 maximum: 9007199254740991
                 type: integer
               sets:
-                description: sets holds the digests of the plan, render and inventory,
-                  which are stored in Secrets.
+                description: |-
+                  sets holds the digests of the data that is stored in Secrets: the plan, the rendered manifests and the
+                  inventory of objects.
                 properties:
                   inventory:
-                    description: inventory is the digest of the list of objects that
-                      the add-on may have created.
+                    description: |-
+                      inventory is the digest of the list of the add-on's objects. Objects are listed before they are created, so
+                      some of them may not exist.
                     maxLength: 64
                     type: string
                   plan:
@@ -1568,7 +1579,8 @@ spec:
                     maxLength: 64
                     type: string
                   render:
-                    description: render is the digest of the last applied render.
+                    description: render is the digest of the rendered manifests that
+                      were last applied.
                     maxLength: 64
                     type: string
                 type: object
@@ -1616,12 +1628,14 @@ spec:
                     format: int32
                     type: integer
                   rollbackTo:
-                    description: rollbackTo is the revision that a rollback restores.
+                    description: rollbackTo is the number of the revision in status.releases
+                      that a rollback restores.
                     format: int32
                     type: integer
                   tidied:
-                    description: tidied is the last hook event whose delete policies
-                      were processed.
+                    description: |-
+                      tidied is the last hook event, such as pre-install, for which the hooks' objects were cleaned up according
+                      to their delete policies.
                     maxLength: 63
                     type: string
                   verified:

@@ -62,8 +62,9 @@ spec:
             description: spec locates the definition files.
             properties:
               approveRemoval:
-                description: approveRemoval approves the removal whose status.pendingRemoval.hash
-                  has this value.
+                description: |-
+                  approveRemoval approves the Addon deletions that are listed in status.pendingRemoval. Set it to the value of
+                  status.pendingRemoval.hash.
                 maxLength: 64
                 type: string
               branch:
@@ -74,10 +75,10 @@ spec:
                 type: string
               credentialsSecretRef:
                 description: |-
-                  credentialsSecretRef names a Secret in Fairlead's namespace with one of: token; username
-                  and password; identity and known_hosts; githubAppID, githubAppPrivateKey and
-                  githubAppInstallationID or githubAppInstallationOwner. It may also hold ca.crt (or caFile),
-                  and tls.crt with tls.key.
+                  credentialsSecretRef names a Secret in Fairlead's namespace with the repository's credentials. For HTTPS, set
+                  the key token, or the keys username and password. For SSH, set identity and known_hosts. For a GitHub App,
+                  set githubAppID, githubAppPrivateKey, and either githubAppInstallationID or githubAppInstallationOwner. The
+                  Secret may also hold a CA certificate in ca.crt (or caFile), and a client certificate in tls.crt and tls.key.
                 properties:
                   name:
                     description: name is the name of the Secret.
@@ -217,8 +218,8 @@ spec:
                 description: definitions is the number of valid definition files.
                 type: integer
               invalid:
-                description: invalid lists the first 100 files that were skipped.
-                  Their Addons are retained.
+                description: invalid lists the first 100 definition files that were
+                  skipped because of an error. Their Addons are retained.
                 items:
                   description: InvalidFile is a definition file that could not be
                     applied.
@@ -241,8 +242,9 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               observedInputs:
-                description: observedInputs identifies the generation and refresh
-                  request that this status reflects.
+                description: |-
+                  observedInputs identifies the metadata.generation and the value of the rendimiento.ai/refresh annotation that
+                  this status reflects.
                 type: string
               pendingRemoval:
                 description: |-
@@ -281,8 +283,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               sequence:
-                description: sequence increases with every status write, and fences
-                  stale writers.
+                description: sequence increases with every status write, so that an
+                  outdated write cannot overwrite a newer status.
                 format: int64
                 type: integer
               syncedAt:
@@ -291,9 +293,9 @@ spec:
                 type: string
               unread:
                 description: |-
-                  unread lists the first 100 definition files below path that the sync does not read, for example because
-                  they are in a subfolder and recursive is not set. If an Addon is retained because of such a file, the
-                  file is listed in invalid instead.
+                  unread lists the first 100 definition files under spec.path that the sync does not read, for example because
+                  they are in a subfolder and spec.recursive is not set. If an existing Addon would be deleted because its file
+                  is not read, the Addon is retained, and the file is listed in status.invalid instead.
                 items:
                   description: InvalidFile is a definition file that could not be
                     applied.
