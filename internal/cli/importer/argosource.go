@@ -171,12 +171,13 @@ func (c *sourceConverter) argoCredentials(url string) (best ref) {
 }
 
 // credentialsRank returns the precedence of an Argo CD Secret for the repository at url, or 0 if the Secret does
-// not apply. The types repository-write and repo-write-creds never apply, because Argo CD only pushes with them.
-func credentialsRank(secretType, secretURL, url string) int {
+// not apply. `role` is the Secret's secret-type label. The roles repository-write and repo-write-creds never apply,
+// because Argo CD only pushes with them.
+func credentialsRank(role, secretURL, url string) int {
 	switch {
-	case secretType == "repository" && secretURL == url:
+	case role == "repository" && secretURL == url:
 		return len(url) + 1
-	case secretType == "repo-creds" && strings.HasPrefix(url, secretURL):
+	case role == "repo-creds" && strings.HasPrefix(url, secretURL):
 		return len(secretURL)
 	}
 	return 0

@@ -18,7 +18,7 @@ import (
 const (
 	// Annotation holds an Origin as JSON.
 	Annotation = crawl.AnnotationOrigin
-	// AnnotationSkipWait, if set to "true", skips the wait after a restore. See Wait.
+	// AnnotationSkipWait skips the wait after a restore if its value is "true". See Wait.
 	AnnotationSkipWait = "fairlead.example.com/skip-restore-wait"
 	// Wait is the longest time that a restored object waits, from its creation, for the related objects in the
 	// same backup to be restored too. For example, a ProxyPool waits for its Proxies.
