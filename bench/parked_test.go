@@ -43,7 +43,7 @@ func BenchmarkParked10000(b *testing.B) {
 		probed := f.echo()
 		worker := f.startWorker(probed)
 		f.park()
-		f.awaitAllParked()
+		f.awaitAllParked(worker)
 		starter := f.startStarter()
 		f.awaitSweeps(1)
 		cores := f.settle("before the restart", worker)
@@ -93,14 +93,19 @@ func (f *fleet) startStarter() *running {
 
 func (f *fleet) flags() []string {
 	return []string{
-		"--kubeconfig", localtest.Kubeconfig(f.tb, f.rest), "--providers", f.providers, "--log-level", "warn",
+		"--only", "proxies", "--kubeconfig", localtest.Kubeconfig(f.tb, f.rest), "--providers", f.providers, "--log-level", "warn",
 		"--temporal-address", f.temporalAddress, "--temporal-namespace", f.temporalNamespace,
 	}
 }
 
-// awaitAllParked waits until every workflow is parked.
-func (f *fleet) awaitAllParked() {
+// awaitAllParked waits until every workflow is parked. It fails at once if the worker has already exited.
+func (f *fleet) awaitAllParked(worker *running) {
 	f.tb.Helper()
+	select {
+	case <-worker.Done():
+		f.tb.Fatal(worker.Exit())
+	default:
+	}
 	f.each("wait until a workflow parks", func(i int) error {
 		eventually.Within(f.tb, "a workflow parks", bulkWaitTimeout, func() bool { return f.isParked(ref.Of(f.proxies[i])) })
 		return nil

@@ -177,8 +177,11 @@ func startProbedFleet(b *testing.B, size int, interval time.Duration, url string
 	return f
 }
 
+// List returns the fleet's Proxies, and no objects of any other kind.
 func (f *probedFleet) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
-	list.(*crawl.ProxyList).Items = slices.Clone(f.proxies)
+	if proxies, ok := list.(*crawl.ProxyList); ok {
+		proxies.Items = slices.Clone(f.proxies)
+	}
 	return nil
 }
 

@@ -45,6 +45,7 @@ func newWorld(tb testing.TB) *world {
 	w.clusterID, err = kube.Identity(w.ctx, w.client)
 	w.must("read the cluster's identity", err)
 	w.namespace = w.newNamespace()
+	w.deleteAll(&crawl.ProviderHealth{}, "") // cluster-scoped objects that an earlier benchmark left
 	return w
 }
 
