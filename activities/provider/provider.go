@@ -129,4 +129,6 @@ type TargetStatus struct {
 	Reason  string
 	Message string
 	Details map[string]string
+	// Place is set if the target is a single place whose ID.Place differs from Name, such as a host's address.
+	Place string
 }

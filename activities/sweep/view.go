@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -87,7 +88,7 @@ func (v view) maybeUnlisted() func(place string) bool {
 	}
 	places, targets := v.places(), map[string]bool{}
 	for _, t := range v.targets {
-		targets[t.Name] = true
+		targets[cmp.Or(t.Place, t.Name)] = true
 	}
 	return func(place string) bool {
 		for unlisted := range v.listing.Incomplete {

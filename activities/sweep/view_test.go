@@ -160,6 +160,12 @@ func TestDrift(t *testing.T) {
 			view: viewOf(aPair("a", noInstance), aPair("b", noInstance, place("host-b"))).with(unlistedTargets("host-b")).with(checkedTargets("host-a", "host-b")),
 			want: []string{"a"},
 		},
+		"an unlisted empty host does not affect other hosts, whatever their names": {
+			view: viewOf(aPair("a", noInstance)).with(unlistedTargets("host-b")).with(func(v *view) {
+				v.targets = []provider.TargetStatus{{Name: "first", Place: "host-a"}, {Name: "second", Place: "host-b"}}
+			}),
+			want: []string{"a"},
+		},
 		"an unlisted zone is recognized from instance records": {
 			view: viewOf(aPair("a", noInstance), aPair("b", noInstance, place("zone-b"))).with(unlistedTargets("zone-b")).with(checkedTargets("project")),
 			want: []string{"a"},

@@ -30,9 +30,9 @@ func (b *backend) Check(ctx context.Context) []provider.TargetStatus {
 		wg.Go(func() {
 			details, err := h.awaitCheck(ctx)
 			h.down.Store(err != nil)
-			statuses[i] = provider.TargetStatus{Name: h.Name, Ready: true, Reason: "Ready", Details: details}
+			statuses[i] = provider.TargetStatus{Name: h.Name, Place: h.Address, Ready: true, Reason: "Ready", Details: details}
 			if err != nil {
-				statuses[i] = provider.TargetStatus{Name: h.Name, Reason: reason(err), Message: err.Error()}
+				statuses[i] = provider.TargetStatus{Name: h.Name, Place: h.Address, Reason: reason(err), Message: err.Error()}
 			}
 		})
 	}
