@@ -92,9 +92,6 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 	if err := w.Close(); err != nil {
 		return nil, fmt.Errorf("gzip: %w", err)
 	}
-	if out.Len() > maxChunks*chunkBytes {
-		return nil, fmt.Errorf("%w: %d MiB compressed, but the limit is %d MiB", ErrTooLarge, out.Len()>>20, maxChunks*chunkBytes>>20)
-	}
 	return out.Bytes(), nil
 }
 

@@ -42,6 +42,9 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 }
 
 func (s *Store) put(ctx context.Context, whole *storedSet) error {
+	if whole.chunks() > maxChunks {
+		return fmt.Errorf("%w: %d KiB compressed, but the limit is %d KiB", ErrTooLarge, (len(whole.packed)+1023)>>10, maxChunks*chunkBytes>>10)
+	}
 	// Fast path: most sets are small and not stored yet, so a single Create is enough.
 	if whole.chunks() == 1 {
 		if err := s.Client.Create(ctx, whole.chunk(s.Namespace, 0, s.Clock.Now()), kube.FieldOwner); err == nil {

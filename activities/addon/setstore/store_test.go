@@ -2,6 +2,7 @@ package setstore_test
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -143,9 +144,26 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 	}
 }
 
+// sensitiveAtLimit returns a sensitive set that fits in 32 chunks when compressed, but not when it is also encrypted.
+func sensitiveAtLimit(t *testing.T) []byte {
+	t.Helper()
+	const limit = 32 * 900 << 10
+	data := append([]byte(`"sensitive":[`), random(t, limit)...)
+	var packed bytes.Buffer
+	w := gzip.NewWriter(&packed)
+	_, err := w.Write(data)
+	if err := errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	// Random bytes do not compress, so the compressed size shrinks by as much as the data.
+	return data[:len(data)-(packed.Len()-limit)-10]
+}
+
 func TestOversizedSetIsRejected(t *testing.T) {
 	f := newStore(t)
-	for name, data := range map[string][]byte{"plain": make([]byte, setstore.MaxBytes+1), "gzipped": random(t, 30<<20)} {
+	for name, data := range map[string][]byte{
+		"plain": make([]byte, setstore.MaxBytes+1), "gzipped": random(t, 30<<20), "encrypted": sensitiveAtLimit(t),
+	} {
 		if _, err := f.store.Put(t.Context(), web, setstore.Render, data); !errors.Is(err, setstore.ErrTooLarge) || !strings.Contains(err.Error(), "add-on web") {
 			t.Errorf("too large %s gave %v", name, err)
 		}
