@@ -325,7 +325,8 @@ func sameBranch(a, b *addons.Addon) bool {
 // repository returns the last element of the repository's path, which is the same in all of its URLs, such as
 // those for HTTPS and SSH.
 func repository(s *addons.GitSource) string {
-	return strings.ToLower(path.Base(strings.TrimSuffix(strings.TrimRight(s.Repo, "/"), ".git")))
+	url := strings.ReplaceAll(s.Repo, ":", "/") // in git@host:name, a colon precedes the path
+	return strings.ToLower(path.Base(strings.TrimSuffix(strings.TrimRight(url, "/"), ".git")))
 }
 
 // branch returns the revision without a prefix such as refs/heads/ or refs/tags/, or "" for HEAD.

@@ -93,6 +93,9 @@ func TestTakesRendersAddonsWithOutdatedStatus(t *testing.T) {
 		"one that spells the branch otherwise": {other: addonOf("web", "refs/heads/main", func(a *addons.Addon) {
 			a.Spec.Source.Git.Repo = "ssh://git@git.test/All.git/"
 		}), takes: true},
+		"one with an scp-like URL": {other: addonOf("web", "main", func(a *addons.Addon) {
+			a.Spec.Source.Git.Repo = "git@git.test:all.git"
+		}), takes: true},
 		"one that was just made":                  {other: addonOf("web", "next", func(a *addons.Addon) { a.Status = addons.AddonStatus{} }), takes: true},
 		"one whose spec has changed":              {other: addonOf("web", "next", edited), takes: true},
 		"one that waits for its dependencies":     {other: addonOf("web", "next", waits), takes: true},
