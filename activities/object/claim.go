@@ -95,6 +95,13 @@ func (a *Activities) unknownProviders(ledger []wire.Entry) []string {
 	return names
 }
 
+// placesOf returns the places, such as zones or hosts, in which p may run. It gives up after providerTimeout.
+func placesOf(ctx context.Context, prov provider.Provider, p *crawl.Proxy) ([]string, error) {
+	return bounded.Call(ctx, providerTimeout, func(ctx context.Context) ([]string, error) {
+		return prov.Places(ctx, p.Namespace, &p.Spec)
+	})
+}
+
 // runID returns the run ID of the calling workflow, or "" outside an activity.
 func runID(ctx context.Context) string {
 	if !activity.IsActivity(ctx) {
@@ -160,9 +167,7 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 		return nil
 	}
 	claim.ProviderConfig = a.Providers.Config(p.Spec.Provider)
-	claim.Places, err = bounded.Call(ctx, providerTimeout, func(ctx context.Context) ([]string, error) {
-		return prov.Places(ctx, p.Namespace, &p.Spec)
-	})
+	claim.Places, err = placesOf(ctx, prov, p)
 	if err != nil {
 		claim.Problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("provider %s: %s", p.Spec.Provider, err)}
 		if errors.Is(err, provider.ErrPermanent) {

@@ -22,7 +22,7 @@ func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Clai
 	}
 	places := []string{""} // If the provider is unavailable, an entry without a place still records the instance.
 	if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
-		if known, err := prov.Places(ctx, p.Namespace, &p.Spec); err == nil {
+		if known, err := placesOf(ctx, prov, p); err == nil {
 			places = known
 		}
 	}

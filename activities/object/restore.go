@@ -120,7 +120,7 @@ func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, n
 		return nil, err
 	}
 	if len(places) == 0 {
-		places, err = bounded.Call(ctx, providerTimeout, func(ctx context.Context) ([]string, error) { return prov.Places(ctx, p.Namespace, &p.Spec) })
+		places, err = placesOf(ctx, prov, p)
 	}
 	type answer struct {
 		instance provider.Instance
