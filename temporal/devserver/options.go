@@ -55,6 +55,9 @@ func tuned() map[string]any {
 		"frontend.enableServerVersionCheck": false, // the check contacts Temporal's public servers
 		// The default of 10 list requests per second is meant for a shared cluster.
 		"frontend.namespaceRPS.visibility": 1000,
+		// Calls to a Schedule block until its namespace's internal worker has started. By default, only ten of these
+		// workers start per second.
+		"worker.perNamespaceWorkerStartRate": 1000,
 	}
 	// By default, each shard polls each of these internal queues at most 20 times a second. This server has only
 	// one shard, so that limit would delay every task by up to 50 ms.
