@@ -68,7 +68,11 @@ func (e *Engine) checkBudget(name string, n int, now instant) error {
 	if after <= 0 {
 		return nil
 	}
-	return &BudgetError{Target: name, RetryAfter: max(after, time.Second)}
+	err := &BudgetError{Target: name, RetryAfter: max(after, time.Second)}
+	if limit := t.budget.perProxyPerMinute * float64(e.usable(t)); n > 1 && limit > 0 && float64(n) > limit {
+		err.MaxBatch = max(int(limit), 1)
+	}
+	return err
 }
 
 // delay returns the time until n more grants fit the budget, given the number of usable proxies. If the budget

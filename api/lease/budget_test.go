@@ -74,7 +74,9 @@ func TestBudget(t *testing.T) {
 	})
 	t.Run("limits a batch, down to AtLeast", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
-		w.assertBudgetExhausted(time.Minute, count(4, 0))
+		tooLarge := refusal[*lease.BudgetError](w, target("shop"), count(4, 0))
+		w.assertEqual("refusal", lease.BudgetError{Target: "shop", RetryAfter: time.Minute, MaxBatch: 3}, *tooLarge)
+		w.assertEqual("message", "the batch exceeds the budget of target shop: request at most 3 at once", tooLarge.Error())
 		w.assertEqual("granted", 3, len(w.grant(target("shop"), count(4, 2)).Leases))
 		w.assertBudgetExhausted(61*time.Second, count(4, 1))
 	})

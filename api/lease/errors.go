@@ -97,8 +97,14 @@ type BudgetError struct {
 	// RetryAfter is the time until the budget allows the request, and at least a second. It is a minute if the
 	// request is larger than the whole budget.
 	RetryAfter time.Duration
+	// MaxBatch is set if the request is a batch that is larger than the whole budget. It is the size of the largest
+	// batch that can be granted.
+	MaxBatch int
 }
 
 func (e *BudgetError) Error() string {
+	if e.MaxBatch > 0 {
+		return fmt.Sprintf("the batch exceeds the budget of target %s: request at most %d at once", e.Target, e.MaxBatch)
+	}
 	return fmt.Sprintf("the budget of target %s is exhausted for the next %s", e.Target, e.RetryAfter.Round(time.Second))
 }
