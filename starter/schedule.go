@@ -60,9 +60,8 @@ func (s *Schedules) desired() []temporalclient.ScheduleOptions {
 	return all
 }
 
-// manages reports whether this starter manages the Schedule with the given ID. The flag --only can limit a starter
-// to add-ons (s.Providers is nil) or to proxies (s.AddonsEvery is 0). The remaining Schedules may then belong to
-// another starter.
+// manages reports whether this starter manages the Schedule with the given ID. With the --only flag, add-ons and
+// proxies can have separate starters, and each must leave the other's Schedules alone.
 func (s *Schedules) manages(id string) bool {
 	if id == wire.SweepAddonsID {
 		return s.AddonsEvery > 0

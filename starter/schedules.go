@@ -96,9 +96,10 @@ func (s *Schedules) wait(ctx context.Context, changed <-chan struct{}, due <-cha
 	}
 }
 
-// lost reports whether Temporal has lost the Schedules. It checks only the first Schedule. The objects' workflows,
-// which are lost at the same time, need no check of their own: a recreated Schedule runs immediately, and its
-// sweep starts the workflows that are missing.
+// lost reports whether Temporal has lost the Schedules. It checks only the first Schedule.
+//
+// If Temporal loses its database, the workflows are gone too. Recreating the Schedules is enough to restore them:
+// a new Schedule runs immediately, and its sweep starts any missing workflows.
 func (s *Schedules) lost(ctx context.Context) bool {
 	wanted := s.desired()
 	if len(wanted) == 0 {

@@ -53,11 +53,11 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	return map[string]sdkworker.Worker{wire.QueueAddons: w, waiting: waits}
 }
 
-// addonWorkerOptions returns worker options under which every heartbeat is sent: the SDK's throttle is lowered to
-// addon.PulseEvery, the interval at which the activities heartbeat. An activity learns of its cancellation only
-// from a heartbeat response, and by default the SDK holds heartbeats back for 80% of the heartbeat timeout.
-// Sending all of them costs little. An idle add-on sends none, and a busy add-on runs one heartbeating activity at
-// a time, or two if it corrects drift during a preview.
+// addonWorkerOptions returns worker options that send every heartbeat, so that an activity learns of its
+// cancellation quickly. By default, the SDK holds heartbeats back for 80% of the heartbeat timeout.
+//
+// The extra heartbeats cost little: an add-on runs at most two heartbeating activities at a time, and none while
+// it is idle.
 func addonWorkerOptions(o Options, name string) sdkworker.Options {
 	options := workerOptions(o, name)
 	options.MaxHeartbeatThrottleInterval = addon.PulseEvery

@@ -44,15 +44,14 @@ type WakeOptions struct {
 
 // WakeMoved signals the Proxies that are affected by changes to the providers file, until ctx is canceled.
 //
-// A signalled workflow runs wire.ActivityClaim, which checks the Proxy against the worker's copy of the providers
-// file. WakeMoved runs in the worker too, so that both see the same version of the file.
+// It runs in the worker, so that it sees the same version of the file as the activities that handle the signal.
 func WakeMoved(ctx context.Context, o WakeOptions) {
 	if o.After == nil {
 		o.After = time.After
 	}
 	changed := o.Providers.Changed()
-	// A Proxy's status does not record its provider's settings, so assume that they did not change while the worker
-	// was down. Assuming a change would make every restart signal every Proxy that its provider has rejected.
+	// The providers' settings from before this worker started are unknown, so treat them as unchanged. Otherwise,
+	// each restart would retry every Proxy that a provider has rejected.
 	pass := scan{previous: o.configs(), first: true}
 	for pause := minScanInterval; ; pause = min(2*pause, maxScanInterval) {
 		pass.configs = o.configs()
@@ -61,9 +60,9 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 		} else {
 			pass = scan{previous: pass.configs}
 		}
-		// Scan again later, even if the file does not change, because this scan may have missed some Proxies. A
-		// workflow may still publish a status based on the old file. Also, placeWithdrawn cannot list a provider's
-		// zones or hosts while the provider's backend is unreachable, which may last a long time.
+		// Scan again later, even if the file does not change. This scan misses a Proxy if:
+		//   - its workflow is about to publish a status based on the old file, or
+		//   - its provider cannot list its zones or hosts, because the backend is down. That may last a long time.
 		select {
 		case <-ctx.Done():
 			return
@@ -106,8 +105,8 @@ func (o WakeOptions) wake(ctx context.Context, pass scan) error {
 	return errors.Join(errs...)
 }
 
-// lacksLoginCopy reports whether the Secret secrets.LoginCopy(p) is missing. That Secret stores the credentials of
-// p's instance. It is missing after an upgrade from Fairlead 0.1.0, and a reconcile creates it.
+// lacksLoginCopy reports whether p lacks the Secret that holds a copy of its instance's credentials. That Secret
+// is missing after an upgrade from Fairlead 0.1.0, and a reconcile creates it.
 func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 	login := secrets.LoginCopy(p)
 	return p.Status.CredentialsVersion != "" && apierrors.IsNotFound(o.Cache.Get(ctx, client.ObjectKeyFromObject(login), login))
@@ -117,15 +116,15 @@ func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 //   - its provider was added or removed,
 //   - its provider rejected it and has since been reconfigured,
 //   - its provider no longer offers the place (zone or host) of its instance, or
-//   - it is suspended because a worker found its instances tagged with another cluster's ID (WrongCluster),
-//     and that ID may be the one that this worker has.
+//   - another worker suspended it with the reason WrongCluster, and this worker may have the right cluster ID.
 func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bool {
 	c := p.Status.Condition(crawl.ConditionProvisioned)
 	switch {
 	case p.Spec.Mode != crawl.ModeManaged, c == nil:
 		return false // the starter signals External and new Proxies
 	case c.Reason == wire.ReasonWrongCluster:
-		// This worker may have a different cluster ID than the worker that wrote the status.
+		// Another worker, with the wrong cluster ID, may have suspended the Proxy. Retry on the first scan, and
+		// whenever this worker's cluster ID matches the one recorded on the Proxy.
 		id := o.Providers.ClusterID()
 		return pass.first || id != "" && origin.Of(p).Cluster == id
 	case p.Paused(), !p.DeletionTimestamp.IsZero():
@@ -138,10 +137,11 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bo
 	case missing:
 		return false
 	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota:
-		// Retry a rejected Proxy if its provider's settings have changed. The hashes do not reveal a change made
-		// before this worker started. The only sign of such a change is that the provider no longer offers the
-		// instance's place. Check for that only in the first scan, because a place may also be missing
-		// temporarily.
+		// Retry a rejected Proxy if its provider's settings were edited.
+		//
+		// The hashes miss edits made while the worker was down. So the first scan also retries the Proxy if the
+		// provider no longer offers its zone or host, which suggests such an edit. Later scans skip that check,
+		// because a zone or host can also disappear temporarily without an edit.
 		edited := pass.configs[p.Spec.Provider] != pass.previous[p.Spec.Provider]
 		return edited || pass.first && placeWithdrawn(ctx, prov, p)
 	}

@@ -15,10 +15,10 @@ var (
 	errFatal = errors.New("a task queue worker failed permanently")
 )
 
-// stopAllTimeout limits the shutdown of all workers. stopTimeout, which is passed to the Temporal SDK, is not
-// enough for that: the SDK first calls the server, and then waits up to stopTimeout for each task type in turn.
-// After the workers stop, queued Events are flushed for up to eventsTimeout. stopAllTimeout plus eventsTimeout
-// must fit in the process's grace period.
+// stopAllTimeout limits the total time spent waiting for the workers to stop. The Temporal SDK alone could take
+// several times stopTimeout, because it calls the server and then applies that timeout to each task type in turn.
+//
+// stopAllTimeout plus eventsTimeout (for flushing Events afterwards) must fit in the pod's termination grace period.
 const stopAllTimeout = stopTimeout + 2*time.Second
 
 // Run serves all task queues until ctx is canceled or one of them fails permanently.

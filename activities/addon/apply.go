@@ -57,9 +57,8 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	return out, a.finishApply(ctx, p, done, before, &out)
 }
 
-// prune deletes the objects that the plan prunes. It postpones the deletion of ConfigMaps and Secrets that pods of
-// the previous render may still use; see look.Retire. A later sync, marked LifecyclePrune, performs those
-// deletions, so it does not postpone them again.
+// prune deletes the objects that the plan prunes, except ConfigMaps and Secrets that old pods may still use (see
+// look.Retire). Those are deleted after the rollout, by a separate sync with the lifecycle LifecyclePrune.
 func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loadedPlan) error {
 	if sets := p.addon.Status.Sets; p.Counts.Prune > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, p.addon.Name, setstore.Digest(sets.Render))
@@ -112,10 +111,9 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	return p, nil
 }
 
-// checkCurrentPlan returns an error unless hash, the hash of the plan about to be applied, equals
-// status.sync.planHash, which identifies the plan of the sync in progress. The hashes differ if someone edited the
-// status, or reset the Temporal workflow to a step of an earlier sync. The earlier sync's plan must not be applied
-// again, because its approval has already been used.
+// checkCurrentPlan returns an error unless hash identifies the plan of the sync in progress. This keeps an earlier
+// sync's plan, whose approval is already used, from being applied again. That could happen if someone edited the
+// status or reset the Temporal workflow.
 func checkCurrentPlan(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
 	case s == nil:

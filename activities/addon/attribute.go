@@ -23,9 +23,9 @@ type commitDescriber interface {
 	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
 }
 
-// attributeSync records what caused the sync that has just ended. It writes the cause to the last history entry of
-// the new status, `now`. For an uninstall, a rollback or a drift correction (a heal), it sets the entry's Purpose.
-// Otherwise it sets the commit that caused the sync, if there is one, with the commit's author and subject.
+// attributeSync records the cause of the sync that has just ended, in the last entry of now.History. For an
+// uninstall, a rollback or a drift correction, it sets the entry's Purpose. For any other sync, it sets the commit
+// that caused it, if any, with its author and subject.
 func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {

@@ -40,8 +40,8 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	if since < messageDelay && a.hasHealthStatus(ctx, inventory, in.Told.Status) {
 		return wire.AddonHealth{}, unchanged
 	}
-	// The activity's first attempt runs right after the Addon's status was written. It ignores a change of only
-	// the message, which does not justify another write so soon.
+	// Ignore the message on the activity's first attempt. The Addon's status was just written, and a new message
+	// alone does not justify another write so soon.
 	withMessage := since >= messageDelay && attempt(ctx) > 1
 	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
 		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message

@@ -25,9 +25,9 @@ import (
 const (
 	// maxFailureBytes bounds a failure message in a workflow history, in bytes.
 	maxFailureBytes = 2 << 10
-	// maxServerErrorAttempts is the number of attempts after which transient error responses from the API server
-	// fail the sync. The attempts take about 30 seconds. That gives a restarting API server, or a webhook that
-	// the add-on itself installs, time to become ready.
+	// maxServerErrorAttempts limits the attempts while the API server returns transient errors. After that, the
+	// sync fails. The attempts take about 30 seconds, which gives a restarting API server or the add-on's own
+	// webhook time to become ready.
 	maxServerErrorAttempts = 6
 )
 

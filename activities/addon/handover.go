@@ -43,9 +43,10 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 }
 
 // signalDependents signals the dependents of o after o has applied new content, because they may be waiting for o
-// to apply the same commit. The starter also signals them, but only when it sees the readiness of o change. That
-// covers the first sync of o (old.Adopted is false). During a later sync, o may be unready too briefly for the
-// starter to notice.
+// to apply the same commit.
+//
+// It skips the first sync of o (old.Adopted is false), because the starter signals the dependents when o becomes
+// ready. The starter can miss a later sync, during which o may be unready only briefly.
 func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
 		return

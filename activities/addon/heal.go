@@ -140,8 +140,8 @@ func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 // example by deleting an object with an immutable field.
 func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
 	p := a.Status.Plan
-	// An add-on that a rollback holds at an older release is healed despite a pending plan, because the applied
-	// render of that release is the desired state.
+	// Ignore the pending plan while a rollback pins the add-on to an older release. The cluster should match that
+	// release, not the plan.
 	if !hasPendingPlan(a) || p == nil || look.Held(a) {
 		return false
 	}

@@ -42,9 +42,10 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	return a.removeFinalizer(ctx, o, event)
 }
 
-// dropHistory deletes the release history of o and its sets (the stored renders, plans and inventories). It first
-// removes the uninstall and eject annotations, because another reconcile may run before the finalizer is removed.
-// If that reconcile saw the annotations, it would repeat the uninstall or eject, and would need the deleted render.
+// dropHistory deletes the release history of o and its sets (the stored renders, plans and inventories).
+//
+// It removes the uninstall and eject annotations first. Otherwise another reconcile could repeat the uninstall or
+// eject, which needs the deleted render.
 func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 	if o.Uninstalls() || o.Ejects() {
 		err := a.patch(ctx, o, "finish the removal of", func() {
@@ -73,8 +74,8 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	return a.Store.PutStatus(ctx, o, &o.Status)
 }
 
-// removeFinalizer removes the finalizer and records the Event. It then signals the add-ons that wait to take over
-// objects of o, and those that may have postponed a prune because of o.
+// removeFinalizer removes the finalizer and records the Event. It then signals the add-ons that may be waiting for
+// o: those that want to take over its objects, and those that have postponed a prune.
 func (a *Activities) removeFinalizer(ctx context.Context, o *addons.Addon, event events.Event) error {
 	if !slices.Contains(o.Finalizers, addons.Finalizer) {
 		return nil

@@ -81,10 +81,10 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 	return nil, nil
 }
 
-// awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still arrive. If the wait
-// expires and the release history has arrived, awaitRestore copies the history into o's status, even if the
-// add-on's objects are still missing. The next sync then continues that release, and retains its generated
-// passwords.
+// awaitRestore waits for the rest of o's backup, by returning an *outcome.NotYet while a part is missing.
+//
+// When the wait expires, it copies the release history into o's status, if the history has arrived. The next sync
+// then continues that release and retains its generated passwords.
 func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored metav1.Object) error {
 	status, found := o.Status, hasInventory(&o.Status)
 	if !found {

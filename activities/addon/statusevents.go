@@ -113,8 +113,7 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 // isRetry reports whether the new status only reflects a retry, which needs no phase Event. There are two cases:
 // an uninstall resumes after an error, or a sync fails again in the same way.
 //
-// The parameter `end` is the result of the sync that has just ended. It is nil for a repeated failure, because the
-// workflow sends the result of a failed sync only if the failure differs from the previous one.
+// A repeated failure has a nil `end`, because the workflow reports only the first of several identical failures.
 func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:

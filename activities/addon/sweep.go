@@ -100,7 +100,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
 // visit starts the Addon's workflow if it is not running. Otherwise it checks the add-on, and signals the workflow
-// if necessary. The parameter listed is true if ListAddonsRunning, which may be stale, returned the workflow.
+// if necessary. `listed` is true if ListAddonsRunning returned the workflow. That list may be stale.
 func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (started, woken bool, err error) {
 	if !listed {
 		running, err := s.Workflows.AddonRunning(ctx, addonRef(a))

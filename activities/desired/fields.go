@@ -10,9 +10,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// RequestFor builds the provider request for p, as Request does. It then removes the spec fields that the provider
-// ignores, and recomputes the request's hash. It skips the removal if the Proxy's current instance has the hash
-// that includes those fields.
+// RequestFor is like Request, but clears the spec fields that prov does not use, so that they do not affect the
+// hash. It clears nothing if the current instance's hash already includes those fields.
 func RequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
 	req, err := Request(ctx, r, p)
 	// Release 0.1.0 included the ignored fields in the hash. If the current instance has such a hash, keep it: a

@@ -19,9 +19,10 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Errors of Commit. After ErrRejected, the branch does not contain the change. After ErrMoved, the branch usually
-// lacks the change, but it can contain it: the push may have succeeded, with its response lost and another commit
-// pushed on top. Read the branch again before retrying.
+// Errors of Commit. After ErrRejected, the branch does not contain the change.
+//
+// After ErrMoved, read the branch again before retrying, because it may already contain the change. That happens
+// if the push succeeded, its response was lost, and someone pushed another commit on top.
 var (
 	ErrMoved    = errors.New("the branch has moved")
 	ErrRejected = errors.New("push rejected")

@@ -42,8 +42,8 @@ func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plu
 	return loaded, errors.Join(err, content.Close())
 }
 
-// EncodedObjectSize returns the size of an object. It avoids go-git's method of the same name, which first looks
-// for a loose object. That lookup would be wasted, because a clone has only packs.
+// EncodedObjectSize returns the size of an object. It does not call go-git's EncodedObjectSize, which wastes time
+// looking for a loose object first. A clone has only packed objects.
 func (o *objects) EncodedObjectSize(id plumbing.Hash) (int64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

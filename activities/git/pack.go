@@ -92,8 +92,8 @@ func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from 
 		return err
 	}
 	if contents.count > received && distinct != int64(contents.count) {
-		// fixThinPack appended an object that the pack already had. Reject the pack, because with an object stored
-		// twice its deltas could refer to each other in a cycle.
+		// Reject the pack, because fixThinPack appended an object that was already in it. A duplicate object could
+		// let the pack's deltas form a cycle.
 		return errors.New("the thin pack contains one of its own bases")
 	}
 	return os.Rename(pack.Name(), name)

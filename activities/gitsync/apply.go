@@ -25,9 +25,8 @@ const parallelWrites = 8
 // status in bursts, and each write can cause a conflict, so the retries must outlast a burst.
 var conflictBackoff = wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 
-// apply executes the plan and records the outcome in it. If the write of an Addon fails, apply skips the writes
-// of the Addons that depend on it, and continues with the rest. A definition that the API server rejects as
-// invalid does not block its dependents.
+// apply executes the plan and records the outcome in it. It continues after errors, but skips the Addons that
+// depend on one whose write failed. An Addon that the API server rejects as invalid does not block its dependents.
 func (a *Activities) apply(ctx context.Context, p *plan) {
 	for _, addon := range p.reverts {
 		if err := a.stopUninstall(ctx, addon); client.IgnoreNotFound(err) != nil {

@@ -9,9 +9,8 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// followPrefix starts the value of an Addon's pin annotation (annotationPin) if the add-on's git source names a
-// branch or tag. Such a source is not pinned to a commit. The rest of the value only identifies the current
-// content of the branch or tag, so that the annotation changes when the content does.
+// followPrefix marks an annotationPin value whose source follows a branch or tag and is not pinned to a commit.
+// The rest of the value identifies the current content of that branch or tag.
 const followPrefix = "follows:"
 
 // completeSource fills in an add-on's git source if that source is in the GitSync's own repository. A source
@@ -22,9 +21,8 @@ func (p *plan) completeSource(ctx context.Context, w *write) error {
 	if source != nil && source.Repo != own && p.source.SameRepository(source.Repo, own) {
 		source.Repo = own
 		if p.sync.Spec.Branch != "" {
-			// The source named the GitSync's repository by a different URL. In such a source, an empty revision
-			// means the repository's default branch, so make that explicit with HEAD. If the revision stayed
-			// empty, p.pin would pin the source to the GitSync's branch, which may not be the default branch.
+			// Replace an empty revision with HEAD, so that the source still uses the repository's default branch.
+			// With source.Repo changed to own, p.pin would otherwise pin the source to the GitSync's branch.
 			source.Revision = cmp.Or(source.Revision, "HEAD")
 		}
 	}

@@ -99,9 +99,9 @@ func (p *plan) previouslySkipped(name string) (files []string) {
 // readIntent updates r from the commits that deleted a file. Their messages may have the uninstall trailer, a git
 // trailer that asks to delete the add-on's objects too.
 //
-// A commit counts only if it descends from the commit that defined the Addon, or reached the branch after the
-// last synced commit (the parameter since). Without this check, a force push could bring back the commit that
-// uninstalled an earlier Addon of the same name, and uninstall the current one.
+// A commit counts only if it descends from the commit that defined the Addon, or if it reached the branch after
+// the commit `since`. Otherwise a force push could bring back an old commit that uninstalled an earlier Addon of
+// the same name, and that commit would uninstall the current Addon.
 func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since string) {
 	_, defined := r.addon.DefinedIn()
 	for _, c := range deleted.Commits {

@@ -20,8 +20,8 @@ const (
 	intentUninstall
 )
 
-// undoCommits is the fewest later commits that can withdraw an uninstall trailer and still leave the add-on's
-// file deleted. The first restores the file, and the second deletes it again without the trailer.
+// undoCommits is the number of commits needed to withdraw an uninstall trailer while still removing the add-on.
+// One commit restores the add-on's file, and another deletes it again without the trailer.
 const undoCommits = 2
 
 var (

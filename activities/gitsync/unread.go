@@ -26,10 +26,9 @@ func (p *plan) misplaced(r removal, deletion git.Removal) (*checkout.Unread, err
 		if u.Name != r.addon.Name || p.readByOther(u.Path) {
 			return false
 		}
-		// The file u defines an Addon of the same name, so the definition may have moved there. But if u and the
-		// Addon's original file existed at the same time, u is a separate definition, such as another cluster's.
-		// A separate definition prevents the removal only if it is under the GitSync's folder and no uninstall
-		// was requested.
+		// u defines an Addon of the same name. If u never existed alongside the original file, assume that the
+		// definition moved to u. Otherwise u is a separate definition, such as another cluster's. It then prevents
+		// the removal only if it is in the GitSync's folder and no uninstall was requested.
 		separate := present || deletion.Coexisted(u.Path)
 		return !separate || p.tip.Contains(u.Path) && r.intent != intentUninstall
 	})

@@ -23,10 +23,9 @@ const (
 
 // Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier if:
 //   - the deadline in.Until has passed;
-//   - the timeout in.Patience has passed, and the instance's message differs from the last one that the workflow
-//     saw (in.Told);
-//   - provider calls have been failing for longer than reportAfter, or succeed again after such a failure was
-//     reported (see poll).
+//   - the timeout in.Patience has passed, and the instance has a new message (one that differs from in.Told);
+//   - provider calls have been failing for longer than reportAfter;
+//   - a provider call succeeds after the workflow has reported a failure (in.Quiet).
 func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
@@ -43,18 +42,18 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 	})
 }
 
-// Vanish waits for the deletion of an instance. The deletion is confirmed when the provider has twice reported the
-// instance as not found, and nothing can still create it. That means that no Create call is running, and that the
-// provider has no asynchronous insert operation pending. If the instance or such an operation still exists after
-// the timeout in.Patience, the result has the state Unknown.
+// Vanish waits for the deletion of an instance. It confirms the deletion once two lookups have not found the
+// instance, no Create call can still be running, and the provider has no insert operation pending.
+//
+// If the instance or a pending operation still exists after the timeout in.Patience, Vanish returns the state
+// Unknown.
 func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
 
 func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	// The loop below starts with a costly check for pending insert operations. Avoid that check by returning early
-	// if the instance still exists. If in.Settled is true, every Create has a known outcome, so the loop skips the
-	// check anyway.
+	// If createPending below would query the provider, look for the instance first. That query is costly, and is
+	// not needed if the instance still exists.
 	if _, async := provider.As[provider.AsyncCreator](a.Provider); async && !in.Settled {
 		if inst, err := a.find(ctx, in); err == nil {
 			return awaitDeletion(ctx, in, inst)

@@ -80,13 +80,13 @@ func statusEvents(old, now *crawl.ProxyStatus) []events.Event {
 	return append(out, healthEvents(old, now)...)
 }
 
-// sameCause reports whether the Provisioned conditions of two statuses have the same cause. It does not compare
-// their messages, whose text can differ between Fairlead versions or contain per-request details.
+// sameCause reports whether the Provisioned conditions of two statuses have the same cause. It ignores the text of
+// their messages, which can differ between Fairlead versions or contain per-request details. Instead it compares
+// MessageHash, which covers a message's identifier and arguments but not its wording.
 //
-// If the workflow composed the message, MessageHash identifies the cause. If the message is an error that the
-// workflow passed on verbatim, there is no hash. The cause is then the same if all of these are unchanged: the
-// reason, ObservedInputs (a hash of the Proxy's generation, annotations and Secret versions), and the instance's
-// provider and place (its zone or host).
+// A message that is a verbatim error has no hash. If neither status has a hash, the cause is the same if all of
+// these are unchanged: the reason, ObservedInputs (a hash of the Proxy's generation, annotations and Secret
+// versions), and the instance's provider and place (its zone or host).
 func sameCause(old, now *crawl.ProxyStatus) bool {
 	if old.MessageHash != "" || now.MessageHash != "" {
 		return old.MessageHash == now.MessageHash

@@ -9,13 +9,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// adopt takes over a Proxy from the legacy operator, which managed Proxies before Fairlead. It adds the Proxy's
-// instance to the ledger (the list of recorded instances) in `claim`, the snapshot of the Proxy that its workflow
-// receives.
+// adopt takes over a Proxy from the legacy operator, which managed Proxies before Fairlead. It records the Proxy's
+// instance in claim.Stored.Ledger, so that the workflow knows about the instance.
 //
-// p.Foreign recognizes a status that the legacy operator wrote. Such a status does not record the instance's place
-// (its zone or host), so adopt adds an entry for every possible place. The instance's name derives from the
-// Proxy's UID.
+// adopt adds an entry for every possible place (zone or host), because the legacy operator did not record where
+// the instance runs. It does nothing unless the legacy operator wrote the Proxy's status (p.Foreign).
 func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
 	if !p.Foreign() || p.Spec.Mode == crawl.ModeExternal {
 		return

@@ -87,8 +87,8 @@ func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration
 	if len(p.Status.Instances) > 0 {
 		next.Status = p.Status
 		next.Status.ObservedInputs = ""
-		// The error is ignored. If the copy has no status, its instance is still found through the origin annotation
-		// that r.record set above. That annotation holds the UID in the instance's name.
+		// Ignore the error. Even if the copy has no status, its instance can be found through the origin
+		// annotation, which r.record set above.
 		_ = a.Client.Status().Update(ctx, next, kube.FieldOwner)
 	}
 	return nil

@@ -25,16 +25,17 @@ const providerTimeout = 5 * time.Second
 type restoration struct {
 	// cluster is the cluster ID that is recorded on the Proxy's instances, or empty if it is unknown.
 	cluster string
-	// foreign means that cluster is not this cluster's ID.
+	// foreign is true if the recorded cluster ID belongs to another cluster.
 	foreign bool
 	// problem is set if the lookup of the original Proxy's instance failed. That instance may still exist, so the
 	// workflow must not create another.
 	problem *wire.Problem
 }
 
-// record sets the origin annotation of dst, in memory. The annotation lets Fairlead recognize a copy of the Proxy
-// after a restore. It holds r.cluster and the UID from which the names of p's instances are derived. record does
-// nothing if the cluster is unknown or foreign, or if the instance lookup failed.
+// record sets the origin annotation on dst, a copy of p that the caller will save. The annotation lets Fairlead
+// recognize the Proxy after a restore from a backup.
+//
+// record does nothing if the cluster is unknown or foreign, or if the instance lookup failed.
 func (r restoration) record(dst, p *crawl.Proxy) (changed bool) {
 	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(dst, types.UID(p.InstanceUID()), r.cluster)
 }
@@ -51,9 +52,8 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 		r.problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("cannot look up the instance of the restored Proxy: %s", err)}
 		return r
 	}
-	// The instance belongs to this cluster if p has just inherited it, or if it has yet to be created. Otherwise
-	// r.cluster keeps the value from p's origin annotation. A Proxy can have an instance but no such annotation, for
-	// example after a Fairlead upgrade. r.cluster is then empty until a periodic sweep adds the annotation.
+	// Record this cluster as p's origin if p just inherited an instance or has yet to create one. If p already had
+	// an instance, that instance may belong to another cluster. The provider sweep checks it and records the origin.
 	if inherit(p, candidates, clusterID) || len(p.Status.Instances) == 0 && p.Spec.Mode == crawl.ModeManaged {
 		r.cluster = clusterID
 	}
@@ -77,8 +77,8 @@ func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) b
 		p.Status.Instances = []crawl.InstanceRecord{{Provider: p.Spec.Provider, Place: inst.Place, Name: inst.Name, Hash: inst.Hash}}
 		p.Status.ObservedReplace = p.ReplaceAsked()
 	}
-	// An incarnation number distinguishes successive instances with the same name, so it must never repeat. The
-	// next instance gets the number Status.Sequence + 1, so raise the sequence to the inherited number too.
+	// Raise both counters to the inherited instance's incarnation number, so that a later instance with the same
+	// name never reuses that number. Sequence matters because the next instance is numbered Sequence + 1.
 	p.Status.Current().Incarnation = max(p.Status.Current().Incarnation, inst.Incarnation)
 	p.Status.Sequence = max(p.Status.Sequence, inst.Incarnation)
 	return true

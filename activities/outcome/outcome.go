@@ -25,8 +25,8 @@ type NotYet struct {
 
 func (e *NotYet) Error() string { return "not yet: " + e.What }
 
-// Failing wraps an error that persists across the attempts of a polling activity. Temporal does not retry it, so
-// the activity ends and the workflow can report the error.
+// Failing is the error that a polling activity returns to stop Temporal's retries when its attempts keep failing.
+// The activity ends, so that the workflow can report the wrapped error.
 type Failing struct {
 	Since time.Time
 	Err   error

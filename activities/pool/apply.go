@@ -127,10 +127,9 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 // update reads the object into `stored`, calls edit, copies the labels and owner references of `want`, and patches
 // the difference. It fails if the object does not have the pool's label.
 //
-// It skips an object that is being deleted. This matters after a restore from a backup, which gives the pool a new
-// UID. The garbage collector then deletes the members whose owner reference still has the old UID. Such a member's
-// workflow sees the stale reference, and retains the member's instance (such as its VM). If update corrected the
-// reference, the workflow would delete the instance.
+// It skips an object that is being deleted, to protect the members' instances (such as VMs) after a restore from a
+// backup. The restored pool has a new UID, so the garbage collector deletes the members that refer to the old one.
+// Their owner references must stay stale: that is how their workflows know to retain the instances.
 func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
 	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
 		return err

@@ -103,9 +103,10 @@ func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 // confirm rejects a suspicious download until a second download has the same number of entries, within 10%.
 // Sizes are compared instead of entries, because vendors may replace every entry at once.
 //
-// A download is suspicious if it shrinks the pool by more than maxShrinkPercent, or if it is open-ended (possibly
-// truncated) and the last accepted one was not. If a suspicious download is open-ended and there is no accepted
-// download to compare it with, its size must also stay the same for suspectShrinkDelay.
+// A download is suspicious in two cases:
+//   - It shrinks the pool by more than maxShrinkPercent. If it is also open-ended (possibly truncated) and no
+//     download has been accepted yet, its size must stay the same for suspectShrinkDelay.
+//   - It is open-ended, but the last accepted download was not.
 func (g *guard) confirm(d *download, members int, now time.Time) error {
 	size := len(d.list.Entries)
 	shrinks := (members-size)*100 > members*maxShrinkPercent
@@ -127,8 +128,8 @@ func (g *guard) confirm(d *download, members int, now time.Time) error {
 }
 
 // isCutFrom reports whether d looks like a copy of the previous body that was truncated in the middle of a line.
-// If only the end of the last line is missing, the vendor may simply have edited that line. That case counts as
-// truncation only if d.openEnded is set.
+// A cut in the previous body's last line counts only if d.openEnded is set, because the vendor may simply have
+// shortened that line.
 func (d *download) isCutFrom(previous []byte) bool {
 	rest, isPrefix := bytes.CutPrefix(previous, d.body)
 	if !isPrefix || len(rest) == 0 || bytes.ContainsAny([]byte{d.body[len(d.body)-1], rest[0]}, "\r\n;, ") {

@@ -149,8 +149,7 @@ func failing(p *crawl.Proxy) bool {
 }
 
 // inconclusive reports whether the probes of a Managed member neither pass nor fail, as when the probe URL is
-// down. Such a member stays in the phase Provisioning, which hides the problem, and no timeout causes its
-// replacement.
+// down. The phase does not show this problem: the member stays in Provisioning, and no timeout replaces it.
 func inconclusive(p *crawl.Proxy) bool {
 	c := p.Status.Condition(crawl.ConditionHealthy)
 	return p.Spec.Mode != crawl.ModeExternal && c != nil && c.Status == metav1.ConditionUnknown && c.Reason != wire.ReasonNotProbed

@@ -63,9 +63,9 @@ type snapshot struct {
 	pool *crawl.ProxyPool
 	// members and secrets may share memory with the cache, and must not be modified.
 	members []crawl.Proxy
-	// inputs is the value for status.observedInputs. It is a hash of the pool, its members, and the versions of
-	// the Secrets that hold its list and its probe results. It covers the members as they are stored, before
-	// applyVerdicts adds those results to them.
+	// inputs is the value for status.observedInputs. It is a hash of the pool, the members, and the versions of
+	// the Secrets that hold the proxy list and the probe results. The members are hashed as they are stored,
+	// before applyVerdicts changes their statuses in memory.
 	inputs string
 	// source is set for a pool that has a list and is not being deleted. secrets holds the Secrets with the
 	// pool's label, by name.

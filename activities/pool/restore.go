@@ -16,8 +16,8 @@ import (
 // ensureFinalizer adds the finalizer and the origin annotation to a pool, in memory. The annotation records the
 // pool's UID. A pool that is restored from a backup gets a new UID, so the mismatch reveals the restore.
 //
-// A pool that has the finalizer but neither the annotation nor a status was also restored. Its backup comes from a
-// Fairlead version that did not set the annotation, so its original UID is recorded as unknown.
+// Backups from older Fairlead versions lack the annotation. A pool from such a backup is recognized because it
+// has the finalizer but no status. Its original UID is recorded as unknown.
 func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
 	switch {
@@ -29,10 +29,11 @@ func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	return origin.Set(pool, pool.UID, "")
 }
 
-// awaitRestore sets s.restoring if the pool was restored from a backup and must still wait for its member Proxies
-// to be restored too. A new member created meanwhile would duplicate the instance of a member that is yet to be
-// restored. When the wait ends, awaitRestore writes the pool's own UID to its origin annotation, so that the pool
-// no longer counts as restored.
+// awaitRestore sets s.restoring while a restored pool waits for its member Proxies to be restored too. Creating
+// new members during that wait would duplicate the instances of the missing members.
+//
+// When the wait ends, awaitRestore writes the pool's own UID to the origin annotation, so that the pool no longer
+// counts as restored.
 func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	if !origin.IsCopy(s.pool) || deleting(s.pool) {
 		return nil
@@ -44,8 +45,8 @@ func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return origin.Set(pool, pool.UID, "") })
 }
 
-// expectsMembers reports whether missing members may still appear without being created by the pool. There are two
-// cases:
+// expectsMembers reports whether the pool should wait for its missing members instead of creating new ones. They
+// will appear on their own in two cases:
 //   - A restore is in progress.
 //   - The garbage collector is deleting a restored member, because its owner reference has the pool's old UID. The
 //     member's own workflow then recreates the member.

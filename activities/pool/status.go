@@ -113,9 +113,10 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 	}
 }
 
-// readAt returns when the list was read, truncated to the whole seconds that a status stores. A downloaded list
-// was read one refresh interval before it expires. For a list in a Secret, the result is the time at which its
-// revision was first seen. The result must be stable like this, or every reconcile would write the status.
+// readAt returns when the list was read, truncated to the whole seconds that a status stores. For a URL, it
+// computes the time of the download as the cache's expiry minus the refresh interval. For a Secret, it returns
+// when the current revision was first seen. Always returning the current time would make every reconcile write
+// the status.
 func (s *snapshot) readAt(applied crawl.PoolListStatus) metav1.Time {
 	switch spec := s.pool.Spec.List; {
 	case spec.SecretRef == nil:

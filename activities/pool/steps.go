@@ -43,9 +43,8 @@ func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
 func Steps() []string { return slices.Clone(stepOrder) }
 
 // Plan writes the pool's status and returns its next steps. Some changes, such as the end of a drain, send no
-// signal and have to be polled for. While it polls, Plan returns an *outcome.NotYet if there is nothing new, so
-// that Temporal runs it again later. There is nothing new if the plan has no steps and its state equals req.Known,
-// the last state that the workflow saw.
+// signal and have to be polled for. While it polls, Plan returns an *outcome.NotYet if the plan has no steps and
+// its state equals req.Known, the last state that the workflow saw. Temporal then runs Plan again later.
 func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	// Ignore cancellation. A signal cancels this activity while it polls, and frequent signals must not prevent
@@ -130,9 +129,8 @@ func (a *Activities) describe(s *snapshot, p *plan) (steps []wire.PoolStep) {
 			continue
 		}
 		step := wire.PoolStep{Activity: kind, Cause: s.cause(p, kind), Count: len(changes)}
-		// Name the members only if the batch is not full, which means that it holds all remaining changes. A full
-		// batch may be a random sample of the changes. Step computes the plan again, so it would draw another
-		// sample, which would not match the names.
+		// Name the members only if the batch is not full. A full batch may be a random sample of the changes. Step
+		// computes the plan again, so it would draw another sample, which would not match the names.
 		if len(changes) < min(p.batch, maxNames) && changes[0].object.GetName() != "" {
 			for _, c := range changes {
 				step.Names = append(step.Names, c.object.GetName())

@@ -128,9 +128,8 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 		return failed(TargetDown, "%s; the probe URL has recovered since", at.Message)
 	}
 	r := failed(TargetDown, "the probe URL also fails without the proxy; restore it, or change healthCheck or --default-probe-url. Through the proxy: %s. Directly: %s", at.Message, direct.Message)
-	// Announce the outage only if this proxy's previous probe failed too, in which case `since` is not zero. The
-	// direct check alone is weak evidence, and at the first failure no other proxy has had time to show that the
-	// URL is up.
+	// Announce the outage only if this proxy was already failing before this probe (`since` is set). The delay
+	// gives other proxies time to reach the URL, in case only the worker cannot.
 	if s.markDown(start, a.clock.Now(), !since.IsZero()) {
 		a.notify(Outage{Origin: origin(u), Down: true, Message: r.Message, Namespace: t.Namespace, Name: t.Name})
 	}

@@ -24,9 +24,8 @@ const (
 // startEvery limits the rate of probes, so that many new targets do not connect all at once.
 const startEvery = 500 * time.Microsecond
 
-// refreshPerTarget limits the CPU time that is spent on reloading the list of targets. If Options.Refresh is set,
-// the time between reloads is at least refreshPerTarget times the number of targets. With a Refresh of one
-// second, this minimum matters only when there are more than 10,000 targets.
+// refreshPerTarget limits the CPU time spent on reloading a long list of targets. If Options.Refresh is set,
+// each target adds this much to the minimum time between reloads: 20,000 targets make it 2 seconds.
 const refreshPerTarget = 100 * time.Microsecond
 
 // Options configure an Engine.

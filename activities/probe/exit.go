@@ -84,9 +84,8 @@ func (resp response) echoed() (e echoed) {
 		}
 	}
 	for _, header := range forwardingHeaders {
-		// The first address in the header claims to be the client's. It is a leak if it is our own address, or any
-		// address other than the proxy's exit address. Finding the exit address there is harmless: it comes from
-		// the target's load balancer, which sees the proxy as its client.
+		// The header's first address names the client. It is a leak if it is the prober's own address, or if it is
+		// not the exit address. The exit address is allowed because the target's load balancer may have added it.
 		chain := parseAddresses(fields[fieldName(header)])
 		if len(chain) > 0 && (chain[0] == resp.local || e.exit.IsValid() && chain[0] != e.exit) {
 			e.leak = header

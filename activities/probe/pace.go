@@ -10,9 +10,10 @@ const (
 	// fewer than urgentProbes probes of the host are running and no 429 response has widened the gap. If the host
 	// answers quickly, urgent probes therefore hardly wait.
 	//
-	// A probe is urgent in three cases: it was requested, for example because a client reported the proxy as
-	// unreachable; it follows a requested probe, and no probe has passed since; or it is the first probe of a
-	// proxy whose health is unknown.
+	// A probe is urgent in three cases:
+	//   - It was requested, for example because a client reported the proxy as unreachable.
+	//   - An earlier probe of the proxy was requested, and neither that probe nor a later one has succeeded.
+	//   - It is the first probe of a proxy whose health is unknown.
 	urgentProbes = 4
 	// maxGap limits the gap that the pacer enforces between two probes of a host, before any slowdown.
 	maxGap = time.Second

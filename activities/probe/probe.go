@@ -63,9 +63,9 @@ type Result struct {
 	Throttled bool
 }
 
-// Probe probes t once. After a failure, an Engine also fetches the probe URL without the proxy, to find out which
-// of the two is at fault. Probe does not, so it returns Dead even if the URL itself is down. It also returns
-// Blocked in place of ExitUnknown.
+// Probe probes t once. It differs from the scheduled probes that Engine runs in two ways:
+//   - It does not check whether the probe URL works without the proxy, so it returns Dead even if the URL is down.
+//   - It returns Blocked in place of ExitUnknown.
 func Probe(ctx context.Context, t Target) Result {
 	if t.Problem != nil {
 		return *t.Problem

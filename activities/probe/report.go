@@ -29,8 +29,10 @@ type Transition struct {
 }
 
 // reportChange reports a target's state s if it has changed since the last report. A flip between healthy and
-// unhealthy is reported at once, and changes of detail are rate-limited. A Deferred target is not reported yet,
-// because a report would start its workflow. The caller holds e.mu.
+// unhealthy is reported at once, and changes of detail are rate-limited. The caller holds e.mu.
+//
+// It skips a Deferred target: a proxy whose workflow may still be waiting to start, because only a limited number
+// start at a time. A report would start the workflow at once and bypass that limit.
 func (e *Engine) reportChange(ctx context.Context, s *state) {
 	now := e.Clock.Now()
 	switch change := s.pendingChange(now); {

@@ -17,27 +17,28 @@ const (
 	// confirmEvery is the probe interval after a requested probe has failed. A probe is requested when a client
 	// says that the proxy failed. The interval applies until a probe passes or the proxy is marked unhealthy.
 	confirmEvery = time.Second
-	// detailEvery is the minimum time between reports about a target (a probed proxy) whose health is unchanged. A
-	// report sends a probe result to the Proxy's workflow, which writes it to the status. The shorter warningEvery
-	// applies if a warning has appeared, changed or cleared. A warning is the verdict LeaksClient, or any
-	// inconclusive verdict.
-	detailEvery  = time.Minute
+	// detailEvery is the minimum time between reports while a proxy's health is unchanged. A report sends a probe
+	// result to the Proxy's workflow, which writes it to the status.
+	detailEvery = time.Minute
+	// warningEvery replaces detailEvery when a warning appears, changes or clears. The warnings are LeaksClient
+	// and the inconclusive verdicts.
 	warningEvery = 10 * time.Second
 	// Each report costs about five Temporal actions, so reports without a change of health are also
-	// rate-limited. After an initial burst, a target may report one latency change per latencyEvery, and one
+	// rate-limited. After an initial burst, a proxy may report one latency change per latencyEvery, and one
 	// new reason or exit address per reasonEvery.
 	latencyEvery, latencyBurst = 4 * time.Hour, 2
 	reasonEvery, reasonBurst   = 30 * time.Minute, 8
 	// latencySamples is the number of probes whose median latency is reported.
 	latencySamples = 9
 	// rotatingInconclusive is how many consecutive probes of a healthy rotating proxy must be inconclusive
-	// before that is reported. Fewer are normal, because a probe URL usually blocks some of its exit addresses.
+	// before that is reported. Fewer are normal, because the probe URL usually blocks some of the proxy's exit
+	// addresses.
 	rotatingInconclusive = 5
 	// resendAfter is how long the status may contradict a report before the report is sent again. The wait
 	// doubles after each of the first maxResendShift resends.
 	resendAfter    = 15 * time.Second
 	maxResendShift = 5
-	// A latency change is reported if it exceeds minLatencyChange and half the reported value.
+	// A latency change is reported if it exceeds both minLatencyChange and half of the last reported latency.
 	minLatencyChange = 20 * time.Millisecond
 )
 
@@ -52,14 +53,14 @@ const (
 	healthFlip
 )
 
-// health is whether a target is healthy after applying the success and failure thresholds. known is false until
+// health is whether a proxy is healthy after applying the success and failure thresholds. known is false until
 // a threshold has been reached.
 type health struct {
 	known   bool
 	healthy bool
 }
 
-// state is the probe history of one target. The caller holds the lock and supplies the time.
+// state is the probe history of one target (a probed proxy). The caller holds the lock and supplies the time.
 type state struct {
 	target Target
 	// inFlight is set from when a probe is due until it ends. reporting is set while a report is queued or
@@ -137,10 +138,9 @@ func (s *state) interval() time.Duration {
 	case s.confirming:
 		return min(c.Interval, confirmEvery)
 	}
-	// The proxy is still healthy, but its last probe failed. Reaching the failure threshold takes
-	// FailureThreshold-1 intervals plus the duration of the final probe. Shorten the intervals so that together
-	// they save the duration of one probe. A proxy whose probes time out is then marked unhealthy as quickly as
-	// one that refuses connections at once.
+	// The proxy is still healthy, but its last probe failed. Shorten the interval, so that a proxy that times out
+	// is marked unhealthy as quickly as one that refuses connections. Reaching the threshold takes
+	// FailureThreshold-1 intervals, so divide the failed probe's duration among them.
 	return c.Interval - s.lastFailure.Sub(s.lastProbe)/time.Duration(max(1, c.FailureThreshold-1))
 }
 

@@ -52,9 +52,8 @@ const (
 )
 
 // FieldUser is implemented by providers that ignore some of the provider-specific fields. Setting an ignored field
-// causes a Warning Event. An instance is replaced when the hash of its spec changes. That hash leaves out ignored
-// fields, so editing one does not replace the instance. The exception is an instance created by Fairlead 0.1.0,
-// whose hash covers all fields.
+// causes a Warning Event. Editing an ignored field does not replace the instance, unless Fairlead 0.1.0 created
+// that instance.
 type FieldUser interface {
 	// UsedFields lists the provider-specific fields that affect an instance.
 	UsedFields() []Field

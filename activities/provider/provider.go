@@ -18,9 +18,9 @@ type Provider interface {
 	// similar location. The result is never empty; for an invalid spec, Places returns ErrPermanent. An existing
 	// instance is replaced if its place is not in the result.
 	//
-	// A place must also identify its backend, as in "project/zone", because the provider's settings may later
-	// point to another backend. A call for an instance on the old backend must then either still reach that
-	// instance or fail. It must not return ErrNotFound, which would report a running instance as deleted.
+	// A place must also identify its backend, as in "project/zone". The provider's settings may later point to
+	// another backend, while instances still run on the old one. Calls for those instances must reach them or fail.
+	// They must not return ErrNotFound, which would report a running instance as deleted.
 	Places(ctx context.Context, namespace string, spec *crawl.ProxySpec) ([]string, error)
 	// Prepare does slow work that instances can share, such as uploading a base image. It
 	// may run for up to two hours, should call ReportProgress, and must return quickly if
@@ -67,9 +67,8 @@ type Request struct {
 	Owner Owner
 	// Incarnation increases with each new instance of the Proxy.
 	Incarnation int64
-	// InsertNumber counts the failed inserts. An insert is the backend's operation that creates the instance. The
-	// number increases each time Create returns ErrInsertFailed, so ID, Incarnation and InsertNumber together
-	// identify one insert.
+	// InsertNumber increases each time Create returns ErrInsertFailed. Together with ID and Incarnation, it
+	// identifies one insert (the backend's operation that creates the instance).
 	InsertNumber int64
 	Hash         string
 	Spec         crawl.ProxySpec

@@ -83,8 +83,8 @@ func (v view) replacementBudget() int {
 	return max(0, max(1, int(float64(total)*maxReplacingFraction))-busy)
 }
 
-// settled reports whether p is neither being provisioned or replaced, nor waiting for that to happen. A paused
-// Proxy is never replaced, so it is settled. Every unsettled Proxy counts against the replacement budget.
+// settled reports whether p has no provisioning or replacement pending or in progress. A paused Proxy is never
+// replaced, so it is settled. Every unsettled Proxy counts against the replacement budget.
 //
 // A Proxy whose replacement failed stays unsettled, so it keeps using up the budget. Otherwise, during an outage
 // in which no instance can be created, the sweep would replace one batch after another until the whole fleet was
@@ -96,8 +96,8 @@ func settled(p *crawl.Proxy) bool {
 	case p.ReplacePending():
 		return false
 	case p.Status.Phase == crawl.PhaseUnhealthy:
-		// If the last replacement was requested because of maxAge, assume that it failed, and count the Proxy as
-		// unsettled. Any other Unhealthy Proxy is settled.
+		// The Proxy is unsettled only if its last replacement was for maxAge. That replacement is assumed to have
+		// failed.
 		return !strings.HasPrefix(p.Status.ObservedReplace, wire.MaxAgePrefix)
 	}
 	return p.Status.Phase == crawl.PhaseReady

@@ -7,10 +7,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// drifted returns the Proxies whose instance is missing or differs from their status. It considers only steady
-// Proxies: those that are Ready or Unhealthy, are neither paused nor being deleted, and have one of the reasons
-// listed below on their Provisioned condition. The result is only a hint: each workflow queries the provider
-// itself.
+// drifted returns the Proxies whose instance is missing or differs from their status. It checks only settled
+// Proxies (see steady). The result is only a hint: each workflow queries the provider itself.
 func (v view) drifted() []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	instances, maybeUnlisted := v.instances(), v.maybeUnlisted()
@@ -28,10 +26,10 @@ func (v view) drifted() []wire.ProxyRef {
 	return refs
 }
 
-// matchesStatus reports whether inst is running at the address in p's status. It does not compare the incarnation,
-// the number that increases with each new instance of a Proxy. That number can differ after a restore from a
-// backup. Reporting this as drift would achieve nothing, because the workflow identifies an instance only by its
-// name and place (such as a zone or host).
+// matchesStatus reports whether inst is running at the address in p's status.
+//
+// It deliberately ignores inst.Incarnation, which can differ from the status after a restore from a backup. The
+// workflow would not act on that difference, because it identifies an instance only by its name and place.
 func matchesStatus(p *crawl.Proxy, inst *provider.Instance) bool {
 	return inst.State == provider.Running &&
 		inst.Host == p.Status.IP && inst.Port == p.Status.Port

@@ -56,8 +56,8 @@ func boolOrder(a, b bool) int {
 	return -1
 }
 
-// publish writes the status of the ProviderHealth. It retries on a conflict, because Proxy workflows write to the
-// same object: an annotation on it records which Proxies have permission to replace their instance.
+// publish writes the status of the ProviderHealth. It retries on a conflict, because Proxy workflows update an
+// annotation on the same object.
 func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus, at time.Time) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		h, err := providerhealth.Ensure(ctx, p.Live, p.Name)

@@ -57,9 +57,10 @@ func (o *Objects) Sweep(ctx context.Context) (wire.ObjectSweepResult, error) {
 	return result, errors.Join(err, pruneErr)
 }
 
-// withoutWorkflow returns the Proxies without a running workflow. It omits Released Proxies, which are being
-// deleted and have nothing left to clean up. It also omits Deferred Proxies, which are new members of a pool with
-// a long proxy list. Only the starter may start their workflows, because it limits how many start at a time.
+// withoutWorkflow returns the Proxies without a running workflow. It omits:
+//   - Released Proxies, which are being deleted and have nothing left to clean up;
+//   - Deferred Proxies, which are new members of a large pool. The starter limits how many of their workflows
+//     start at a time, and starting them here would bypass that limit.
 func withoutWorkflow(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	for i := range all {

@@ -98,8 +98,8 @@ func (v view) unowned(o Orphans) []wire.Suspect {
 	return all
 }
 
-// inherits reports whether p was restored from a backup of the Proxy that owned inst. Pass the Proxy that has the
-// same namespace and name as that owner, or nil if there is none.
+// inherits reports whether p was restored from a backup and has taken over inst from the original Proxy. p must be
+// the Proxy found under ownerKey(inst), or nil if there is none.
 func inherits(p *crawl.Proxy, inst provider.Instance) bool {
 	return p != nil && inst.Name == provider.InstanceName(inst.Owner.UID) && (p.Status.InstanceUID == inst.Owner.UID ||
 		slices.ContainsFunc(p.Status.Instances, func(r crawl.InstanceRecord) bool { return r.Name == inst.Name && r.Place == inst.Place }))

@@ -78,10 +78,10 @@ func (v view) incompleteError() error {
 // maybeUnlisted returns a function that reports whether a place may hold instances that are missing from the
 // listing.
 //
-// Listing.Incomplete names the targets that could not be listed. For some providers, each target is one place,
-// such as a host. For others, a single target covers all places. A place therefore counts as fully listed only if
-// every unlisted target is known to be a different place. A target is known to be a place if it is the place of
-// some instance. If the place in question is itself a target, then all targets are taken to be places.
+// Listing.Incomplete names the targets that failed to list. A target can be a single place, such as a host, or the
+// whole backend. To be safe, a failed target affects every place, unless it is known to be somewhere else:
+//   - If an instance has the target's name as its place, the target is that one place and affects no other.
+//   - If v.targets has separate entries for the failed target and for a place, that place is not affected.
 func (v view) maybeUnlisted() func(place string) bool {
 	if len(v.listing.Incomplete) == 0 {
 		return func(string) bool { return false }

@@ -97,8 +97,8 @@ type outage struct {
 	reported bool
 }
 
-// shouldReport reports whether to print the outage now. It returns true only once, as soon as the time since the
-// first failure plus the upcoming pause reaches the constant Quiet.
+// shouldReport reports whether to print the outage now. It returns false if the outage so far plus the next pause
+// is shorter than Quiet. It returns true at most once.
 func (o *outage) shouldReport(pause time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -18,8 +18,8 @@ const (
 	writeTimeout = 20 * time.Second
 	// maxResponseBytes limits a response body. It is far larger than a list of 100,000 leases.
 	maxResponseBytes = 256 << 20
-	// The backoff starts at firstPause and doubles up to maxPause. Jitter of ±50% and the response's
-	// Retry-After are applied after that limit.
+	// The backoff starts at firstPause and doubles up to maxPause. A pause can still exceed maxPause, because jitter
+	// of ±50% and the response's Retry-After are added afterwards.
 	firstPause = 100 * time.Millisecond
 	maxPause   = 5 * time.Second
 )

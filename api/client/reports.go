@@ -27,9 +27,8 @@ type reporter struct {
 
 	mu      sync.Mutex
 	targets map[string]*targetState
-	// trialDecided is set once a result was reported for the lease's own target. On a trial lease, which is the
-	// first lease after a ban's cooldown, that report tells the API whether the ban is over. Later OK results then
-	// need not be sent.
+	// trialDecided is set once the API has the result of this lease's trial. A trial is the first lease after a
+	// ban's cooldown, and shows whether the ban is over. One result is enough, so later OK results are not sent.
 	trialDecided bool
 	closed       bool
 }
@@ -105,7 +104,8 @@ func (r *reporter) recordSent(t *targetState, report Report, delivered bool) *Re
 	switch {
 	case delivered && report.Result == Unreachable: // says nothing about a ban, so trialDecided is unchanged
 	case delivered:
-		// Only a result for the lease's own target decides the trial. An empty Target stands for that target.
+		// Only a result for the host that the lease was acquired for decides the trial. An empty Target means
+		// that host.
 		r.trialDecided = r.trialDecided || report.Target == "" || report.Target == r.lease.host()
 	case next == nil:
 		t.result = "" // delivery failed, so do not suppress the next report of this result

@@ -46,9 +46,9 @@ type TrafficCounts struct {
 	LatencyMillis float64 `json:"latencyMillis"`
 }
 
-// SuccessRate returns the fraction of requests that succeeded. The second result is false if there were no
-// requests, or if the only requests are failures that clients reported on their leases. Most clients do not report
-// successes, so a rate of 0 would be misleading.
+// SuccessRate returns the fraction of requests that succeeded. known is false if there were no requests, or if the
+// only data is failure reports from clients. Most clients do not report successes, so a rate of 0 would then be
+// misleading.
 func (c TrafficCounts) SuccessRate() (rate float64, known bool) {
 	if c.Succeeded == 0 && c.Requests == c.Reported {
 		return 0, false
@@ -104,7 +104,8 @@ type SiteList struct {
 	Sites []Site `json:"sites"`
 	// Matches counts the sites on all pages.
 	Matches int `json:"matches"`
-	// Other sums the traffic to the remaining sites. The API tracks only a limited number of sites individually.
+	// Other sums the traffic to untracked sites, which appear on no page. The API tracks only a limited number of
+	// sites.
 	Other TrafficCounts `json:"other"`
 }
 
@@ -138,8 +139,8 @@ type SiteDetails struct {
 	Proxies []SiteProxy `json:"proxies"`
 	// Matches counts the proxies on all pages.
 	Matches int `json:"matches"`
-	// Other sums the site's traffic through the remaining proxies. The API tracks only a limited number of
-	// combinations of site and proxy individually.
+	// Other sums the site's traffic through untracked proxies, which appear on no page. The API tracks only a
+	// limited number of combinations of site and proxy.
 	Other TrafficCounts `json:"other"`
 }
 

@@ -93,10 +93,10 @@ func (e *Engine) unreserveProxy(p *proxy, now instant) {
 	e.serveWaiters(p, now)
 }
 
-// overtake lets a queued batch finish out of order, and reports whether one did. In each queue, only one batch at
-// a time may hold slots while it waits for more: the reserving batch (waitQueue.reserving). That batch may be
-// unable to use the free slots of p, for example because p is in cooldown for the batch's target. Another batch
-// may then take those slots, if it can finish at once.
+// overtake gives the free slots of p to a queued batch that can finish at once, and reports whether it found one.
+//
+// Normally a queue serves one batch at a time (waitQueue.reserving). Overtaking keeps p from sitting idle when
+// that batch cannot use it, for example because p is in cooldown for the batch's target.
 func (e *Engine) overtake(p *proxy, now instant) bool {
 	// p.classes has an entry for each selector in use that matches p. Iterate over a copy, because the calls below
 	// may add and remove entries.
@@ -125,9 +125,8 @@ func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 			next = w
 			return false
 		}
-		// w cannot finish. If the cause may be a cooldown for its target, a batch with another target may still
-		// finish, so continue the scan. A target that is not in e.targets has no cooldowns. In that case the other
-		// batches would fail just as w did, so stop.
+		// w cannot finish. The other batches in l would fail too, unless the cause is a cooldown for w's target.
+		// So continue only if that target may have cooldowns: every target that has one is in e.targets.
 		return e.targets[w.req.Target] != nil
 	})
 	return next

@@ -204,8 +204,8 @@ func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	noMatch := &NoMatchError{
 		Considered: c.members, Unhealthy: c.unhealthy, Draining: c.draining, Unusable: c.unusable,
 		InCooldown: cooling + sidelined + c.suspended,
-		// Free proxies that are not in cooldown also count as at capacity: they have too little spare capacity for
-		// this exclusive or batch request.
+		// An exclusive or batch request can fail even though some proxies are free and not in cooldown. Those proxies
+		// have too little spare capacity for the request, so count them as at capacity too.
 		AtCapacity: c.full + c.free.Len() - cooling - sidelined,
 	}
 	var ends []time.Duration

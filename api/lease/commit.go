@@ -50,7 +50,7 @@ func (e *Engine) stageChange(c Change) {
 }
 
 // unlock unlocks e and, if changes are staged, wakes the goroutine that runs commitGroups. It skips the wake-up
-// while a commit is in progress: the committing goroutine calls unlock when it finishes, and that call sends it.
+// while a commit is in progress, because the committing goroutine calls unlock again when it finishes.
 func (e *Engine) unlock() {
 	if len(e.open.changes) > 0 && e.committing == nil {
 		select {

@@ -61,16 +61,16 @@ type Engine struct {
 	journal Journal
 	// stopped is closed when the engine stops. err is set by then.
 	stopped chan struct{}
-	// wake makes the runAlarms goroutine recompute when the next alarm, a scheduled callback, is due.
+	// wake interrupts the sleep of the runAlarms goroutine, so that it resets its timer.
 	wake chan struct{}
 	// running tracks the engine's goroutines.
 	running sync.WaitGroup
 
 	mu  sync.Mutex
 	err error
-	// started is the Clock time of the first call to Sync, which gives the engine its list of proxies. base is the
-	// engine time at that moment. Engine time is the total time for which engines have served from this journal,
-	// excluding downtime. Its current value is base + Clock.Since(started).
+	// Engine time is a clock that runs only while an engine serves from this journal, so it excludes downtime.
+	// It resumes at the first call to Sync. started is the Clock time of that call, and base is the engine time
+	// then. The current engine time is base + Clock.Since(started).
 	started   time.Time
 	base      instant
 	alarms    alarms

@@ -51,8 +51,10 @@ type reader struct {
 }
 
 // Feed returns the changes since poll.Since. If there are none, it waits until there is one, the engine stops, or
-// ctx is done. While gateways hold reservations (their own leases), Feed also returns when the queue of lease
-// requests changes, so that a gateway can release a proxy that a queued request needs.
+// ctx is done.
+//
+// If any gateway holds a lease, Feed also returns when the queue of lease requests changes. The gateway can then
+// release a proxy that a queued request needs.
 func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.Update, error) {
 	now, err := e.begin()
 	if err != nil {

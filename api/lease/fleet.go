@@ -174,8 +174,8 @@ func (e *Engine) updateProxy(p *proxy, change func()) {
 	}
 }
 
-// availabilityChanged updates the count of available proxies after p became available or unavailable. It also
-// updates each target's set of proxies in cooldown, because that set holds only otherwise available proxies.
+// availabilityChanged updates the count of available proxies after p became available or unavailable. For each
+// target for which p is in cooldown, it also updates target.cooling, which must hold only available proxies.
 func (e *Engine) availabilityChanged(p *proxy) {
 	n := -1
 	if p.available() {

@@ -82,7 +82,7 @@ func (e *Engine) mergeCooldown(p *proxy, other *cooldown, now instant) *cooldown
 }
 
 // current returns the proxy with the UID of c. If that proxy is gone or is known only from the journal, current
-// prefers its successor (see savedCooldowns). Either must have the address of c, or the result is nil.
+// prefers its successor (see savedCooldowns). It returns nil if it finds no such proxy at the address of c.
 func (f *fleet) current(c Candidate) *proxy {
 	p := f.proxies[c.UID]
 	if next := f.byKey[c.Key]; next != nil && (p == nil || p.unconfirmed != nil) && next.sameAddress(c) {

@@ -97,8 +97,8 @@ func (l *lane) nextFor(p *proxy) (next *waiter) {
 		if w.fits(p) {
 			next = w
 		}
-		// Continue only if p is in cooldown for the target of w. Otherwise w either fits, or failed for a reason
-		// that applies to the whole lane.
+		// Try the next waiter only if p is in cooldown for the target of w. Any other reason that w does not fit
+		// applies to the whole lane.
 		return p.coolingDown(w.req.Target)
 	})
 	return next

@@ -26,8 +26,8 @@ func (e *Engine) SessionTarget(client, name string) string {
 }
 
 // ActiveCooldowns returns the cooldowns that currently prevent leases, by proxy UID and in no particular order.
-// Once a ban's cooldown has elapsed, the proxy can be leased for one trial, so the ban is listed only while that
-// trial is in progress.
+// It also lists an elapsed ban while a trial lease tests whether the ban is over, because the trial blocks other
+// leases for that target.
 func (e *Engine) ActiveCooldowns(_ context.Context) (map[string][]Cooldown, error) {
 	if _, err := e.begin(); err != nil {
 		return nil, err

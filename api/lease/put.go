@@ -77,12 +77,11 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 	}
 }
 
-// fire ends the exclusion that SetAside started. It is called when the alarm (timer) p.setAside is due.
-//
-// A proxy counts as set aside while that alarm is scheduled, and an alarm is unscheduled before it fires. So p
-// already looks as if the exclusion had ended. But updateProxy must see p change, in order to adjust the counts of
-// available proxies. fire therefore schedules the alarm again, and unschedules it inside updateProxy.
+// fire ends the exclusion that SetAside started. It runs when the alarm p.setAside is due.
 func (p *proxy) fire(e *Engine, now instant) {
+	// A proxy counts as set aside while this alarm is scheduled. fireDueAlarms has already unscheduled it, without
+	// updating the counts of available proxies. Put the alarm back, then remove it inside updateProxy, which
+	// updates them.
 	e.schedule(&p.setAside, now)
 	e.updateProxy(p, func() { e.unschedule(&p.setAside) })
 	e.serveWaiters(p, now)

@@ -51,8 +51,8 @@ type record struct {
 type undoState struct {
 	// bound is the session's previous proxy, or nil if the session was new.
 	bound *proxySnapshot
-	// lastGrant is the time of the previous grant for the same target. The target's budget, which limits its rate
-	// of grants, stores that time.
+	// lastGrant is the time of the previous grant for the same target. Engine.refund writes it back to the
+	// target's budget (its limit on the rate of grants).
 	lastGrant instant
 }
 

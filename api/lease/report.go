@@ -75,8 +75,8 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, countsAsNew bool, now
 	}
 }
 
-// banned reports whether p has a ban for target whose cooldown has not elapsed. A cooldown's strikes field counts
-// consecutive bans, and its indexedUntil field is reset to 0 when it elapses.
+// banned reports whether p is still cooling down after a ban for target. A cooldown comes from a ban if
+// strikes > 0, and has not elapsed if indexedUntil > 0.
 func (p *proxy) banned(target string) bool {
 	c := p.cooldowns[target]
 	return c != nil && c.strikes > 0 && c.indexedUntil > 0

@@ -13,10 +13,9 @@ const (
 	// which are called reservations, when it sees a waiting request.
 	reclaimWait = 1500 * time.Millisecond
 	// Each update to a gateway includes the number of waiting requests per proxy (see Engine.wanted). These limits
-	// bound the cost of counting them. maxWanted limits the proxies in an update. maxWantedTargets limits the
-	// targets counted in each lane. A lane is a group of waiting requests that differ only in age and target.
-	maxWanted        = 256
-	maxWantedTargets = 32
+	// bound the cost of counting them.
+	maxWanted        = 256 // proxies in one update
+	maxWantedTargets = 32  // targets counted in each group of similar requests (see the lane type)
 )
 
 // SyncReservations renews and releases a gateway's reservations. If sync.Move is set, it also rebinds a session to

@@ -61,9 +61,8 @@ func (t *target) removeDeadline(c *cooldown) {
 // timeToFirstDeadline estimates the time until the first cooldown for t elapses, among the proxies that match
 // c.selector. It examines at most maxScan cooldowns.
 func (t *target) timeToFirstDeadline(c *class, now instant) time.Duration {
-	// Fall back to a fixed retry delay if the scan finds no deadline. That can happen although a proxy is blocked:
-	// once a ban's cooldown has elapsed, the proxy has no deadline, but stays blocked while a trial lease tests
-	// whether the ban is over.
+	// Fall back to a fixed delay if the scan finds no deadline. For example, a banned proxy has no deadline once
+	// its cooldown has elapsed, but is still blocked while one trial lease tests whether the ban is over.
 	after := retryUsable
 	scanned := 0
 	t.deadlines.Scan(func(cd *cooldown) bool {

@@ -2,9 +2,9 @@ package lease
 
 import "slices"
 
-// beginTrial marks r as a trial lease if the lease's target site has banned p, meaning that p's cooldown for the
-// target has strikes. A trial is the first lease after a ban's cooldown, and its report decides whether the ban is
-// over. No other lease for that target is granted on p during the trial.
+// beginTrial marks r as a trial lease if p has an unresolved ban (strikes > 0) from the lease's target site. A
+// trial is the first lease after a ban's cooldown, and its report decides whether the ban is over. No other lease
+// for that target is granted on p during the trial.
 func (e *Engine) beginTrial(p *proxy, r *record) {
 	c := p.cooldowns[r.target]
 	if c == nil || c.strikes == 0 {
@@ -26,9 +26,8 @@ func (e *Engine) endTrial(p *proxy, r *record) {
 	e.stageChange(c.change())
 }
 
-// inTrial reports whether a trial lease is active or about to be granted. A request for several leases reserves
-// slots on proxies while it waits. If such a request for the same target has reserved a slot on the banned proxy,
-// that slot is about to become the trial lease.
+// inTrial reports whether a trial lease is active or about to be granted. It is about to be granted if a waiting
+// batch request for the same target has reserved a slot on the banned proxy.
 func (c *cooldown) inTrial() bool {
 	return c.trial != "" || c.strikes > 0 &&
 		slices.ContainsFunc(c.proxy.reserved, func(w *waiter) bool { return w.req.Target == c.target })
@@ -44,8 +43,8 @@ func (e *Engine) updateTrialBlock(p *proxy, target string) {
 }
 
 // passTrial lifts a ban when a trial lease reports success. The lease must have been granted after the ban
-// began, but need not be active. If the cooldown was extended during the trial, for example by a rate limit
-// report, the ban is still lifted, but the rest of the cooldown runs as a rate limit.
+// began, but need not be active. A rate limit reported during the trial may have extended the cooldown. The proxy
+// then stays blocked until the cooldown ends, but as rate limited instead of banned.
 func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	if c == nil || c.strikes == 0 || !r.trial || r.target != target || r.granted <= c.since {

@@ -2,9 +2,9 @@ package lease
 
 import "time"
 
-// staleViewGrace is how long a new engine trusts the proxies stored in its journal over the list of proxies that
-// is passed to Engine.Sync. That list comes from a cache, which may be stale on a replica that has just become the
-// leader.
+// staleViewGrace is how long a new engine keeps a proxy that it loaded from the journal, if Engine.Sync omits the
+// proxy or supplies an older version. Sync gets its proxies from a cache, which may be stale on a replica that has
+// just become the leader.
 const staleViewGrace = 30 * time.Second
 
 // unconfirmed tracks a proxy that was loaded from the journal, until Sync or Put supplies an up-to-date

@@ -4,7 +4,9 @@ import "context"
 
 // Undo reverts a grant that could not be delivered to the client. It ends the leases and frees the idempotency key.
 // It also restores the session's previous proxy, the target's request budget and the client's fair-queuing score.
-// It does nothing if the same grant was also returned to another request with that idempotency key.
+//
+// Undo does nothing if a retry with the same idempotency key has received the grant, because the client may be
+// using the leases.
 func (e *Engine) Undo(_ context.Context, req Request, g Grant) error {
 	now, err := e.begin()
 	if err != nil {

@@ -25,8 +25,8 @@ func (e *Engine) List(_ context.Context, mayAccess Holder) ([]Lease, error) {
 	return leases, nil
 }
 
-// listEntry is a lease's record with a copy of its TTL and expiry. List reads them after it has released the
-// engine's lock, when a renewal may change the record itself.
+// listEntry is a lease's record with a copy of its TTL and expiry. List needs the copy because it builds its result
+// without the engine's lock, so a renewal could change the record at the same time.
 type listEntry struct {
 	*record
 

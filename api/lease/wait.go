@@ -34,10 +34,10 @@ type waiter struct {
 	queue *waitQueue
 	alarm alarm
 
-	// Once grant or err holds the result, done is set and the ready channel is closed. Only queued requests have
-	// that channel.
-	// barrier is the journal commit that Acquire waits for before it returns the result. Refusals wait for it
-	// too, because they may depend on state that is not committed yet.
+	// done is set once grant or err holds the result. If the request was queued, ready is then closed.
+	//
+	// barrier is the journal commit that Acquire waits for before it returns the result. Even a refusal waits,
+	// because it may depend on state that is not committed yet.
 	done    bool
 	barrier *commitGroup
 	ready   chan struct{}

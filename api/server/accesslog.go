@@ -59,8 +59,8 @@ func (s *server) logLease(r *http.Request, event string, l lease.Lease, result l
 }
 
 // exitIP returns the IP address that targets see for requests through the proxy c. It returns "" if the address is
-// unknown, or if the proxy rotates addresses. It also returns "" if the proxy's host is no longer c.Host, because
-// the exit IP in the status then belongs to a newer instance.
+// unknown, or if the proxy rotates addresses. c is a snapshot, so exitIP also returns "" if the proxy has since
+// moved to another host: the exit IP in the Proxy's status then belongs to a newer instance.
 func (s *server) exitIP(c lease.Candidate) string {
 	p := s.fleet.get(c.UID)
 	if p == nil || c.Rotating {

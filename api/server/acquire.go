@@ -31,9 +31,8 @@ type acquireRequest struct {
 	AtLeast     *int              `json:"atLeast"`
 	WaitSeconds int               `json:"waitSeconds"`
 	Priority    int               `json:"priority"`
-	// A hash of this struct's JSON (its fingerprint) is stored with the request's Idempotency-Key. The first
-	// Fairlead version lacks the fields below. They are omitted when empty, so that a repeated request still
-	// matches a fingerprint which that version stored.
+	// The fields below must be omitempty, because the method fingerprint hashes this struct's JSON. Older Fairlead
+	// versions stored fingerprints without these fields, and a repeated request must still match them.
 	Strategy lease.Strategy      `json:"strategy,omitempty"`
 	Schemes  []string            `json:"schemes,omitempty"`
 	AnyOf    map[string][]string `json:"anyOf,omitempty"`

@@ -89,8 +89,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 // refuseOrder writes the error response for a reservation request. It marks the error as final, which tells the
 // gateway not to retry, in two cases:
 //   - The session is bound to a proxy that does not match the request.
-//   - No proxy matches the request. The exception is a request that matches a pool with no members yet, for which
-//     explainSelector returns "". That error is not final, because matching proxies may still appear.
+//   - No proxy matches the request, and neither does an empty pool, whose proxies may still appear.
 func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
 	none, ok := errors.AsType[*lease.NoMatchError](err)
 	if !ok || none.Considered > 0 {
@@ -161,9 +160,9 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		return
 	}
 	if update.Snapshot {
-		// The ban rules are sent only with a snapshot, which is an update that carries the full state. That is
-		// enough to deliver every change to the rules. They come from the targets file, and each reload of that
-		// file calls Engine.SetBudgets, which triggers a snapshot.
+		// Send the ban rules only with a snapshot (an update that carries the full state). Gateways miss no change
+		// to the rules: they come from the targets file, and each reload of that file triggers a snapshot through
+		// Engine.SetBudgets.
 		update.Bans = s.Targets.banRules()
 	}
 	respond(w, r, http.StatusOK, update)

@@ -111,9 +111,11 @@ func (f *fleet) poolAttributes() (all []map[string]string) {
 }
 
 // noteRequest sets knownPool.requested on each autoscaled pool that sel matches. The autoscaler needs this flag
-// because the lease engine's usage figures miss three kinds of demand: a request that is refused without waiting,
-// a lease that starts and ends between two autoscaler checks, and a request that matches an empty pool by
-// attributes other than the pool's name.
+// because the lease engine's usage figures miss three kinds of demand:
+//   - A request that is refused without waiting.
+//   - A lease that starts and ends between two autoscaler checks.
+//   - A request for an empty pool, if the selector does not name the pool. The engine then identifies the pool
+//     from the matching proxies, and an empty pool has none.
 func (f *fleet) noteRequest(sel map[string]string) {
 	f.pools.mu.Lock()
 	defer f.pools.mu.Unlock()

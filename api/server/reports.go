@@ -57,8 +57,10 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 }
 
 // recordReport adds a report that the lease engine accepted to the access log and to the traffic statistics of
-// l.Target. It also requests a probe if the proxy was unreachable. A gateway that uploads its own statistics sets
-// traffic.HeaderCounted. Its reports are left out of the statistics, so that no request is counted twice.
+// l.Target. It also requests a probe if the proxy was unreachable.
+//
+// It skips the statistics if r has the header traffic.HeaderCounted. Such a report comes from a gateway that
+// uploads its own statistics, so adding it would count the request twice.
 func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
 	now, counted := s.Clock.Now(), traffic.Result(result)
 	if result == lease.ResultUnreachable {

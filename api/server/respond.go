@@ -69,8 +69,8 @@ func notFound(w http.ResponseWriter, r *http.Request) {
 	respondError(w, r, http.StatusNotFound, "not_found", "no route for "+r.URL.Path+"; see GET /openapi.yaml")
 }
 
-// methodNotAllowed returns a 405 handler that lists the allowed methods in JSON. When chi does not recognize a
-// method, it calls this handler even for a path that has no route. The handler responds with 404 in that case.
+// methodNotAllowed returns a 405 handler that lists the allowed methods in JSON. The handler responds with 404 if
+// the path has no route. That case arises because chi calls the handler for any unknown method, whatever the path.
 func methodNotAllowed(routes chi.Routes) http.HandlerFunc {
 	methods := []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 	return func(w http.ResponseWriter, r *http.Request) {

@@ -17,9 +17,11 @@ import (
 const loginTimeout = 30 * time.Second
 
 // candidate converts p to the lease engine's view of a proxy. It adds Managed, Rotating and Placeholders to the
-// result of candidateOf. Placeholders are the variables in a rotating proxy's credentials, such as {country} in the
-// user name "bob-country-{country}", so finding them requires reading the proxy's Secret. {session} is left out,
-// because a request cannot select a proxy by it.
+// result of candidateOf.
+//
+// Placeholders lists the variables in a rotating proxy's credentials. Lease requests can select by them: a proxy
+// with the user name "bob-country-{country}" matches a request for any country. The list omits {session}, which
+// is filled from the lease and not from the selector.
 func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	c := candidateOf(p)
 	c.Managed = p.Spec.Mode != crawl.ModeExternal

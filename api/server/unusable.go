@@ -57,8 +57,8 @@ func (e *credentialsError) remedy() string {
 		e, crawl.LabelCloudInit, crawl.SecretKeyUsername, crawl.SecretKeyPassword)
 }
 
-// skippedProxies records the proxies that are excluded from leasing because of their credentials. If a lease
-// request matches only such proxies, its error message can then give the cause.
+// skippedProxies records the proxies that are excluded from leasing because of their credentials. It is used to
+// explain why a lease request found no proxy.
 type skippedProxies struct {
 	clock clock.PassiveClock
 
@@ -72,8 +72,8 @@ type skippedProxy struct {
 	until time.Time
 }
 
-// add records that p is skipped because of err. The entry expires after skipDuration. The list stays short even
-// if many proxies share a broken Secret: readCredentials excludes them all together, but calls add for only one.
+// add records that p is skipped because of err. The entry expires after skipDuration. If many proxies share a
+// broken Secret, the caller adds only one of them, so the list stays short.
 func (s *skippedProxies) add(p *crawl.Proxy, err *credentialsError) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

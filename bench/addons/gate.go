@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// killPoint selects the Kubernetes API write at which to kill the worker. Writes are counted over one lifecycle,
-// which takes one add-on from install to uninstall. The zero value means that the worker is not killed.
+// killPoint selects the Kubernetes API write at which to kill the worker. Writes are counted over one add-on's
+// lifecycle, from install to uninstall. The zero value means that the worker is not killed.
 type killPoint struct {
 	// step is the number of the write. The first write is 1.
 	step int

@@ -32,8 +32,8 @@ func violated(kind verdict, format string, args ...any) *violation {
 // result summarizes a run.
 type result struct {
 	lifecycles, kills int
-	// steps holds the points at which a worker was killed. A step is the number of one of the worker's Kubernetes
-	// API writes, counted from the start of an add-on's lifecycle.
+	// steps holds the points at which a worker was killed. Step N is the worker's Nth write to the Kubernetes API
+	// in an add-on's lifecycle.
 	steps map[int]bool
 	// counts holds the number of violations of each kind.
 	counts map[verdict]int

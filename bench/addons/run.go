@@ -22,8 +22,8 @@ import (
 )
 
 type options struct {
-	// lifecycles is the number of add-on lifecycles, from install to uninstall, in which the worker is killed.
-	// Each has one kill point: just before or just after one of the worker's Kubernetes API writes. 0 means one
+	// lifecycles is the number of times to take an add-on from install to uninstall. In each lifecycle the worker
+	// is killed once, at a kill point: just before or just after one of its Kubernetes API writes. 0 means one
 	// lifecycle for every kill point.
 	lifecycles int
 	// slots is the number of concurrent lifecycles.

@@ -26,17 +26,15 @@ type call struct {
 	Method method `json:"method"`
 	N      int    `json:"n"`
 	Fault  fault  `json:"fault,omitempty"`
-	// Delay is set for faultSlow and faultLandsLate. With faultSlow, the call is delayed by a quarter of this
-	// value. With faultLandsLate, it is delayed by the full value, shortened if necessary to meet the call's
-	// deadline.
+	// Delay is how long faultLandsLate delays the call, unless the call's deadline requires a shorter wait.
+	// faultSlow uses a quarter of this value. Other faults have no delay.
 	Delay time.Duration `json:"delay,omitempty"`
 	// Note is the later outcome of a call that is already logged.
 	Note string `json:"note,omitempty"`
 	// Wrong describes a violated invariant that the worker observed.
 	Wrong string `json:"wrong,omitempty"`
-	// Unchecked is the entry that the Proxy's status.instances must already have when Create is called. It is set
-	// if the worker could not check for that entry because the API server was down. The observer, which reads this
-	// log, checks for it later.
+	// Unchecked is set if the API server was down during a Create, so that the worker could not check the Proxy's
+	// status.instances. It holds the expected entry, which the observer checks for later.
 	Unchecked *crawl.InstanceRecord `json:"unchecked,omitempty"`
 }
 

@@ -160,9 +160,9 @@ func (r *run) fail(v *violation) {
 // allFaultsThreshold is the smallest run, in lifecycles, in which every fault is required to fire.
 const allFaultsThreshold = 100
 
-// checkFaultCoverage reports the faults that never fired and so were not tested. They fail a run of at least
-// allFaultsThreshold lifecycles; a shorter run only prints them. If the run uses Compute Engine emulators (r.gcp),
-// it checks the emulators' faults instead of allFaults.
+// checkFaultCoverage fails the run if a fault never fired, because that fault was not tested. If the run has fewer
+// than allFaultsThreshold lifecycles, it only prints such faults. With Compute Engine emulators (r.gcp), it checks
+// the emulators' faults instead of allFaults.
 func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {

@@ -24,9 +24,9 @@ func (a *actor) readHistories(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		// Temporal's list of runs can lag, so check that it includes every run that is known to exist: the runs
-		// that a history links to, and those in a.runs. a.runs holds the runs that this test terminated, canceled
-		// or reset, to which later histories might not link.
+		// Check that Temporal's list of runs is complete, because it can lag. It must include every run that a
+		// history links to. It must also include the runs that this test terminated, canceled or reset (a.runs),
+		// because those may have no link.
 		known := slices.Clone(a.runs)
 		for runID := range runs {
 			links, err := a.readHistory(ctx, id, runID, a.ref.UID)

@@ -180,8 +180,8 @@ func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 	}
 	switch _, retains := provider.As[provider.Retainer](p); {
 	case retains:
-		// Skip the two faults below, which report success before anything is deleted. A Retainer's Delete may
-		// succeed only after it has released its resources, such as a static address.
+		// Skip the two faults below, which report success before anything is deleted. A Retainer's Delete must
+		// not report success until it has released its resources, such as a static address.
 	case c.Fault == faultIgnored:
 		return nil
 	case c.Fault == faultLandsLate:

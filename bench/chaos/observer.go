@@ -39,7 +39,7 @@ type observer struct {
 	// unchecked holds the Create calls made while the API server was down. They still have to be checked against
 	// the ledger.
 	unchecked []call
-	// lastCreateDue is the latest time at which a Create that an injected fault has delayed is due to run.
+	// lastCreateDue is when the last delayed Create call is due to run (see faultLandsLate).
 	lastCreateDue time.Time
 	changed       chan struct{} // closed and replaced on every change
 }

@@ -98,10 +98,9 @@ func (o *observer) verify(ctx context.Context, i instance) {
 	}
 }
 
-// verifyUnchecked checks the provider Create calls that were made while the API server was down. Each must have
-// had a ledger entry at the time of the call. The check can be made afterwards, because a ledger cannot change
-// during the outage: either the observer has already seen the entry, or the entry must be in the ledger when the
-// API server is back.
+// verifyUnchecked looks up the ledger entries of the Create calls that were made during an API server outage. The
+// worker could not check them at the time. A late check is valid, because a ledger cannot change during the outage.
+// A call that still cannot be checked is left for the next scan.
 func (o *observer) verifyUnchecked(ctx context.Context) {
 	o.mu.Lock()
 	todo := o.unchecked

@@ -20,9 +20,9 @@ const (
 	sweepTimeout = 5 * time.Minute
 )
 
-// sweep runs the provider sweeps and the object sweep until ctx is done. In production, Temporal Schedules start
-// them and pass each sweep the previous one's result. Here a sweep gets no such result, so it does not know which
-// instances the previous sweep suspected of being orphans.
+// sweep runs the provider sweeps and the object sweep until ctx is done. It starts them directly, whereas
+// production uses Temporal Schedules. Only a Schedule passes on the previous run's result, so a sweep here does not
+// know which instances the previous one suspected of being orphans.
 func (r *run) sweep(ctx context.Context) {
 	var kinds sync.WaitGroup
 	defer kinds.Wait()

@@ -54,12 +54,11 @@ func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 	return nil
 }
 
-// checkUnknownLease checks a lease that the API lists. It does nothing if the crawler holds the lease.
+// checkUnknownLease checks a lease that the API lists, unless the crawler holds it. There are two violations:
+//   - The API acknowledged the lease's release before the list was requested.
+//   - The crawler never held the lease, and no unanswered request (c.inDoubt) can explain it.
 //
-// If the crawler held the lease earlier, the listing is a violation only if the API acknowledged the release
-// before the list was requested. If the crawler never held the lease, it must have been granted to a request whose
-// response never arrived (c.inDoubt). If there is such a request, the crawler releases the lease. If not, the
-// listing is a violation.
+// If an unanswered request explains the lease, the crawler releases it.
 func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *violation {
 	if c.held[id] != nil {
 		return nil

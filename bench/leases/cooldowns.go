@@ -41,9 +41,8 @@ func byPair(cooldowns []*cooldown, clearances []*clearance) map[pair]*pairHistor
 	return pairs
 }
 
-// certainCooldowns returns the cooldowns that the API must list for a proxy. `within` spans the request that reads
-// the list, from when it was sent (`sent`) to when its response arrived (`got`). A cooldown is included only if it
-// certainly existed for that whole span.
+// certainCooldowns returns the cooldowns that the API must list for a proxy. `within` is the time span of the
+// list request. A cooldown is included only if it certainly existed for that whole span.
 func (l *ledger) certainCooldowns(proxy string, within span) (all []*cooldown) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,8 +84,8 @@ func (p *pairHistory) check() *violation {
 // certain reports whether the request r certainly started or extended a cooldown. It is false if the API did not
 // acknowledge r.
 //
-// It is also false for a ban report that the API may have ignored. The API ignores the report if another ban
-// began after the reporting lease was granted.
+// It is also false if r reports a ban, and another ban may have begun between the grant of r's lease and r itself.
+// The API would have ignored r in that case.
 func (p *pairHistory) certain(r *cooldown) bool {
 	if r.got == never {
 		return false

@@ -24,8 +24,8 @@ type crawler struct {
 	// sessions maps a session's name to its proxy. The entry is deleted if a lease request for the session gets
 	// no definite response, because the API may have moved the session to another proxy.
 	sessions map[string]string
-	// moved holds the proxy that a session was moved to because its own proxy was cooling down for a target. The
-	// move applies only to that target, for which it takes precedence over the sessions map.
+	// moved overrides the sessions map for a single target. The API moves a session to another proxy for a target
+	// when the session's proxy is cooling down for that target.
 	moved map[sessionTarget]string
 	keys  []usedKey
 	// inDoubt holds the unanswered requests that may have been granted.

@@ -14,11 +14,10 @@ import (
 )
 
 const (
-	// eraFaults is the number of injected faults in an era. An era is a period of the test during which the same
-	// proxies are used by the recorders: the clients whose operations are checked for linearizability.
+	// eraFaults is the number of injected faults in one period of the test, called an era.
 	//
-	// Each era has fresh proxies to keep the check fast. Every fault leaves operations with unknown outcomes, and
-	// the cost of the check grows exponentially with the number of such operations on one proxy.
+	// Each era has fresh proxies, to keep the linearizability check fast. Every fault leaves operations with unknown
+	// outcomes, and the cost of the check grows exponentially with the number of such operations on one proxy.
 	eraFaults = 5
 	// eraProxies is the number of proxies in an era. The constant `recorders` is the number of clients that use
 	// them.

@@ -16,9 +16,9 @@ type result struct {
 	checked bool
 	// undecided counts the proxies whose check timed out.
 	undecided int
-	// serving and failover hold recovery times. `serving` is measured with a single, file-backed API process, from
-	// each kill until the API serves again. `failover` is measured with PostgreSQL-backed replicas, from each
-	// fault injected into the leader until another replica serves.
+	// serving and failover hold recovery times:
+	//   - serving: from killing the single, file-backed API process until it serves again.
+	//   - failover: from a fault in the leading PostgreSQL-backed replica until another replica serves.
 	serving, failover []sample
 }
 

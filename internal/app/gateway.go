@@ -101,8 +101,8 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 	if err := g.files.defaultCA(env.StateDir); err != nil {
 		return err
 	}
-	// If --gateway-address is not given, fall back to a free port when the default one is in use. If the API is
-	// configured to use the default port, choose a free one at once.
+	// Without --gateway-address, use a free port if the gateway's default port is in use, or if the API is going
+	// to listen on it.
 	const freePort = "127.0.0.1:0"
 	var fallback []string
 	if !c.flags.Changed(flagGatewayAddress) {

@@ -13,9 +13,13 @@ import (
 )
 
 // repository returns the files of the repository that holds the add-on's folder. It uses the first of these that
-// is available: the --repo flag (r.repo), the definition's git.repo, or the working copy that contains the
-// definition file. A bare repository and git.repo are read at the definition's git.revision. In the other cases,
-// the working copy is read with its uncommitted changes.
+// is available:
+//   - the --repo flag (r.repo), which names a working copy or a bare repository;
+//   - the definition's git.repo;
+//   - the working copy that contains the definition file.
+//
+// A working copy is read as it is on disk, with uncommitted changes. A bare repository or git.repo is read at the
+// definition's git.revision.
 func (r *renderOptions) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	dir := r.repo
 	switch {

@@ -13,10 +13,11 @@ import (
 // maxNext limits the length of the post-login redirect path, which must fit in a cookie.
 const maxNext = 1024
 
-// startURL returns the URL that starts single sign-on, or "" if single sign-on is disabled. The URL is on the same
-// host as the OAuth callback, because its handler sets a cookie that the callback must read. The handler then
-// redirects to the identity provider. The Content-Security-Policy would block that redirect after a form
-// submission, so the login page uses a link.
+// startURL returns the URL that starts single sign-on, or "" if single sign-on is disabled. It uses the OAuth
+// callback's host, so that the callback can read the cookie that startSignIn sets.
+//
+// Open this URL with a link, not a form. The Content-Security-Policy does not let a form submission redirect to
+// the identity provider.
 func (c *console) startURL() string {
 	if c.SignIn == nil {
 		return ""

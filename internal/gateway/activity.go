@@ -64,9 +64,9 @@ type activity struct {
 	// hello is true if the server's latest record of type handshake is large enough to be a ServerHello. If
 	// applicationData follows such a record, the connection uses TLS 1.3 (see maxFinished12).
 	hello bool
-	// previousSize is used to recognize TLS 1.3 session tickets. During the handshake, it is the size of the
-	// server's previous encrypted record. The client's Finished message resets it to 0. After that, it is the size
-	// of the first record that may be a ticket (see possibleTicket).
+	// previousSize is the size of an earlier server record, used to recognize TLS 1.3 session tickets:
+	//   - During the handshake, it is the size of the previous encrypted record.
+	//   - After the handshake, it is 0 until possibleTicket stores the size of the first possible ticket.
 	previousSize int
 }
 
@@ -143,8 +143,8 @@ func (a *activity) serverRecord(kind byte, size int) {
 	case kind != applicationData:
 		a.handshake(kind, size)
 	case a.hello && !a.encrypted: // the handshake of TLS 1.3, which may end with tickets
-		// ticketsDone records that the tickets have arrived. This record is a session ticket if the previous one
-		// had the size of a Finished message, or was a ticket of the same size as this one.
+		// Set ticketsDone if this record is a session ticket. The first ticket follows the server's Finished
+		// message, which is recognized by its size. Further tickets have the same size as the first.
 		a.ticketsDone = a.previousSize == finishedSHA256 || a.previousSize == finishedSHA384 || a.ticketsDone && size == a.previousSize
 		a.tls13, a.previousSize = true, size
 	default:

@@ -13,9 +13,8 @@ import (
 
 const (
 	established = "HTTP/1.1 200 Connection established\r\n"
-	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. Such a write
-	// does not need a slot (a lease on the proxy). A tunnel that gave up its slot while idle (see slots.Hold)
-	// forwards it without waiting for a new slot.
+	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. It is forwarded
+	// at once, even if the tunnel gave up its slot (a lease on the proxy) while idle; see slots.Hold.
 	maxAlert = 39
 )
 

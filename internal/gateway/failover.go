@@ -60,8 +60,8 @@ type failover struct {
 // next gets a slot for another attempt. The caller must return the slot with Broker.Put. If noWait is true,
 // next fails with slots.ErrNoOther instead of waiting for a busy proxy.
 //
-// A session's retry on another proxy requests its slot without the session, which leaves the session bound to its
-// own proxy. The session moves only if that retry succeeds (see recordSuccess), so a broken URL does not move it.
+// When retrying on another proxy, next leaves the session out of the slot request, so the session stays bound to
+// its own proxy. The session moves only if the retry succeeds (see recordSuccess), so a broken URL cannot move it.
 func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	r := f.slotRequest()
 	r.Hurry = noWait

@@ -41,9 +41,10 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	}
 }
 
-// certificate returns a certificate for the intercepted target. If the target's host is an IP address, certificate
-// replaces t.host with the server name (SNI) from the TLS handshake. For a client that resolves names itself, as
-// SOCKS clients do, the handshake is the only source of the name.
+// certificate returns a certificate for the intercepted target.
+//
+// If the target's host is an IP address, certificate first sets the host to the server name (SNI) from the TLS
+// handshake. Some clients, such as SOCKS clients, request a tunnel to an IP address and send the name only as SNI.
 func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	t := p.intercepted
 	if name, err := hostname.Normalize(hello.ServerName); err == nil && name != "" && net.ParseIP(t.host) != nil {

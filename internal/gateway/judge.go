@@ -96,9 +96,9 @@ func (x *exchange) handleForbidden(r *response) {
 	x.sameProxy = r.Proxy.Rotating
 	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)
-	// On a rotating proxy, a session has a sequence of exit addresses, and the retry uses the next one. If this
-	// 403 already came from that next address (r.nextExit), stop retrying. A ban report advances the session by
-	// only one address, so the session could not move to a working address further along.
+	// On a rotating proxy, a session tries only one other exit address: the next one in its sequence. If that also
+	// gets a 403, stop retrying. Even if a later address worked, the session could not keep it, because reporting
+	// the ban advances the session by only one address.
 	x.setAside(r, !r.nextExit)
 }
 

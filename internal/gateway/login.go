@@ -85,9 +85,8 @@ func parseLogin(user, token string) (*login, error) {
 			return nil, errOptions
 		}
 	}
-	// If the client names exactly one pool, send it to the API as an exact match. Otherwise the API could not
-	// attribute the demand to that pool while the pool has no proxies. Metrics and autoscaling rely on that
-	// demand.
+	// Send a single pool name to the API as an exact match. While a pool has no proxies, the API counts a request as
+	// demand for that pool only if the match is exact. Metrics and autoscaling rely on that count.
 	if pools := terms.AnyOf["pool"]; len(pools) == 1 {
 		terms.Exact = map[string]string{"pool": pools[0]}
 		delete(terms.AnyOf, "pool")

@@ -22,8 +22,8 @@ import (
 
 const (
 	maxYAML = 256 << 10
-	// recentReleases is how many of the newest entries in an Addon's status.releases have their rendered manifests
-	// read. Two cover a failed upgrade and its rollback.
+	// recentReleases is how many of an Addon's newest releases to inspect. It is 2, to include both a failed
+	// upgrade and its rollback.
 	recentReleases = 2
 	cacheRenderFor = 5 * time.Minute
 )

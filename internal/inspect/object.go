@@ -30,9 +30,8 @@ const (
 	maxGeneratedPrefix = 58
 )
 
-// controllers are the workload kinds that can lie between an object and its pods in a chain of owner references.
-// An owner kind is listed before the kinds that it owns (Deployment before ReplicaSet), so one pass over this
-// slice finds the whole chain.
+// controllers are the workload kinds that own pods, directly or indirectly. Owners come first (Deployment before
+// ReplicaSet), so one pass over this slice follows a whole chain of owner references.
 var controllers = []schema.GroupVersionKind{
 	{Group: "apps", Version: "v1", Kind: "DeploymentList"}, {Group: "apps", Version: "v1", Kind: "StatefulSetList"},
 	{Group: "apps", Version: "v1", Kind: "DaemonSetList"}, {Group: "batch", Version: "v1", Kind: "JobList"},

@@ -51,8 +51,8 @@ type Monitor struct {
 	// must stay active before a notification is sent.
 	activeSince map[alertKey]time.Time
 	// last maps each subject (the object that an alert is about) to the ID of its newest notification. The
-	// subject's next notification waits until that one is delivered, so that they arrive in order. After a
-	// restart, the map is rebuilt from the stored active alerts, so it lacks the IDs of "resolved" notifications.
+	// subject's next notification waits until that one is delivered, so that they arrive in order. A restart loses
+	// the IDs of "resolved" notifications, because only active alerts are stored.
 	last map[subject]string
 }
 

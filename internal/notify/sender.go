@@ -56,9 +56,8 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 		}
 		err = post(ctx, r, d.Notification, s.Now())
 	}
-	// Record a success, a permanent failure, and only the first of the retryable failures. A failed attempt sends
-	// a heartbeat (below), and Temporal passes its details to later attempts. So if there are heartbeat details,
-	// an earlier attempt has already recorded a failure in the timeline.
+	// Record a success, a permanent failure, or the first retryable failure. Heartbeat details mean that an earlier
+	// attempt failed: each failed attempt calls RecordHeartbeat below, and Temporal keeps the details across retries.
 	if err == nil || errors.Is(err, outcome.ErrPermanent) || !activity.HasHeartbeatDetails(ctx) {
 		s.record(ctx, d, err)
 	}

@@ -36,8 +36,8 @@ func (a *attributes) intercept(ctx context.Context, method string, request, repl
 	if strip == nil {
 		return invoke(ctx, method, request, reply, cc, options...)
 	}
-	// a.ensure makes its own calls to Temporal, and the SDK adds gRPC headers to each. Drop this call's headers from
-	// their context, so that none is sent twice.
+	// Give a.ensure a context without this call's gRPC headers. It makes its own calls to Temporal, and the SDK adds
+	// headers to those too, so the headers would otherwise be sent twice.
 	nested := metadata.NewOutgoingContext(ctx, nil)
 	// If a.ensure returns an error, send the request unchanged. The request's own result shows whether Temporal is
 	// usable.

@@ -172,8 +172,8 @@ type AddonCounts struct {
 	Unverified int32 `json:"unverified,omitempty"`
 }
 
-// AddonSets holds digests in the set store, the content-addressed storage for an add-on's renders, plans and
-// inventories. These are too large for a workflow history, so workflows pass only their digests.
+// AddonSets holds the digests of an add-on's plan, render and inventory. Their content is too large for a workflow
+// history, so activities save it in the set store and look it up by digest.
 type AddonSets struct {
 	// Plan is the plan that is pending or being applied.
 	Plan string `json:"plan,omitempty"`

@@ -23,8 +23,8 @@ type AddonPreview struct {
 	// Plan is empty if there is nothing to do.
 	Render string `json:"render"`
 	Plan   string `json:"plan,omitempty"`
-	// Inventory is the digest of a list of the objects that the add-on owns, plus those that the sync will create.
-	// It is set if there is something to do, or if that list differs from the add-on's previous inventory.
+	// Inventory is the digest of a list of objects: those that the add-on owns, and those that the sync will
+	// create. It is empty if there is nothing to do and the list has not changed.
 	Inventory string      `json:"inventory,omitempty"`
 	PlanHash  string      `json:"planHash,omitempty"`
 	Counts    AddonCounts `json:"counts"`
@@ -41,12 +41,11 @@ type AddonPreview struct {
 	Mass string `json:"mass,omitempty"`
 	// Risk is any other reason why the plan needs approval.
 	Risk string `json:"risk,omitempty"`
-	// Waits names another add-on that this one depends on and that has not yet applied the latest commit. That
-	// add-on must apply the commit first.
+	// Waits names a dependency that must apply the latest commit before this add-on does.
 	Waits string `json:"waits,omitempty"`
 	// Rollback is set if the plan restores an earlier release revision instead of applying the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
-	// Held is true if the source still has the content that a rollback undid. Syncing that content again needs
+	// Held is true if a rollback undid a change that is still in the source. Applying that change again needs
 	// approval.
 	Held bool `json:"held,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
@@ -54,8 +53,8 @@ type AddonPreview struct {
 	Retired bool `json:"retired,omitempty"`
 	// Warning describes problems that do not prevent the sync.
 	Warning string `json:"warning,omitempty"`
-	// Lifecycle is the kind of sync that would run if one started now, such as LifecycleInstall or
-	// LifecycleUpgrade. Hooks lists that sync's pre hooks, then its post hooks.
+	// Lifecycle is the kind of the next sync, such as LifecycleInstall or LifecycleUpgrade. Hooks lists that sync's
+	// pre hooks, then its post hooks.
 	Lifecycle string      `json:"lifecycle,omitempty"`
 	Hooks     []AddonHook `json:"hooks,omitempty"`
 	// Health is the health of the objects that are already applied.
@@ -141,8 +140,8 @@ type AddonApplied struct {
 	Inventory string `json:"inventory,omitempty"`
 	Written   int    `json:"written,omitempty"`
 	Deleted   int    `json:"deleted,omitempty"`
-	// Replan requests a new preview, so that the status reports a problem. It is set if the apply found a warning
-	// that the plan lacks, or skipped an object because of an error.
+	// Replan is set if the apply skipped an object because of an error, or if an object's warning differs from the
+	// plan. The workflow then previews again, so that the status shows the error or warning.
 	Replan bool `json:"replan,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
 	// may still use them.
@@ -253,8 +252,8 @@ const MaxDrifted = 50
 const AllObjects = "*"
 
 // AddonDrift is the input of ActivityAddonHeal, which corrects drift. It is also an optional payload of
-// SignalChanged, where the Addon field is left empty. A workflow that still runs the old version 2 of the workflow
-// logic ignores the payload and reconciles in full.
+// SignalChanged, where the Addon field is left empty. Before version 3 of its logic, the workflow ignores this
+// payload and reconciles in full.
 type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".

@@ -38,8 +38,8 @@ type GitSyncResult struct {
 	PollAfter time.Duration `json:"pollAfter,omitempty"`
 }
 
-// Activities that sync a GitSync in two steps. Both return a GitSyncReport. A workflow run that an older Fairlead
-// version started (see workflow.GetVersion) calls ActivityGitSync instead, which does both steps.
+// Activities that sync a GitSync in two steps. Both return a GitSyncReport. Workflow runs from older Fairlead
+// versions call ActivityGitSync instead, which does both steps.
 const (
 	ActivityGitFetch = "FetchDefinitions"
 	ActivityGitApply = "ApplyDefinitions"

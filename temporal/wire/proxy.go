@@ -27,8 +27,8 @@ type Claim struct {
 	// Unserved lists the providers that are in the ledger (status.instances) but not in the providers file. It
 	// is set only during a deletion.
 	Unserved []string `json:"unserved,omitempty"`
-	// Run is the ID of the workflow run that read the claim. The workflow detects a Temporal workflow reset by a
-	// change of this ID.
+	// Run is the ID of the workflow run that read the claim. If this ID changes between two claims, the workflow
+	// knows that it was reset in Temporal.
 	Run string `json:"run,omitempty"`
 
 	Generation  int64  `json:"generation,omitempty"`
@@ -63,9 +63,8 @@ type Claim struct {
 	// PoolUnproven means that the Proxy is a pool member that has not passed a probe, and that no member with
 	// the same pool revision is healthy either.
 	PoolUnproven bool `json:"poolUnproven,omitempty"`
-	// Prepare is true if the worker serves ActivityPrepare. Rolling is true if it serves ActivityTurn, which waits
-	// for this Proxy's turn in a rolling replacement. Workers of Fairlead 0.1.0, which may still run during an
-	// upgrade, serve neither.
+	// Prepare and Rolling say which activities the worker supports: Prepare for ActivityPrepare, and Rolling for
+	// ActivityTurn. Both are false for a Fairlead 0.1.0 worker, which may still be running during an upgrade.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
 	// Bans sets how many ban reports trigger a change of the proxy's address. It is nil if there is no limit.
@@ -209,7 +208,9 @@ const (
 // Reason is the condition reason of the verdict.
 func (h Health) Reason() string {
 	for _, v := range verdicts {
-		if h.Verdict == v.verdict || h.Verdict == v.reason { // a Health that was rebuilt from a status holds the reason in Verdict
+		// Match the reason too. When the workflow restores a Health from a Proxy's status, it sets Verdict to the
+		// reason of the Healthy condition.
+		if h.Verdict == v.verdict || h.Verdict == v.reason {
 			return v.reason
 		}
 	}
@@ -221,14 +222,14 @@ type InstanceInput struct {
 	Proxy     ProxyRef `json:"proxy"`
 	ClusterID string   `json:"clusterID"`
 	Entry     Entry    `json:"entry"`
-	// Quiet means that this call repeats one that failed, and that the status already reports the failure. The
-	// activity is then retried for up to a day. A polling activity (ActivitySettle or ActivityVanished) returns at
-	// its first attempt that does not fail, so that the workflow can clear the failure from the status.
+	// Quiet means that an earlier call failed, and that the Proxy's status already shows the error. The activity
+	// then keeps retrying for up to a day. ActivitySettle and ActivityVanished return as soon as a poll succeeds,
+	// even if the instance has not settled or vanished yet, so that the workflow can clear the error.
 	Quiet bool `json:"quiet,omitempty"`
-	// Patience is how long a polling activity runs before it may return early. After that long, ActivityVanished
-	// returns even if the instance still exists. ActivitySettle returns if the instance's message differs from
-	// `Told`, the last message that the workflow saw. If Patience is zero, ActivitySettle ignores changes of the
-	// message.
+	// Patience is a timeout for polling. Once it has passed:
+	//   - ActivityVanished returns, even if the instance still exists.
+	//   - ActivitySettle returns if the instance's message differs from Told, the last message that the workflow
+	//     saw. A Patience of zero disables this check.
 	Patience time.Duration `json:"patience,omitempty"`
 	Told     string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.

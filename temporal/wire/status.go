@@ -50,9 +50,10 @@ const (
 	// ReasonSameAddress means that a banned instance was replaced repeatedly, and each replacement got the same
 	// banned address.
 	ReasonSameAddress = "SameAddress"
-	// ReasonNeverHealthy means that the instance has never passed a probe, and is not replaced again.
+	// ReasonNeverHealthy means that the instance has never passed a probe. It is not replaced, because a new
+	// instance would probably fail too.
 	ReasonNeverHealthy = "NeverHealthy"
-	// ReasonNoAddress means that the instance got no address in time, and is not replaced again.
+	// ReasonNoAddress means that the instance got no address in time, and is not being replaced.
 	ReasonNoAddress = "NoAddress"
 )
 
@@ -78,7 +79,7 @@ var verdicts = []struct{ verdict, reason string }{
 	{"misconfigured", "InvalidHealthCheck"},
 }
 
-// Annotations that status messages name as a remedy. They match those of the API type.
+// Annotations of a Proxy. Status messages suggest setting them to fix a problem. They match those of the API type.
 const (
 	AnnotationPaused      = "crawl.example.com/paused"
 	AnnotationReplace     = "crawl.example.com/replace"

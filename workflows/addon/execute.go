@@ -81,9 +81,9 @@ func (r *run) complete(ctx workflow.Context) {
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
-	// Preview again if the sync changed CRDs, found new warnings or skipped a failed object (Work.Defined). Do so
-	// only once per workflow run, to avoid a loop with another writer that keeps reverting a CRD. The periodic
-	// add-on sweep detects any difference that remains.
+	// Preview again if Work.Defined was set, which means that the sync changed CRDs, found new warnings or skipped
+	// a failed object. Do so only once per workflow run, to avoid a loop with another writer that keeps reverting
+	// a CRD. The periodic add-on sweep detects any difference that remains.
 	if defined && !r.replanned {
 		r.replanned, r.reclaimLater = true, true
 	}

@@ -8,7 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// renderOfHooks returns the digest of the render that holds the hooks of the current sync or uninstall.
+// renderOfHooks returns the digest under which the add-on's rendered manifests are stored. The hook activities use
+// it to load the hooks of the current sync or uninstall.
 func (r *run) renderOfHooks() string {
 	if p := r.state.Work.Preview; p != nil {
 		return p.Render

@@ -77,8 +77,8 @@ func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 }
 
 // waitsForDependencies reports whether the sync must wait until the add-on's dependencies are ready. A broken
-// dependency must not prevent recovery, so two cases do not wait. One is a rollback. The other is an upgrade that
-// is already applied and is only being verified: if it is not healthy by HealthyBy, it is rolled back.
+// dependency must not prevent recovery, so a rollback does not wait. Neither does the health check after an
+// upgrade, because that check may trigger a rollback.
 func (s *State) waitsForDependencies() bool {
 	verifying := s.stage() != stageNone && s.Sync.HealthyBy != 0 && s.Work.Preview.Writes == 0
 	return s.Work.Preview.Rollback.Revision == 0 && !verifying
@@ -105,8 +105,8 @@ func (s *State) approved(c wire.AddonClaim) bool {
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
-	// These two kinds of sync follow up on an earlier sync, whose approval covers them. An automatic rollback undoes
-	// a failed upgrade. A prune deletes the objects whose deletion the earlier sync postponed.
+	// An automatic rollback or a prune only completes an earlier sync, so that sync's approval covers it. The
+	// rollback undoes a failed upgrade, and the prune performs postponed deletions.
 	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune {
 		return false
 	}

@@ -7,9 +7,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// remediates reports whether a sync is rolled back automatically if it fails. That requires automatic rollback to
-// be enabled (RollbackAfter), a healthy revision to return to, and an upgrade. `lifecycle` is the kind of sync,
-// such as install or upgrade.
+// remediates reports whether a sync is rolled back automatically if it fails. That is the case if automatic
+// rollback is enabled (RollbackAfter), there is a healthy revision to return to, and the sync is an upgrade.
 func remediates(c wire.AddonClaim, lifecycle string) bool {
 	return c.RollbackAfter > 0 && c.LastHealthy > 0 && lifecycle == wire.LifecycleUpgrade
 }

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// nextOfSync returns the next step for a plan that may be applied: nextOfPreview has found that it is not blocked,
-// and waits for no dependency or approval.
+// nextOfSync returns the next step for a plan that is ready to be applied. The caller has already checked that the
+// plan is not blocked and is not waiting for a dependency or an approval.
 func nextOfSync(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	switch stage := s.stage(); {
@@ -40,9 +40,9 @@ func (s *State) nextSyncStep(c wire.AddonClaim, now time.Time) Step {
 	return s.completed(c, now)
 }
 
-// afterProgress returns the step `next`, unless progress must be published first. It returns a Publish step if the
-// sync has hooks, `next` is more work on hooks or objects, and the status does not show the latest progress.
-// Publishing the progress keeps a restarted workflow from repeating finished hooks.
+// afterProgress returns `next`, or a Publish step if the sync's progress must be written to the status first.
+// Writing the progress between steps keeps a restarted workflow from repeating finished hooks. A sync without
+// hooks does not need this.
 func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks []wire.AddonHook, rest string) Step {
 	hasMore := next.Kind == Hook || next.Kind == Tidy || next.Kind == Apply || next.Kind == Remove
 	if !hasMore || len(hooks) == 0 || sameSync(s.Stored.Sync, s.Sync) {
@@ -131,17 +131,15 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	if s.Work.Event == event {
 		ran = len(s.Work.Runs)
 	}
+	// `ran` counts the hooks that this reconcile has handled, whereas `done` includes earlier reconciles. Go through
+	// the hooks from the first one, unless an earlier reconcile finished them all. Then clean up.
 	switch {
 	case done >= len(hooks) && s.Sync.Tidied == event:
 		return Step{}, false
 	case ran < len(hooks) && (done < len(hooks) || ran > 0):
-		// Each reconcile goes through the hooks from the first, and `ran` is the index of the next one. If an
-		// earlier reconcile finished every hook, this reconcile does not start on them, because only the cleanup
-		// is left.
 		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.hookRunID(event, ran)}
-		// A Job or Pod (Works is true) that has already succeeded is not repeated: a step with an empty Run does
-		// not execute its hook. Other hook objects, such as a ServiceAccount, are applied again. A later hook may
-		// need them, and the cleanup after a failure may have deleted them.
+		// Skip a Job or Pod (Works is true) that has already succeeded, by clearing Run. Apply any other hook, such
+		// as a ServiceAccount, again: a later hook may need it, and the cleanup after a failure may have deleted it.
 		if ran < done && hooks[ran].Works {
 			step.Run = ""
 		}

@@ -65,7 +65,7 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 }
 
 // onSourceChanged requests a reconcile. If the last attempt failed, it also cancels the delay before the retry. It
-// keeps State.Failure itself, so that the same failure is not added to the sync history again if it recurs.
+// does not clear State.Failure, so that a repeat of the same failure is not added to the sync history again.
 func (r *run) onSourceChanged() {
 	r.dirty = true
 	if f := r.state.Failure; f != nil {
@@ -83,9 +83,8 @@ const maxPendingRequests = 10
 // this moment. Filling it in later would be unsafe: by the time the request is written to the Addon, the status
 // may show a plan that the requester has not seen.
 //
-// The request is silently dropped if a field is too long, if neither the request nor the status has a plan hash,
-// or if the queue is full. A missing hash is tolerated while r.neverClaimed is true, because the workflow has not
-// read the Addon's status yet.
+// The request is silently dropped if a field is too long, if the queue is full, or if it still has no plan hash.
+// The hash is not required until the workflow has read the Addon for the first time (see r.neverClaimed).
 func (r *run) queueSyncRequest(req wire.SyncInput) {
 	r.dirty = true
 	if len(req.Plan) > maxRequestField || len(req.Who) > maxRequestField {

@@ -51,8 +51,8 @@ type Step struct {
 	Ended *wire.AddonSyncEnd
 	// Done means that this status completes the sync.
 	Done bool
-	// Replan discards the preview and the failure once the status is published. It is set on the status that
-	// starts an automatic rollback, so that the next step previews the rollback.
+	// Replan is set on the Publish step that starts an automatic rollback. After publishing, the workflow clears
+	// the failed upgrade's State.Work and State.Failure, so that it previews the rollback next.
 	Replan bool
 	// Sync is the sync to begin.
 	Sync *wire.AddonSync
@@ -60,11 +60,14 @@ type Step struct {
 	// (those that hooks need), wire.PartRest or wire.PartAll. Approved allows the plan to replace objects.
 	Plan, Part string
 	Approved   bool
-	// Hook is the hook to run. Number is its index among the hooks of the same event, such as pre-install. Run is
-	// the ID of this attempt of the hook. Run is empty if the hook has already succeeded and must be skipped.
+	// In a Hook step:
+	//   - Hook is the hook to run.
+	//   - Number is its index among the hooks of the same event, such as pre-install.
+	//   - Run is the ID of this attempt. It is empty if the hook has already succeeded and must be skipped.
 	//
-	// A Tidy step uses these fields differently: Hook.Event is the event to clean up after, and Number is how many
-	// hooks that event has. Number is not set for the cleanup after a failed hook.
+	// In a Tidy step:
+	//   - Hook.Event is the event whose hooks are cleaned up.
+	//   - Number is how many hooks that event has, or 0 if a hook has failed.
 	Hook   wire.AddonHook
 	Number int
 	Run    string

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// runV0 is the workflow logic for a run whose history has no version marker (see Version). Such a run needs this
-// logic in order to replay. It reconciles once, in a single activity.
+// runV0 is the workflow logic that precedes Version 1. It reconciles once, in a single activity. It is needed to
+// replay runs whose history records no version.
 func runV0(ctx workflow.Context, in Input, changed workflow.ReceiveChannel) error {
 	activity, cancel := workflow.WithCancel(workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		Summary:             "reconcile " + in.Pool.String(),

@@ -74,10 +74,11 @@ func (s *State) recordBans(bans int) {
 	}
 }
 
-// ban describes a banned address. To replace a banned instance, the workflow encodes a ban as the value of the
-// Proxy's replace annotation, which requests a new instance. That value is also copied to status.observedReplace.
-// It therefore outlives a terminated workflow, and the next workflow still notices if the new instance got the
-// banned address again.
+// ban describes a banned address. The workflow requests a new instance by writing the ban to the Proxy's replace
+// annotation, from where it is copied to status.observedReplace.
+//
+// Storing the ban on the Proxy lets it survive a terminated workflow. The next workflow can still detect that the
+// new instance got the same address.
 type ban struct {
 	// tries counts the replacements for this address, including the one that the annotation requests.
 	tries   int
@@ -162,9 +163,8 @@ func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned
 		v.msg = s.message(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
-		// A message is published again whenever its key changes. The key is normally a hash of the message's ID and
-		// arguments. Later reconciles take the first case of this switch, which no longer has the arguments and
-		// uses the ID alone as the key. Use the same key here, so that the message is published only once.
+		// Set the message key that the first case above will use on the next reconcile. The workflow compares
+		// messages by key, so a different key would publish the ban twice.
 		v.msg.key = string(msgExternalBanned)
 	default:
 		v.step = Step{Kind: Count}

@@ -24,14 +24,12 @@ const (
 	prepareAttempt = 2 * time.Hour
 	// scheduleToStart is how long a call may wait for a worker that serves the provider.
 	scheduleToStart = 90 * time.Second
-	// The Settle step waits for an instance to start, and the Vanish step waits for its deletion. These are the
-	// initial and maximum times that each polls before it may return to the workflow (see waitInterval).
+	// These are the initial and maximum results of waitInterval. The Settle step waits for an instance to start,
+	// and the Vanish step waits for its deletion.
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
-	// firstAttempts limits the attempts of a provider call before its failure is reported in the status. The
-	// default backoff between them adds up to 31 seconds. Once the failure is reported, the call is repeated as a
-	// Quiet retry (Step.Quiet), which keeps retrying for up to a day. The limit does not apply to a Quiet retry, nor
-	// to Settle and Vanish, which poll by retrying.
+	// firstAttempts is how many times a provider call is tried before the status reports its failure. The delays
+	// between these attempts add up to 31 seconds. See withCallOptions for the calls that have no such limit.
 	firstAttempts = 6
 )
 
@@ -80,8 +78,8 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 	return r.applyResult(ctx, s, seen, err)
 }
 
-// waitInterval returns how long a Settle or Vanish activity polls before it may return to the workflow with the
-// instance still starting or still present. The interval doubles with each unsuccessful wait. Once it has passed:
+// waitInterval returns how long a Settle or Vanish activity polls before it reports back on an unfinished wait. The
+// interval doubles with each unsuccessful wait. Once it has passed:
 //   - Settle returns if the instance's message has changed, so that the workflow can show it in the status.
 //   - Vanish returns, so that the workflow can repeat the Delete.
 func waitInterval(k StepKind, waits int) time.Duration {
@@ -194,10 +192,9 @@ func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
 // createEnded runs after a Create has returned. It updates the entry's AttemptUntil, the time until which a Create
 // may still be running.
 //
-// `by` identifies the activity attempt and the workflow run that produced the result. This Create is certainly
-// over if that was the first attempt, and that run is the one that last read the Proxy (r.claimedBy). A different
-// run means that the workflow was reset. After a retry or a reset, another attempt may still be running, so
-// createEnded records the deadline of that attempt.
+// `by` identifies the activity attempt and the workflow run that produced the result. If the activity was retried
+// (by.Attempt is not 1) or the workflow was reset (by.Run is not r.claimedBy), another attempt may still be
+// running, so createEnded records its deadline. Otherwise this Create is certainly over.
 func (r *run) createEnded(ctx workflow.Context, e wire.Entry, by wire.FailureDetail) {
 	if by.Attempt != 1 || by.Run != r.claimedBy {
 		r.boundLostAttempt(ctx, e)

@@ -144,7 +144,7 @@ func (s *State) recordVanish(r *Record, seen wire.Instance, now time.Time) {
 			entry.AttemptUntil = time.Time{}
 			s.Ledger = append(s.Ledger, Record{Entry: entry, Seen: seen, Vacant: true, Tracked: true})
 		}
-	case s.unconfirmedGone(r): // The instance exists after all, so clear Seen to trigger a Get.
+	case s.unconfirmedGone(r): // An earlier check missed the instance, but Vanish found it. Clear Seen to trigger a Get.
 		r.Seen = wire.Instance{}
 	default: // The instance still exists, or a late Create has recreated it, so delete it again.
 		r.Deleting = false

@@ -7,14 +7,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// message is the text of the Provisioned condition. Its key is a hash of the message's ID and arguments. To decide
-// whether the status has changed, the workflow compares keys instead of texts, so rewording does not affect
-// replay. It compares texts in only two cases: the message has no key (see verbatim), or the run has plan
-// version 4. The plan version is the version of the workflow logic that a run follows; see Version.
+// message is the text of the Provisioned condition, plus a key: a hash of the message's ID and arguments. The
+// workflow detects a status change by comparing keys, so rewording a text does not break replay.
+//
+// The workflow compares texts only if the message has no key (see verbatim), or if the run uses the workflow logic
+// of Fairlead 0.1.0 (see oldestVersion).
 type message struct{ key, text string }
 
 // messageID identifies a message. Changing an ID or its list of arguments changes the message's key, and so
-// requires a new plan version.
+// requires raising Version.
 type messageID string
 
 const (
@@ -90,9 +91,8 @@ var wording = map[messageID]string{
 
 // message formats a message. The arguments are hashed into the key, so they must be the same on replay.
 //
-// Do not pass the text of another message as an argument, because rewording that message would change this
-// message's key. Doing so is safe in only two cases: the text was read from the workflow history, or the caller
-// overwrites the key of the returned message.
+// Do not pass the text of another message as an argument. Rewording that text would change this message's key and
+// break replay. Text that comes from the workflow history is safe to pass, because it never changes.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
 	if s.planAtMost4() {

@@ -51,12 +51,14 @@ func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Dura
 	})
 }
 
-// withCallOptions configures a provider call. A first call gives up after a few failed attempts, so that the
-// status can report the error. The call is then repeated with Step.Quiet set, and retries for up to a day.
+// withCallOptions configures the activity that calls the provider for a step. At first the activity gets only a
+// few attempts. If they all fail, the workflow reports the failure in the status, and runs the step again with
+// Step.Quiet set. A Quiet step retries for up to a day.
 //
-// The slow steps may take up to a day even on the first call. They are Prepare, which may upload an image, and
-// Settle and Vanish, which wait for an instance to start or to disappear. A Disown step, which abandons an
-// instance, is not repeated.
+// These steps are exceptions:
+//   - Prepare may take up to a day even without Step.Quiet, because it may upload an image.
+//   - Settle and Vanish always retry for up to a day, because they wait for an instance to start or to disappear.
+//   - Disown is best effort. If its activity fails, the workflow does not run the step again.
 func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 	o := workflow.ActivityOptions{
 		TaskQueue:              wire.ProviderQueue(s.Entry.Provider),
@@ -78,7 +80,9 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		o.ScheduleToCloseTimeout = quietWindow
 		o.RetryPolicy = quietRetry()
 	}
-	if s.Kind == Disown { // Disown is best effort, so it waits only long enough for a worker to restart.
+	if s.Kind == Disown {
+		// Give up early, because Disown is best effort and delays the Proxy's deletion. The timeouts are still
+		// long enough to survive a worker restart.
 		o.ScheduleToStartTimeout = 45 * time.Second
 		o.ScheduleToCloseTimeout = 75 * time.Second
 	} else if s.Quiet {

@@ -28,9 +28,9 @@ type rejection struct {
 	RetryAt time.Time `json:"retryAt"`
 }
 
-// recordRejection examines a failed Prepare or Create. After some failures, the next attempt needs another place
-// or a new insert operation, so retrying the same activity would not help. For such a failure, recordRejection
-// records a rejection for decideRejected and returns true. For any other failure, it returns false.
+// recordRejection records a rejection if a failed Prepare or Create calls for another place or a new insert
+// operation. Retrying the same activity would not help then, so decideRejected chooses the next step.
+// recordRejection reports whether it recorded a rejection.
 //
 // FailureInsertPrefix in t.Type marks a failed insert operation. recordRejection always removes that prefix and
 // increments InsertNumber, so that the next Create starts a new operation.
@@ -73,10 +73,9 @@ func (s *State) bestPlace(want wire.Claim) string {
 	})
 }
 
-// movable reports whether the instance `cur` may be created in another place. That requires a pending Create
-// (cur.Fresh) for an instance that the provider has never reported. An instance that was reported already exists,
-// so it cannot move; its pending Create only restarts it. Version 4 and older of the workflow logic (planAtMost4)
-// never move an instance.
+// movable reports whether the instance `cur` may be created in another place. It must have a pending Create
+// (cur.Fresh) and must not exist yet. If the provider has reported the instance, it exists, and the pending Create
+// is only a restart. Versions 4 and older of the workflow logic (planAtMost4) never move an instance.
 func (s *State) movable(want wire.Claim, cur *Record) bool {
 	return !s.planAtMost4() && len(want.Places) > 1 && cur.Fresh && cur.Seen.State == ""
 }

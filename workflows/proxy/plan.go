@@ -7,13 +7,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// How long a provider call may take, including its retries. createWindow applies to a first Create, Get or Delete.
-// quietWindow applies when a call is repeated after the status has reported its failure (Step.Quiet). It also
-// applies to the slow steps: Prepare (such as an image upload), Settle (waiting for an instance to start) and
-// Vanish (waiting for its deletion).
+// How long a provider call may take, including its retries.
 const (
+	// createWindow applies to a first Create, Get or Delete.
 	createWindow = 3 * time.Minute
-	quietWindow  = 24 * time.Hour
+	// quietWindow applies to a call that is repeated after the status has reported its failure (Step.Quiet).
+	// It also applies to the slow steps: Prepare, Settle and Vanish.
+	quietWindow = 24 * time.Hour
 )
 
 // Next returns the next step for the Proxy, given the workflow's state and `want`, a snapshot of the Proxy's
@@ -114,8 +114,8 @@ func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	case s.Trouble != nil:
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
 	case v.step.Kind == Delete && s.providerMissing(r, want):
-		// The instance's provider is not in the providers file. Report that only while the next step is Delete. A
-		// later step means that the provider has accepted the deletion, so some worker does have it configured.
+		// Report the missing provider only until Delete succeeds. The call can still succeed on another worker,
+		// whose providers file may have this provider.
 		v.reason = wire.ReasonUnavailable
 		v.msg = s.message(msgProviderMissing, r.Name, r.Provider)
 		v.step.Quiet = true

@@ -58,8 +58,8 @@ func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	return r.reclaim(ctx, err)
 }
 
-// trackDead updates DeadSince, the time at which the instance stopped responding to probes. A probe counts only if
-// it got no response. Other failures, such as rejected credentials, would recur on a new instance.
+// trackDead updates DeadSince, the time at which the instance stopped responding to probes. Other probe failures,
+// such as rejected credentials, do not count, because they would recur on a new instance.
 func (s *State) trackDead(now time.Time) {
 	switch h := s.Health; {
 	case h == nil || h.Healthy || h.Inconclusive || h.Reason() != wire.ReasonDead:
@@ -74,10 +74,9 @@ func (s *State) trackDead(now time.Time) {
 
 // unresponsive reports whether replacement.unhealthyAfter has expired for cur.
 //
-// Before a replacement starts, the instance's state must be read from the provider. unresponsive returns false if
-// the state has never been read, or if another read is due (s.Look). The read may show that the probes fail
-// because the instance's host is down. Such an instance is restarted when the host returns, and must not count
-// against maxUnavailable in the meantime.
+// Before a replacement starts, it also requires an up-to-date instance state from the provider (s.Look means that
+// the state is stale). The probes may be failing only because the instance's host is down. Such an instance needs
+// a restart, not a replacement that would count against maxUnavailable.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
 	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing

@@ -9,28 +9,28 @@ import (
 const (
 	// minAddressTimeout is the least time that an instance gets to obtain an address.
 	minAddressTimeout = 10 * time.Minute
-	// maxUnproven stops the replacement of unresponsive instances once this many in a row have never passed a
-	// probe. It allows one replacement, because a boot can fail by chance. A second failure points to the
+	// maxUnproven is the number of instances in a row that may fail without ever passing a probe. After that, an
+	// unresponsive instance is not replaced. One failed boot can be chance, but a second points to the
 	// configuration, such as a firewall rule.
 	maxUnproven = 2
 )
 
-// replacementFutile reports whether a new instance would probably fail like the current one. That is the case once
-// maxUnproven instances in a row have never passed a probe. For a pool member, one such instance is enough if no
-// member with the same pool revision is healthy (want.PoolUnproven).
+// replacementFutile reports whether a new instance would probably fail like the current one. That is the case if:
+//   - maxUnproven instances in a row have never passed a probe, or
+//   - one instance has never passed a probe, and no pool member of the same revision is healthy either.
 //
-// It returns false in the Replacing phase, so that a replacement that has started can finish. It also returns
-// false if the run follows a version of the workflow logic before 6 (see planAtLeast6).
+// It returns false in the Replacing phase, so that a replacement that has started can finish.
 func (s *State) replacementFutile(want wire.Claim) bool {
 	return s.planAtLeast6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
 
-// withDeadline adds a deadline to v if its step is a wait: Park waits for a signal, and Settle polls the instance.
-// The deadline is the time at which the instance will have been unresponsive, or without an address, for too long.
-// A Park step becomes a Rest step, which has a timer.
+// withDeadline adds a deadline to v.step if the instance is unresponsive or has no address. At the deadline, the
+// workflow wakes up and decides whether to replace the instance. Only Settle and Park steps get a deadline. A Park
+// step cannot time out, so withDeadline turns it into a Rest step.
 //
-// If the deadline has passed and the instance is not being replaced, withDeadline instead sets a reason and a
-// message that explain the problem.
+// In two cases, withDeadline reports the problem in v's reason and message instead of setting a deadline:
+//   - The address is overdue.
+//   - The instance has been unresponsive for too long, but replacing it would be futile.
 func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.Time) decision {
 	deadline := s.unhealthyDeadline(want)
 	if !s.serving(cur) {

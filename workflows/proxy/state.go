@@ -118,9 +118,9 @@ func (s *State) paused(want wire.Claim) bool {
 // union of the workflow's entries and those in the Proxy's status, so that no instance known to either is lost.
 func (s *State) merge(c wire.Claim, now time.Time) {
 	s.ClusterID = cmp.Or(c.Origin, s.ClusterID, c.ClusterID)
-	// Ignore a claim that was read from another cluster, for example through a wrong kubeconfig. The exception is
-	// a Proxy that records which cluster owns its instances (Origin), as a restored one does. That object is known
-	// to be this workflow's Proxy, so the instances in its status must be retained.
+	// Ignore a claim that was read from another cluster, for example through a wrong kubeconfig. Do not ignore it
+	// if the Proxy records which cluster owns its instances (Origin). Such a Proxy may have been restored from a
+	// backup, and the instances in its status must be retained.
 	if c.Gone || c.ClusterID != s.ClusterID && c.Origin == "" {
 		return
 	}

@@ -127,12 +127,12 @@ func healthy(h *wire.Health) wire.Condition {
 // ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. Ready is true if
 // both are true, unless the proxy is draining and so accepts no new leases.
 //
-// Ready takes its reason and message from the first case that applies:
+// Ready copies its reason and message from the first of these that applies:
 //
-//  1. The proxy is not provisioned, or is draining: from Provisioned.
-//  2. Provisioned has a notable reason (any but Created and ExternalEndpoint): from Provisioned. If that reason
-//     is a ban, this case applies only while Healthy is true.
-//  3. Healthy is not true: from Healthy.
+//  1. Provisioned, if the proxy is not provisioned or is draining.
+//  2. Provisioned, if its reason is not Created, ExternalEndpoint or a ban.
+//  3. Healthy, if it is not true.
+//  4. Provisioned, if its reason is a ban.
 func (s *State) ready(phase string, prov, health wire.Condition) wire.Condition {
 	notable := prov.Reason != wire.ReasonCreated && prov.Reason != wire.ReasonExternal
 	bans := prov.Reason == wire.ReasonBanned || prov.Reason == wire.ReasonSameAddress

@@ -29,8 +29,8 @@ const (
 	Create StepKind = "Create"
 	// Get reads the instance's state once.
 	Get StepKind = "Get"
-	// Settle waits until the instance is neither Provisioning nor Unknown. It ends earlier at Step.Until, or to
-	// report a changed message from the provider (see waitInterval).
+	// Settle waits until the instance is neither Provisioning nor Unknown, or until Step.Until if that is set. After
+	// waitInterval, it also returns if the provider has a new message, so that the status can show the message.
 	Settle StepKind = "Settle"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
@@ -43,7 +43,8 @@ const (
 	Rest StepKind = "Rest"
 	// Count queries the API for the number of ban reports.
 	Count StepKind = "Count"
-	// Condemn requests a new instance for a banned address, by writing Step.Value to the replace annotation.
+	// Condemn requests the replacement of an instance whose address is banned. It writes Step.Value to the replace
+	// annotation.
 	Condemn StepKind = "Condemn"
 	// Disown removes Fairlead's ownership metadata from an instance that is retained after its Proxy is deleted.
 	Disown StepKind = "Disown"
@@ -60,13 +61,13 @@ type Step struct {
 	Entry wire.Entry
 	// Until is when Drain, Rest and (if set) Settle end at the latest.
 	Until time.Time
-	// Deadline means that Until is the time at which the instance will have been unresponsive, or without an
-	// address, for too long. The workflow must then read the Proxy again, because the decision to replace the
-	// instance depends on the current health of the other pool members (see wire.Claim.PoolUnproven).
+	// Deadline is true if Until is the instance's deadline to respond or get an address. After the deadline, the
+	// workflow reads a fresh wire.Claim before it decides whether to replace the instance. That decision depends on
+	// the current health of the Proxy's pool (see replacementFutile).
 	Deadline bool
-	// Quiet marks the repetition of a step that failed, or of an AwaitTurn that was denied. The status already
-	// reports that failure or denial. A Quiet step keeps retrying within one activity, so it adds no history
-	// events. A signal can interrupt it.
+	// Quiet makes the step keep retrying within one activity, so that the retries add no history events. It is set
+	// once the status shows why the step is stuck: a provider error, or a denied AwaitTurn. A signal can interrupt
+	// any Quiet step except Disown.
 	Quiet bool
 	// Value is the replace annotation that Condemn writes.
 	Value string

@@ -62,16 +62,15 @@ type run struct {
 	dirty bool
 	// providerConfig is the hash of the provider's settings in the last claim.
 	providerConfig string
-	// claimedBy is the ID of the run that made the last claim. A Temporal reset starts a new run from the history
-	// of the original run, so claimedBy holds the original run's ID until the next claim. That is how a reset is
-	// detected.
+	// claimedBy is the ID of the run that made the last claim. If the next claim has a different run ID, the
+	// workflow was reset in Temporal.
 	claimedBy string
 	// superseded is true if an activity has failed because the workflow acted on outdated state
 	// (wire.FailureSuperseded). A successful status write clears it.
 	superseded bool
-	// upgradable is true if the run may still switch to the newest version of the workflow logic (see run.upgrade).
-	// Only a run that started idle may switch, and only before its first reconcile. A run whose Input.Version is
-	// below oldestVersion never switches.
+	// upgradable is true while run.upgrade may switch this run to a newer version of the workflow logic. That is
+	// allowed only before the run's first reconcile. It is never allowed if the run started dirty, or with an
+	// Input.Version below oldestVersion.
 	upgradable bool
 }
 
@@ -209,9 +208,11 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	return r.index(ctx, s.Status)
 }
 
-// statusRejected handles a status that the API server permanently rejected. It normally waits and then starts a
-// new reconcile, because an instance must not be created before its ledger entry is published. A deletion proceeds
-// without the status, unless the same status was also rejected the previous time.
+// statusRejected handles a status that the API server permanently rejected. It waits and then restarts the
+// reconcile, because an instance must not be created before its ledger entry is published.
+//
+// A Proxy that is being deleted skips the wait and the restart, so that its deletion can proceed. It does not skip
+// them if the same status is rejected twice in a row.
 func (r *run) statusRejected(ctx workflow.Context, status wire.ProxyStatus, err error) error {
 	workflow.GetLogger(ctx).Error("the API server rejected the status", "error", err)
 	repeated := r.state.Refused != nil && equal(*r.state.Refused, status)
@@ -233,9 +234,8 @@ func (r *run) release(ctx workflow.Context) error {
 	return r.reclaim(ctx, err)
 }
 
-// reclaim makes the run read the Proxy again (a new claim) if err is not nil. err is the result of an activity that
-// reads or writes the Proxy object, or of a provider call that failed because it was based on outdated state
-// (wire.FailureSuperseded). reclaim returns an error only if the workflow is cancelled.
+// reclaim handles an activity's error by marking the Proxy to be read (claimed) again. It does nothing if err is
+// nil. It returns an error only if the workflow is cancelled.
 func (r *run) reclaim(ctx workflow.Context, err error) error {
 	if err == nil {
 		return nil

@@ -26,8 +26,8 @@ type cachedResponse struct {
 	validated              time.Time
 }
 
-// fetchDocument caches the current content of u and returns its digest. For the duration Limits.Fresh after a
-// response was validated, it sends no request, unless expireIfOlder has expired the response.
+// fetchDocument caches the current content of u and returns its digest. It sends no request if the cached response
+// was validated less than Limits.Fresh ago. To force a request, call expireIfOlder first.
 func (f *Fetcher) fetchDocument(ctx context.Context, s *session, u *url.URL, limit int64, encoding string) (string, error) {
 	key := s.key(u)
 	return f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {

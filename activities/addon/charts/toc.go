@@ -11,9 +11,9 @@ func (f *Fetcher) tableOfContents(digest string) (blocks map[string]*block, err 
 	if cached, ok := f.tocs.Get(digest); ok {
 		return cached.(map[string]*block), nil
 	}
-	// Open the index by its digest instead of taking an open file from the caller. Concurrent callers share one
-	// run of this function. The caller that started the run may be cancelled and close its file while the others
-	// still wait.
+	// Open the index here instead of reusing the file that streamReleases has open. Concurrent calls of
+	// streamReleases wait for one shared call of this function (f.tocFlights). If the first of them is cancelled,
+	// its file is closed while the others still need the result.
 	file, err := f.files.open(digest)
 	if errors.Is(err, errNotStored) {
 		return nil, errThrashing

@@ -119,13 +119,14 @@ func (in inspector) checkField(name string, content any) error {
 // remotePath matches the paths that kustomize treats as git repositories.
 var remotePath = regexp.MustCompile(`(?i)^(git::|ssh://|https?://|file://|github\.com[/:]|[a-z][a-z0-9-]*@)`)
 
-// requireLocal rejects a remote path. It also rejects a path that leaves the kustomization's repository, unless it
-// points to content that was downloaded or generated for this build (see buildFS.granted). It always rejects an
-// absolute path below mount or remoteMount, the directories in which kustomize sees the repository and remote
-// content.
+// requireLocal rejects:
+//   - a remote path;
+//   - an absolute path under /repository or /remote, the directories in which kustomize sees the build's files;
+//   - a path that leaves the kustomization's repository, unless it points to content that was downloaded or
+//     generated for this build (see buildFS.granted).
 //
-// Some fields hold either a path or inline content, such as a patch. A name with several lines may be inline
-// content, so it need not form a valid path in the repository.
+// Some fields hold either a path or inline content, such as a patch. If the argument has several lines, it may be
+// inline content, so it does not have to be a valid path.
 func (in inspector) requireLocal(name string) error {
 	switch clean := path.Clean(name); {
 	case isRemote(name):

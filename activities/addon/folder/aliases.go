@@ -11,8 +11,8 @@ import (
 const (
 	// maxAliasValues limits the number of values that expanding YAML aliases may add to a build.
 	maxAliasValues = 200_000
-	// tooLarge is the cap on the result of sizeOf. It is so high that a file that reaches it always exceeds
-	// maxAliasValues, even after subtracting its literal values, which number at most about maxBytes.
+	// tooLarge caps the result of sizeOf. It must stay above maxAliasValues after checkAliases subtracts
+	// countLiteral from it. maxBytes leaves a margin for that, because a file holds at most about one value per byte.
 	tooLarge = 2 * (maxBytes + maxAliasValues)
 )
 

@@ -32,11 +32,12 @@ type buildFS struct {
 	// granted are the absolute paths of remote and generated content. A kustomization may refer to them
 	// although they are outside its own tree.
 	granted map[string]bool
-	// versions holds the kustomizations that were rewritten before the build, to apply overrides and to replace
-	// remote paths and Helm charts with local files. It maps the path of a kustomization to a list with one entry
-	// for each time the build uses it, in build order. An entry is the rewritten text, or nil if the file is
-	// unchanged. The text of a base can differ between uses, because its charts inherit the namespace of the
-	// including kustomization.
+	// versions holds the rewritten text of kustomizations, by path. Rewriting happens before the build. It applies
+	// overrides, and replaces remote paths and Helm charts with local files.
+	//
+	// A path has one entry for each time the build uses it, in build order. A nil entry means that the file is
+	// unchanged. The same file can be rewritten differently for each use, because its charts inherit the namespace
+	// of the kustomization that includes it.
 	versions map[string][][]byte
 	// refusal is the first error with which this file system rejected a path or a file. Later lookups fail with
 	// the same error, to stop the build. Otherwise kustomize would go on to try the rejected path as a git URL.
@@ -97,8 +98,8 @@ func (b *buildFS) refuseFatal(err error) error {
 	return err
 }
 
-// ReadFile reads and checks a file. It recognizes a kustomization by its file name. That also works for a
-// symlink, because kustomize requests the link and not its target.
+// ReadFile reads and checks a file. A kustomization gets extra checks, and is recognized by its file name. A
+// symlinked kustomization is recognized too, because kustomize passes the name of the link, not of its target.
 func (b *buildFS) ReadFile(name string) ([]byte, error) {
 	if data, ok := b.added[name]; ok {
 		return data, nil

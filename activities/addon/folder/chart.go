@@ -78,8 +78,8 @@ func (c ChartFiles) Archive() ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// Missing returns the declared dependencies that are not in the charts folder. A matching entry in Chart.lock
-// pins a dependency's version. Other entries are ignored, so an outdated lock cannot install a dependency that
+// Missing returns the declared dependencies that are not in the charts folder, with the versions that Chart.lock
+// pins. It ignores a lock entry that matches no declared dependency, so an outdated lock cannot install one that
 // was removed.
 func (c ChartFiles) Missing() ([]Dependency, error) {
 	var declared, locked struct{ Dependencies []Dependency }

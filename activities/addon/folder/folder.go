@@ -30,8 +30,8 @@ type Result struct {
 	// Text is what `kustomize build` prints. It is nil if kustomize did not run, because the folder has no
 	// kustomization and Options.Kustomize is nil.
 	Text []byte
-	// Ignored lists the files and subfolders that were skipped although they may hold manifests. By default, a
-	// folder without a kustomization has only its top-level YAML files read.
+	// Ignored lists the skipped files and subfolders that may hold manifests. Without a kustomization, only the
+	// top-level YAML files are read by default.
 	Ignored []string
 	// Warnings name the settings and files that had no effect.
 	Warnings []string

@@ -97,10 +97,10 @@ func ignoredBelow(t *tree, dir string) ([]string, error) {
 	return ignored, errors.Join(err, t.ctx.Err())
 }
 
-// ignoredFolder examines one entry below dir, and returns the folder to report as ignored, or "". The parameter
-// `last` is true if the search has reached its limit and stops at this entry.
-//   - If the entry is in a subfolder, and it may be a manifest or `last` is true, the result is that subfolder.
-//   - Otherwise, if the entry is a symlink that may lead to a folder, the result is the symlink itself.
+// ignoredFolder examines one entry below dir, and returns the folder to report as ignored, or "".
+//   - If the entry may be a manifest, it returns the entry's parent folder, unless that is dir. It does the same
+//     if `last` is true, which means that the search stops at this entry.
+//   - Otherwise, if the entry is a symlink that may lead to a folder, it returns the symlink.
 func (t *tree) ignoredFolder(dir, name string, entry fs.DirEntry, last bool) string {
 	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name)) {
 		return parent

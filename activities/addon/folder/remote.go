@@ -49,9 +49,9 @@ var (
 	}
 )
 
-// fetchResource fetches the URL in *entry, and replaces the URL with the resource's path in the buildFS (the file
-// system that kustomize builds from). If the resource is a folder in a git repository, fetchResource returns that
-// folder's location. For a single file, it returns the zero location.
+// fetchResource fetches the URL in *entry into the buildFS, the file system that kustomize builds from. It
+// replaces *entry with the path of the copy. It returns the location of a folder in a git repository, or the zero
+// location for a single file.
 //
 // Like kustomize, it tries an HTTP URL first as a file and then as a repository. A URL with a manifest's
 // extension, such as .yaml, is tried only as a file. Any other URL that matches gitOnlyURL is tried only as a

@@ -24,9 +24,8 @@ import (
 // not delete the Job before its result is recorded. Runner.finish restores the rendered TTL afterwards.
 const minJobTTL = time.Hour
 
-// If a hook sets generateName, its object is named with that prefix followed by a hash of the run ID, which
-// identifies one execution of the hook. maxName bounds the whole name, as Kubernetes requires for a Job, and
-// maxNamePrefix bounds the prefix.
+// maxName and maxNamePrefix bound the name of a hook that sets generateName. The name is that prefix followed by a
+// hash of the run ID. maxName is the Kubernetes limit for the name of a Job.
 const maxName, maxNamePrefix = 63, 55
 
 // maxRunID bounds a run ID, in bytes.

@@ -39,8 +39,7 @@ func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 }
 
 // finish deletes the object that this run of the hook created, if the hook has the given delete policy. A CRD is
-// never deleted. If the object is retained, finish restores its original ttlSecondsAfterFinished. A short TTL is
-// raised to minJobTTL when a hook Job is created, so that the Job still exists when its result is read.
+// never deleted. A Job that is not deleted gets its original ttlSecondsAfterFinished back (see minJobTTL).
 func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy) error {
 	o, err := h.object()
 	if err != nil {

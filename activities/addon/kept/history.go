@@ -46,8 +46,8 @@ func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.Addon
 	if err != nil {
 		return status, false, err
 	}
-	// A history that cannot be decoded counts as absent. That is safe: the add-on then has to adopt its objects
-	// that already exist in the cluster, and an adoption that would change them is blocked.
+	// A history that cannot be decoded counts as absent. That is safe: the add-on then has to adopt its existing
+	// objects, and by default the sync is blocked if it would change them.
 	var h history
 	ok = json.Unmarshal(data, &h) == nil && h.Release == releaseOf(a) && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
 	return h.Status, ok, nil

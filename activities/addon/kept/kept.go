@@ -39,8 +39,8 @@ type Render struct {
 	// Unpatched is the chart's raw output, encoded. It does not have the changes that the Addon's options make,
 	// such as patches. It is nil if that output can be recovered from Set, and for a folder of manifests.
 	Unpatched []byte
-	// Followed are the fields of Set whose values were copied from the live objects, because `helm upgrade`
-	// would preserve them. See source.Sources.Follow.
+	// Followed lists the fields that were changed in the cluster and then copied into Set, so that drift correction
+	// does not revert them. These are changes that `helm upgrade` would also preserve. See source.Sources.Follow.
 	Followed []render.Field
 	// Uncertain names the randomly generated values, such as passwords, that could not safely be copied from the
 	// previous render. Applying this render regenerates them.

@@ -125,9 +125,9 @@ func runsWithoutHistory(a *addons.Addon, l *Look) bool {
 	return unsynced(a) && running(l, labelled)
 }
 
-// labelled reports whether the object exists and already belongs to this add-on, which means that it has the
-// add-on's label or is in its inventory. A plan item records neither, so the function rules out the other cases:
-// the object is shared, is being adopted, or is being handed over by another add-on.
+// labelled reports whether the object exists and already belongs to this add-on, by its label or the inventory. A
+// plan item has no field for this. So an existing object counts as the add-on's own unless it is shared, is being
+// adopted, or belongs to another add-on.
 func labelled(item plan.Item) bool {
 	return item.UID != "" && !item.Shared && !item.Adopts && !plan.IsAddon(item.Owner)
 }
@@ -154,11 +154,11 @@ func adoptLabelled(p *plan.Plan) {
 	}
 }
 
-// adoptsNothing reports whether a first sync with spec.adopt finds no installation to adopt. Such a sync is
-// recognized by its lifecycle, None, which means that it runs no hooks.
-//
-// There is nothing to adopt if none of the plan's objects exist. The same holds if some are missing and the rest
-// would survive an uninstall, as CRDs do. Those objects may be left over from an earlier installation.
+// adoptsNothing reports whether the add-on's first sync is an adoption (lifecycle None) but finds no installation
+// to adopt. There is no installation if:
+//   - none of the plan's objects exist, or
+//   - some are missing, and only objects that survive an uninstall, such as CRDs, exist. An earlier installation
+//     may have left them behind.
 func adoptsNothing(a *addons.Addon, l *Look) bool {
 	if a.Status.Adopted || l.Lifecycle != None {
 		return false

@@ -44,7 +44,7 @@ func lifecycle(a *addons.Addon, content string) string {
 	case !s.Adopted:
 		return firstLifecycle(a)
 	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle == Rollback:
-		// The add-on's chart or folder has changed to the content that the unfinished rollback was restoring.
+		// The add-on's source matches the content of the unfinished rollback, so finish the sync as an upgrade.
 		return Upgrade
 	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle != Prune:
 		return s.Sync.Lifecycle
@@ -64,14 +64,13 @@ func firstLifecycle(a *addons.Addon) string {
 	return Install
 }
 
-// lifecycleFor returns the lifecycle for a sync of the given render. It calls the lifecycle function and makes one
-// correction: a move to another release name or namespace is an install, as in Helm.
+// lifecycleFor returns the lifecycle for a sync of the given render. It changes Upgrade to Install if the chart
+// was rendered as an install. That happens when the add-on moves to another release name or namespace, which Helm
+// also treats as an install.
 //
-// After such a move, the chart is rendered as an install, so next.Release.Upgrade is false. lifecycleFor therefore
-// assumes a move if that field is false although the lifecycle would be Upgrade. There are two exceptions:
+// The lifecycle remains Upgrade in two cases:
 //   - The sync resumes an unfinished sync of the same content.
-//   - The new render has the same chart, values, release name and namespace as the applied one, and no install is
-//     in progress.
+//   - The chart, values, release name and namespace match the applied render, and no install is in progress.
 func (s *stored) lifecycleFor(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content

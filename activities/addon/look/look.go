@@ -54,8 +54,8 @@ type Look struct {
 	// add-on owns.
 	Previous setstore.Digest
 	// Inherited is set only while adopting a Helm release. It lists the release's live objects that the add-on
-	// does not render. The plan treats this list as the previous inventory, so the Previous field holds the list's
-	// digest, even though the list is not stored yet.
+	// does not render, and serves as the previous inventory.
+	// The caller must store it, because Previous already holds its digest.
 	Inherited kept.Inventory
 	// Inventory is the inventory to store. While the sync has objects to apply, it lists both the previous
 	// objects and the planned ones. Otherwise it lists exactly the objects that the add-on owns.
@@ -134,8 +134,8 @@ func lastSync(a *addons.Addon) string {
 		return ""
 	}
 	last := s.LastSynced.UTC().Format(time.RFC3339) + " " + s.AppliedHash
-	// An upgrade and its rollback can both finish in the same second as the preceding sync, and leave the same
-	// hash. The revision number tells the two states apart.
+	// After a rollback, add the revision number. A quick upgrade and rollback can leave both the time and the hash
+	// as they were before the upgrade.
 	if n := len(s.Releases); s.Rollback != nil && n > 0 {
 		last += fmt.Sprintf(" %d", s.Releases[n-1].Number)
 	}

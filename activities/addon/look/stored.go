@@ -18,8 +18,8 @@ var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned
 	"restore its Secret; or delete the Addon without the annotation " + addons.AnnotationUninstall +
 	", which leaves its objects running, and recreate it to adopt them")
 
-// stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Each of these is
-// a "set": an item that the set store saves under a digest. A set is "lost" if it is missing or corrupt.
+// stored holds an add-on's plan, its renders and its inventory (the list of objects that it owns). Package
+// setstore saves each of these under a digest and calls it a "set". A set is "lost" if it is missing or corrupt.
 type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest

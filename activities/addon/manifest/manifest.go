@@ -37,8 +37,8 @@ type Object struct {
 	Shared bool
 	// Warning describes a tolerated mistake in the manifest, such as a duplicate key.
 	Warning string
-	// Generated lists, separated by commas, the keys of a Secret whose values the chart generates at random. It is
-	// set when a new render, such as a Helm upgrade, may have given those keys new values.
+	// Generated is a comma-separated list of the Secret's keys that the chart fills with random values. It is set
+	// only if this render may have changed those values, as a Helm upgrade can.
 	Generated string
 }
 

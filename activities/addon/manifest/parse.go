@@ -37,8 +37,9 @@ func Values(source string, data []byte) ([]any, error) {
 	return values, err
 }
 
-// eachDocument decodes each document in data by calling `read`, and passes every non-empty result to `visit`. All
-// calls of `read` share one budget, which limits the number of values in the file after YAML aliases are expanded.
+// eachDocument decodes each document in data with `read`, and passes every non-empty result to `visit`. The whole
+// file may contain at most maxValues values after YAML aliases are expanded. To enforce that limit, `read`
+// receives a pointer to the remaining budget.
 func eachDocument(source string, data []byte, read func(document, *int) (any, error), visit func(value any) error) error {
 	budget := maxValues
 	for i, doc := range split(data) {

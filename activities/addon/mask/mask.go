@@ -32,8 +32,8 @@ type Mask struct {
 	// names are the texts by which messages refer to the add-on's objects, such as "Secret shop/db", longest
 	// first. To keep these texts readable, `long` and `short` are not applied inside them; only `private` is.
 	names []string
-	// private is a subset of `long`: it omits each secret that equals a public name, such as the Helm release name.
-	// It is applied even inside an object's name, because a template may put a real secret there. ForSet sets it.
+	// private masks long secrets even inside an object's name, because a template may put a real secret there. It
+	// skips a secret that is public anyway, such as a user name that equals the Helm release name. ForSet sets it.
 	private *strings.Replacer
 }
 

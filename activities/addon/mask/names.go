@@ -38,8 +38,8 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	}
 	slices.SortFunc(names, longestFirst)
 	m.names = slices.Compact(names)
-	// A template may put a real secret into an object's name, so m.private masks long secrets even inside a
-	// reference. It omits any secret that equals a name returned by publicWords.
+	// A template may put a real secret into an object's name, so m.private masks secrets even inside references.
+	// It skips secrets that are short (see minLongSecret) or that equal a public name, such as the release name.
 	public := publicWords(objects)
 	m.private = New(slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })).long
 	return m

@@ -22,8 +22,8 @@ func SecretsOf(object *unstructured.Unstructured) [][]byte {
 			if field == "data" && err == nil {
 				out = append(out, decoded)
 			}
-			// Add the text as written, unless it is the standard base64 encoding of the value added above. A Mask
-			// already redacts that encoding of each value that it is given.
+			// Add the undecoded text, unless it is exactly the base64 form of the value added above. A Mask
+			// already redacts the base64 form of each value.
 			if field != "data" || base64.StdEncoding.EncodeToString(decoded) != text {
 				out = append(out, []byte(text))
 			}

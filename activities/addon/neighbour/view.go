@@ -67,11 +67,11 @@ type desiredObjects struct {
 	renderErr error
 }
 
-// Holds implements plan.Others. The given object carries the label of the named add-on, and Holds reports whether
-// that add-on still owns it, judging by the add-on's applied render and pending plan.
+// Holds implements plan.Others. It reports whether the add-on named in an object's label still owns the object.
+// It looks for the object in that add-on's last applied render and in its pending plan.
 //
-// An add-on without an applied render counts as the owner. Either its stored render is lost, or it has never
-// synced and may be a recreated Addon that is about to manage the object again.
+// If the add-on has no applied render, Holds assumes that it still owns the object. The stored render may have
+// been lost, or the Addon may have been recreated and not synced yet.
 func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (plan.Hold, error) {
 	other, err := v.d.get(ctx, addon)
 	if err != nil {
@@ -103,9 +103,9 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 	return plan.Left, nil
 }
 
-// releasesObjects reports whether the add-on's pending plan will be applied without approval. If so, another
-// add-on may take over any object that this plan drops, even before the plan is applied. Otherwise two add-ons
-// that swap objects would deadlock, each waiting for the other to apply its plan first.
+// releasesObjects reports whether the add-on's pending plan will be applied without approval. Other add-ons may
+// take over the objects that such a plan drops, even before it is applied. This prevents a deadlock when two
+// add-ons swap objects: each would wait for the other to apply its plan first.
 func releasesObjects(a *addons.Addon) bool {
 	if a.Spec.ManualSync || a.Suspended() || !a.DeletionTimestamp.IsZero() || a.Status.ObservedGeneration != a.Generation {
 		return false
@@ -175,9 +175,10 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	return doubt, nil
 }
 
-// all returns two lists of the Addons, concatenated, so an Addon usually appears twice. The first list is read
-// from the API server, because a stale cache could cause a wrong deletion. It is read only once per view, because
-// listing for each object would be too slow. The second list comes from the cache, and may show later changes.
+// all returns the Addons from two sources, so an Addon usually appears twice:
+//   - First from the API server, because a stale cache could cause a wrong deletion. This list is slow to read,
+//     so it is read only once per view.
+//   - Then from the cache, which may show later changes.
 func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -260,13 +261,13 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 	return desiredObjects{has: planned.owns, renderErr: renderErr}, err
 }
 
-// worthWaitingFor reports whether a deletion should wait for b, which cannot be rendered. A recent change to b
-// may be moving the object to b, so a prune waits:
-//   - until b's last edit has been reconciled, however long that takes;
-//   - for maxPostponement after that edit;
-//   - if b follows the same git branch, for maxPostponement after b stopped being ready.
+// worthWaitingFor reports whether v.a should postpone its deletions while b cannot be rendered. The risk is that
+// a recent change moved one of v.a's objects to b. A prune waits while any of these is true:
+//   - b's last edit has not been reconciled yet.
+//   - b was edited less than maxPostponement ago.
+//   - b follows the same git branch as v.a, and is ready or has been unready for less than maxPostponement.
 //
-// An uninstall waits only until b has been reconciled, and for at most maxPostponement.
+// If v.a is being uninstalled, it waits only until b has been reconciled, and for at most maxPostponement.
 func (v *view) worthWaitingFor(b *addons.Addon) bool {
 	deleted := v.a.DeletionTimestamp
 	switch {

@@ -29,21 +29,19 @@ func Former(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && slices.Contains(formerManagers, e.Manager)
 }
 
-// adopts reports whether the object t exists in the cluster and the add-on would become its owner for the first
-// time. That includes an object that another add-on hands over, although the plan's Item.Adopts is false for such
-// an object.
+// adopts reports whether the add-on would take ownership of the existing object t. Unlike Item.Adopts, this
+// includes a handover from another add-on.
 func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
-// migrate predicts the object t as it will be after its adoption. It starts from `result`, the outcome of a
-// dry-run apply, and removes the fields that only former managers own. Most of these fields hold default values,
-// which the API server sets again. If the API server rejects the removal as invalid, as for an immutable field,
-// the former managers retain all their fields and t.migrates is false.
+// migrate predicts the object t as it will be after its adoption. It takes `result`, the outcome of a dry-run
+// apply, and removes the fields that only former managers own. If the API server rejects the removal as invalid,
+// as for an immutable field, migrate returns result unchanged and sets t.migrates to false.
 //
-// If any field is removed, the call to dryUpdate sets t.rewrite, so that the object is later written with an
-// update. Server-side apply is unsuitable here: if the manifest has an empty map, an apply would delete that map
-// along with the defaults inside it.
+// migrate removes the fields with a dry-run update, so that the API server fills in their defaults again.
+// Server-side apply would remove too much. If the manifest sets a map to {} and the map holds only defaults, an
+// apply would delete the whole map.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)
@@ -113,10 +111,10 @@ func isElement(element any, e fieldpath.PathElement) bool {
 	return true
 }
 
-// toolLabels returns the labels to ignore when comparing the live object with the planned one, because they change
-// only as a side effect of adopting t. There are two cases. Rendering a chart adds the managed-by label, which the
-// live object may lack. And the live object may have a label from its previous tool that the manifest lacks:
-// managed-by from Helm, or instance from Argo CD.
+// toolLabels returns the labels to hide in t's diff, because they change only as a side effect of adoption:
+//   - Fairlead adds app.kubernetes.io/managed-by to a chart's objects.
+//   - Adoption removes the previous tool's label, unless the manifest sets it too. Helm's label is
+//     app.kubernetes.io/managed-by, and Argo CD's is app.kubernetes.io/instance.
 func (s *session) toolLabels(t *target) []pointer {
 	if !s.adopts(t) {
 		return nil

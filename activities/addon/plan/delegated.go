@@ -81,9 +81,9 @@ func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) 
 	return out, nil
 }
 
-// rescales reports whether applying t may change the live object's spec.replicas. That is the case if the add-on
-// renders the field. It is also the case if only an earlier apply set the field, which then reverts to its
-// default.
+// rescales reports whether applying t may change the live object's spec.replicas. There are two cases:
+//   - The add-on renders the field.
+//   - The add-on omits the field, but an earlier apply set it. Applying t may then reset it to its default.
 func (t *target) rescales() bool {
 	if t.live == nil {
 		return false

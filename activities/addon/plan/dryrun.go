@@ -122,10 +122,11 @@ func (s *session) dryWrite(ctx context.Context, t *target) (*unstructured.Unstru
 	for s.tolerate(t, err) {
 		result, err = s.dryApply(ctx, t)
 	}
-	// If the apply is rejected as invalid, retry with a strategic merge, as Helm uses. Do not retry if the error
-	// is about immutable fields, because a merge cannot change them either. The exception is a manifest with
-	// duplicate list entries. dryApply removes duplicates, and that alone may have changed an immutable list. The
-	// merge preserves the duplicates, so it may succeed.
+	// If the apply is rejected as invalid, retry with a strategic merge, as Helm uses.
+	//
+	// A merge cannot change immutable fields either. So after an error about those, retry only if the manifest has
+	// duplicate list entries. dryApply may have changed an immutable list by removing the duplicates, whereas the
+	// merge preserves them.
 	if t.live != nil && apierrors.IsInvalid(err) && (len(immutableFields(err)) == 0 || len(t.duplicates()) > 0) {
 		return s.mergeLikeHelm(ctx, t, err)
 	}

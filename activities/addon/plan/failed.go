@@ -22,10 +22,12 @@ func (p *Plan) Err() error {
 	return all
 }
 
-// itemOrFailure plans one object. Two failures cannot be blamed on the new render: the cluster rejects both the
-// new manifest and the one that was last applied, or it no longer serves the object's kind. In these cases the
-// object is skipped, with Item.Failed set, and does not block the others. Any other error fails the plan, so that
-// no part of a broken change is applied.
+// itemOrFailure plans one object. It skips the object and sets Item.Failed if the new render is not to blame for
+// the failure, so that the other objects can still be applied. There are two such cases:
+//   - The cluster rejects the new manifest, but it also rejects the one that was last applied.
+//   - The object was applied earlier, but the cluster no longer serves its kind.
+//
+// Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
 	if err = t.mappingErr; err == nil {
 		if item, err = s.item(ctx, t, caveat); !isRefusal(err) || !s.refusedBefore(ctx, t) {

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// fingerprint is the input of an item's hash. Objects of every kind get a keyed hash, not only Secrets: any object
-// may contain a short secret, which could be brute-forced from a plain hash.
+// fingerprint is the data that itemHash hashes. The hash uses a secret key, because an object of any kind may
+// contain a short password. Without the key, that password could be brute-forced from the hash.
 type fingerprint struct {
 	Object   string
 	Action   Action

@@ -67,12 +67,12 @@ func (s *session) ignoreRulePointers(t *target) []pointer {
 // alone.
 //
 // The boolean result reports whether the field at p should be preserved. It is false in two cases:
+//   - The index is past the end of the rendered list, but selects a rendered entry in the live list. Such an index
+//     is meant for an entry that only the live list has, such as an injected sidecar.
 //   - The entry is missing from the live list, so there is no live value to preserve.
-//   - The index is past the end of the rendered list, so it should select an entry that only the live list has,
-//     such as an injected sidecar. But the live list has another order, and the index selects a rendered entry.
 //
-// The first case has an exception. If this render was already applied (s.Applied), someone has deleted the entry
-// since. If p also points at the whole entry, not at a field in it, the result is true so that it stays deleted.
+// A missing entry still returns true if p points at the whole entry and this render was already applied
+// (s.Applied). Someone has deleted that entry, and it must stay deleted.
 func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) (pointer, bool) {
 	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
 		return p, true

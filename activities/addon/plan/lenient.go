@@ -62,9 +62,11 @@ func flawsIn(message string) []flaw {
 	return all
 }
 
-// warning returns the warning text that the plan shows for the object t. It reports the tolerated flaws, and
-// fields that were added with kubectl. It also reports moved rules: JSON pointers in spec.ignoreDifferences whose
-// list index selects a different entry than it did in the last applied manifest.
+// warning returns the warning text that the plan shows for the object t. The text reports:
+//   - The tolerated flaws.
+//   - Fields that were added with kubectl.
+//   - Each JSON pointer in spec.ignoreDifferences that selects a different list entry than it did in the last
+//     applied manifest.
 func (s *session) warning(t *target, f forecast) string {
 	all := s.movedRules(t)
 	if added := s.addedByHand(t, f.planned); added != "" {

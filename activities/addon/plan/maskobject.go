@@ -46,8 +46,10 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (be
 }
 
 // restoreName puts the original name and namespace back into a masked object. They may have been masked only
-// because a Secret holds the same word, for example as a user name. The mask normally exempts an object's full ID
-// (kind, namespace and name). If it changes even the ID, the ID contains a real secret, and nothing is restored.
+// because a Secret holds the same word, for example as a user name.
+//
+// It restores nothing if the mask also changes the object's full ID, such as "Secret shop/db". The mask ignores
+// such coincidences inside an ID, so a change means that the name or namespace may really leak a secret.
 func (m masker) restoreName(masked, original map[string]any) {
 	id := manifest.IDOf(&unstructured.Unstructured{Object: original})
 	if masked != nil && id.Name != "" && m.Leaf(id.String()) == id.String() {

@@ -24,8 +24,7 @@ type Taking struct {
 	Note string
 	// Doubt is set if the takeover is uncertain, because the other add-on's desired objects are not known yet.
 	Doubt bool
-	// Slow is set if Doubt is set because rendering the other add-on timed out. A retry may then give a definite
-	// answer.
+	// Slow means that the cause of Doubt is a timeout while rendering the other add-on, so a retry may help.
 	Slow bool
 }
 
@@ -35,9 +34,9 @@ type Hold int
 const (
 	// Held means that the add-on owns the object.
 	Held Hold = iota
-	// HandedOver means that the add-on named in the label lets another add-on take the object over. Either it no
-	// longer renders the object, which is still in its inventory (the list of objects that it applied), or it only
-	// needs the object to exist (see Item.Shared).
+	// HandedOver means that the add-on lets others take the object over. There are two cases:
+	//   - The add-on no longer renders the object, but still has it in its inventory (the list of applied objects).
+	//   - The add-on only needs the object to exist (see Item.Shared).
 	HandedOver
 	// Left means that only the label remains: the add-on no longer exists, or it neither renders the object nor
 	// has it in its inventory.

@@ -23,7 +23,7 @@ func (p Planner) Rechecks(r Request) *Rechecks {
 	return &Rechecks{Request: r, session: p.newSession(r)}
 }
 
-// Item replans one object just before it is written, and returns the new item as fresh. If fresh.Hash equals
+// Item replans one object just before it is written, and returns the new plan item. If fresh.Hash equals
 // planned.Hash, the reviewed change still holds. If fresh.Action is Unchanged, the object is already in the
 // planned state; for a prune, it is already deleted.
 //
@@ -48,9 +48,11 @@ func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 	return Item{ID: planned.ID, Action: Unchanged}, nil, nil
 }
 
-// Creation returns the object to apply for a planned creation that needs no replanning. For any other item it
-// returns nil, and the caller must use Rechecks.Item. The returned object has the resourceVersion "1", which no
-// live object has. Applying it therefore fails with a conflict if someone created the object after the plan.
+// Creation returns the object to apply if the item creates a new object and needs no replanning. Otherwise it
+// returns nil, and the caller must use Rechecks.Item.
+//
+// The apply must not overwrite an object that someone created after the plan. Creation therefore sets the
+// resourceVersion to "1", which conflicts with any live object.
 func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	t := r.session.index.byID[planned.ID]
 	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
@@ -63,17 +65,17 @@ func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	return body
 }
 
-// rememberSecret saves a live Secret, so that Rechecks.Hidden can mask its values. Saving a mask for each Secret
-// instead would take too much memory, because each mask holds all of the render's secrets in several encodings.
+// rememberSecret saves a live Secret, so that Rechecks.Hidden can build a mask that hides its values in an error.
+// The mask is not built here, because keeping one for each Secret would take too much memory.
 func (r *Rechecks) rememberSecret(id manifest.ID, live *unstructured.Unstructured) {
 	if id.GroupKind == secretKind && live != nil {
 		r.secrets.Store(id, live)
 	}
 }
 
-// Hidden returns err with secrets masked. err comes from writing or deleting an object that was passed to
-// Rechecks.Item. If the object is a Secret, its live values are masked too, because an admission webhook may quote
-// them in the error.
+// Hidden masks secrets in err, the error from writing or deleting the object id. If that object is a Secret,
+// Hidden also masks the live values that Rechecks.Item read, because an admission webhook may quote them in the
+// error.
 func (r *Rechecks) Hidden(id manifest.ID, err error) error {
 	s := *r.session
 	if live, ok := r.secrets.Load(id); ok {
@@ -132,8 +134,8 @@ func (s *session) payload(t *target, fresh Item) *unstructured.Unstructured {
 	case t.rewrite != nil:
 		return t.rewrite
 	case fresh.Rewrites && fresh.Action != Replace:
-		// The object must be written whole, without server-side apply. A dry run normally stores the whole object in
-		// t.rewrite, but none was possible, so compute the object locally.
+		// The object must be written whole, without server-side apply. Compute it locally, because there was no
+		// successful dry run to set t.rewrite.
 		return &unstructured.Unstructured{Object: s.predict(t)}
 	}
 	return s.body(t)

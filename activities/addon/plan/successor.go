@@ -77,8 +77,8 @@ func (s *session) blockers(t *target, refusal error) []*leftover {
 	})
 }
 
-// refusedBecauseOf reports whether an existing object caused the API server to reject a rendered one. The
-// parameter other is the existing object, and the parameter refused is the rejected one. There are two cases:
+// refusedBecauseOf reports whether the existing object `other` caused the API server to reject the object
+// `refused`. There are two cases:
 //   - The error names the existing object, as for a second default PriorityClass or a duplicate Ingress host.
 //   - A quota is exceeded, and both objects count against it.
 func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
@@ -87,9 +87,9 @@ func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
 	}
 	message := refusal.Error()
 	if strings.Contains(message, quotaExceeded) {
-		// If the quota limits the number of objects, deleting the existing object makes room for the new one. Pods
-		// and PersistentVolumeClaims are excluded: they also count against quotas on CPU, memory or storage, of
-		// which the deletion may free too little.
+		// Assume that the quota limits the number of objects, so deleting the existing object lets the new one fit.
+		// Do not assume this for Pods and PersistentVolumeClaims. Their quota may be on CPU, memory or storage, and
+		// the new object may need more than the deletion frees.
 		return other.Namespace == refused.Namespace && other.Kind != "Pod" && other.GroupKind != claimKind
 	}
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]

@@ -13,15 +13,15 @@ import (
 // Keep preserves random values, such as generated passwords, by copying them from the stored render into a new
 // one.
 //
-// `paths` must locate all the random values. `samples` must hold at least two renders of the new inputs, starting
-// with the render that Keep would copy into. Comparing the samples shows which parts of a value are random, so an
-// extra sample may remove paths from the result, but never adds any.
-//
 // A path is uncertain in these cases:
 //   - The non-random part of its value changed.
 //   - It addresses a list entry by position, and the list's length changed.
 //   - The stored render lacks the path, and its new value may be derived from another random value. Keep would
 //     overwrite only that other value, so the two would no longer match.
+//
+// `paths` must locate all the random values. `samples` must hold at least two renders of the new inputs, starting
+// with the render that Keep would copy into. A part of a value counts as random only if it differs between the
+// samples. It can match by chance, so more samples may shorten the result. They never add a path.
 func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path {
 	old := objectsByKey(stored)
 	var fresh []map[objectKey]manifest.Object

@@ -11,9 +11,8 @@ import (
 	"strings"
 )
 
-// maxTrials limits how many integers from a chart's values are tested. Helm turns every number in the values into
-// a float. The method mostExact tests whether each integer can safely stay an integer, at the cost of one render
-// per test. Untested integers become floats, as in Helm.
+// maxTrials limits the trial renders in mostExact. Each trial tests whether one of the chart's values can be
+// passed as an integer. Untested values are passed as floats, as in Helm.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.
@@ -104,9 +103,9 @@ func (t *trial) mostExact(ctx context.Context, integers []string) *Result {
 	return best
 }
 
-// matchesHelm reports whether `result` equals Helm's output, ignoring number formats. A difference may be only a
-// random value, so matchesHelm adds samples and compares again. It gives up at MaxSamples, or if the first two
-// samples are identical, which shows that nothing is random.
+// matchesHelm reports whether `result` equals Helm's output, ignoring number formats and random text. While they
+// differ, it renders more samples to learn which text is random. It gives up at MaxSamples. It also gives up if the
+// first two samples are identical, because then nothing is random.
 func (t *trial) matchesHelm(ctx context.Context, result *Result) bool {
 	for !equalIgnoringNumberFormat(result, t.samples) {
 		n := len(t.samples)

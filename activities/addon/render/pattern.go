@@ -87,8 +87,10 @@ func lineMatchesLoosely(line string, samples []string) bool {
 }
 
 // expandBase64 replaces each base64 token in text with the text that it encodes. It skips short tokens, because a
-// short random string may be valid base64 by chance. The exception is a token that encodes a large number. Helm
-// may print such a number as 1000000 or as 1e+06, so callers need it decoded to compare renders.
+// short random string may be valid base64 by chance.
+//
+// A short token is still decoded if it holds a large number, so that normalizeNumbers can treat 1000000 and 1e+06
+// as equal. Helm may print either form.
 func expandBase64(text string) string {
 	return base64Token.ReplaceAllStringFunc(text, func(token string) string {
 		data, err := base64.StdEncoding.DecodeString(token)

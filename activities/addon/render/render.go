@@ -5,8 +5,8 @@
 //   - A schema reference to another file or host is an error.
 //   - A dependency that is missing or has the wrong version is an error at any depth.
 //   - Undeclared subcharts are ordered by name rather than randomly.
-//   - A large integer in the values prints as 1000000, where Helm converts it to a float and prints 1e+06. If
-//     keeping the integer would change the output in any other way, it is converted as in Helm. See Values.
+//   - A large integer in the values prints as 1000000, where Helm converts it to a float and prints 1e+06. If the
+//     chart relies on getting a float, it gets one, as in Helm. See Values.
 package render
 
 import (

@@ -37,8 +37,8 @@ type Request struct {
 	// OwnAPIs adds the APIs defined in the chart's crds folder to APIVersions. `helm install` does this; `helm
 	// template` does not.
 	OwnAPIs bool
-	// Hash must be a keyed hash, because its input may contain secrets. It is required if Lookup is set, and by
-	// the Digest method.
+	// Hash computes the digests of the request and of the objects that Lookup returns. It must be a keyed hash,
+	// because both may contain secrets. It is required if Lookup is set or Digest is called.
 	Hash func([]byte) string
 	// Secrets are redacted from errors.
 	Secrets [][]byte

@@ -25,9 +25,9 @@ const (
 	gracePeriod = 10 * time.Minute
 )
 
-// Evict deletes an add-on's oldest sets until at most 10 sets and 4 MiB remain. Each set is split into chunks, one
-// per Secret. Evict also deletes the chunks that an interrupted Put left behind. It never deletes the sets listed
-// in `keep`, or those stored in the last 10 minutes.
+// Evict deletes an add-on's oldest sets until at most 10 sets and 4 MiB remain. It also deletes incomplete sets
+// that an interrupted Put left behind. It never deletes the sets listed in `keep`, or those stored in the last 10
+// minutes.
 func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 	sets, err := s.list(ctx, addon)
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *Store) Drop(ctx context.Context, addon string) error {
 	return nil
 }
 
-// listedSet describes a set by the metadata of its chunks.
+// listedSet describes a set by the metadata of its chunks. Each chunk is a Secret that holds one piece of the set.
 type listedSet struct {
 	digest Digest
 	// chunks are sorted by index. Put writes chunk 0 last, so a set without chunk 0 is incomplete.
@@ -144,8 +144,8 @@ func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 	return evicted
 }
 
-// evict deletes the chunks of a set, chunk 0 first. It stops if Put has stored the set again since it was listed:
-// that updates a chunk, so the deletion fails with a conflict.
+// evict deletes the chunks of a set, chunk 0 first. It stops at a chunk that has changed since it was listed,
+// because that means that Put has stored the set again.
 func (s *Store) evict(ctx context.Context, old *listedSet) error {
 	for i := range old.chunks {
 		err := s.remove(ctx, &old.chunks[i], ifUnchanged(&old.chunks[i]))

@@ -72,8 +72,8 @@ func createKey(ctx context.Context, o Options) error {
 
 // KeepKey recreates the key Secret from memory if it was deleted, so that no other process generates a new key.
 //
-// KeepKey returns an error if the Secret holds a key other than the one in memory. Once the store reads a set that
-// was stored with the Secret's key, it switches to that key, and later calls succeed.
+// If the Secret holds a different key, such as one restored from a backup, KeepKey returns an error. The error
+// persists until the Secret is changed back or the store switches to the Secret's key; see verify.
 func (s *Store) KeepKey(ctx context.Context) error {
 	o, key := s.Options, s.keys.Load().root
 	o.Random = bytes.NewReader(key)

@@ -10,13 +10,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AdoptRestoredKey switches the store to a key that was restored from a backup. The store identifies each set (an
-// add-on's stored render, plan or inventory) by a keyed digest. It loaded its key from the Secret named by
-// KeySecret, but a later restore can put a different key in that Secret. AdoptRestoredKey switches to the Secret's
-// key only if some set was stored with that key, because such a set shows that the key came from a backup.
+// AdoptRestoredKey switches the store to a key that was restored from a backup. The key is used to compute the
+// digest that identifies each set (an add-on's stored render, plan or inventory).
 //
-// Call it before an add-on stores its first set. Otherwise the store switches only when it reads a restored set,
-// and the sets that it stored until then with the old key become unreadable.
+// A restore can replace the key in the Secret (KeySecret) after the store has loaded it. The store switches to the
+// new key only if some set was stored with it, which shows that the key came from a backup.
+//
+// Call AdoptRestoredKey before an add-on stores its first set. Otherwise the store may switch later, when it reads
+// a restored set, and the sets stored with the old key become unreadable.
 func (s *Store) AdoptRestoredKey(ctx context.Context) error {
 	var secret corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: KeySecret}, &secret); err != nil {

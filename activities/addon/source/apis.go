@@ -45,7 +45,7 @@ func definedAPIs(set manifest.Set, served []string) map[string]bool {
 // serves, with one exception: an API that the release itself defines is listed only if it was already served at
 // the release's first render. Installing a chart's CRDs therefore does not change how the chart renders.
 //
-// The keys of `own` are the APIs that the release defines. A value is true if the API was served at that render.
+// `own` maps each API that the release defines to whether it was served at the first render.
 func visibleAPIs(served []string, own map[string]bool) []string {
 	out := slices.DeleteFunc(slices.Clone(served), func(api string) bool {
 		_, defined := own[api]

@@ -62,9 +62,8 @@ func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipeline
 	if o, kind, found := standin.Find(all); found {
 		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
 	}
-	// Compute the content hash from all objects, including the hooks that annotations.Split separates out below.
-	// Fairlead 0.1.0 computed it that way. If the hash of unchanged files differed from the one that 0.1.0 stored,
-	// the add-on would appear to have changed, and its upgrade hooks would run.
+	// Hash all objects, including the hooks, to match the hashes that Fairlead 0.1.0 stored. Otherwise an unchanged
+	// add-on would appear to have changed, and its upgrade hooks would run.
 	encoded, err := manifest.Encode(all)
 	if err != nil {
 		return Rendered{}, err

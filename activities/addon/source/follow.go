@@ -53,9 +53,8 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
-	// A render's Unpatched field stores the chart's raw output. It may be nil only if that output can be recovered
-	// from the render's Set. That is possible for k.Set, but not for out.Set, which includes the adopted values.
-	// So recover the output from k.Set, and store it in out.Unpatched.
+	// Save the chart's raw output in out.Unpatched. If that field stayed nil, outputOf would rebuild the output
+	// from out.Set, and would mistake the adopted values for the chart's own.
 	if k.Unpatched == nil && r != nil && r.unmodified(k) {
 		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		out.Unpatched, err = manifest.Encode(output)
@@ -193,9 +192,8 @@ func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.F
 	return k, nil
 }
 
-// asUpgrade renders what `helm upgrade` would apply over k if the cluster held the given objects. It returns the
-// rendered objects twice: with the Addon's options, such as patches, applied (`set`), and as the chart produced
-// them (`output`).
+// asUpgrade renders what `helm upgrade` would apply over k if the cluster held the given objects. `output` is the
+// chart's raw output. `set` is the result of applying the Addon's options, such as patches, to that output.
 func (r *rendering) asUpgrade(ctx context.Context, k kept.Render, objects manifest.Set) (set, output manifest.Set, err error) {
 	v := r.newView(k)
 	v.assumed = objects.Objects

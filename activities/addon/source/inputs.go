@@ -88,8 +88,8 @@ func isMissing(err error) bool {
 type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error)
 
 // read loads the Secrets and ConfigMaps that the Addon refers to. It continues after an error, so the returned
-// inputs are never nil and hold every secret that could be read. If several errors occur, it returns one of them.
-// That is a missingError only if all of them are (see mostSevere).
+// inputs are never nil and hold every secret that could be read. If several errors occur, it returns one. Any
+// other error takes precedence over a missingError.
 func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
 	in := &inputs{}
 	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.readData))

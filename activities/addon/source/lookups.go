@@ -15,10 +15,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// view answers a chart's calls to Helm's lookup function during one render. Objects that do not belong to the
-// add-on are read from the cluster. The add-on's own objects appear as the first render of the Helm release saw
-// them, so that applying a render does not change the next one. `base`, an earlier render of the release, records
-// what that first render saw. It is the zero value if there is no earlier render.
+// view answers a chart's calls to Helm's lookup function during one render.
+//
+// `base` is an earlier render of the Helm release, or the zero value if there is none. For the add-on's own
+// objects, view returns the lookup results recorded in `base`. Otherwise applying a render could change the next
+// render. All other objects are read from the cluster.
 type view struct {
 	*rendering
 	base    kept.Render
@@ -148,8 +149,8 @@ func (v *view) partition(q render.Question, result map[string]any) (own, others 
 	return own, others
 }
 
-// resultOf builds the result of the lookup q from the given objects. If q names no object, the result is a
-// Kubernetes list, whose fields other than items are copied from the second argument.
+// resultOf builds the result of the lookup q from the given objects. If q has a name, the result is a single
+// object. Otherwise it is a copy of `list` with the objects as its items.
 func resultOf(q render.Question, list map[string]any, objects []*unstructured.Unstructured) map[string]any {
 	switch {
 	case len(objects) == 0 && (q.Name != "" || list == nil):

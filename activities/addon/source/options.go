@@ -195,9 +195,8 @@ func withStringData(stored, shape manifest.Set) manifest.Set {
 // which reports any error.
 func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render, bool, error) {
 	out := base
-	// If the add-on also has a folder of manifests, the folder's objects come from the current commit. So report
-	// the current revision instead of the stored one. r.chart holds it: the commit for a chart in git, and
-	// otherwise the chart's version.
+	// Report the current revision instead of the stored one if the add-on also has a folder of manifests. The
+	// folder's objects come from the current commit, not from base.
 	if len(r.folder.Objects) > 0 {
 		out.Revision, out.Version, out.Digest = r.chart.revision, r.chart.version, r.chart.digest
 	}

@@ -160,8 +160,8 @@ func withVersionMetadata(chart Package, metadata string) (Package, error) {
 // returns any other file unchanged. Without spec.decryption it decrypts nothing, and a later stage rejects the
 // ciphertext.
 //
-// A file with a SopsSecret is also returned unchanged, because that object is decrypted in the cluster. It is the
-// only kind of encrypted file that standin.CheckFile accepts.
+// A file with a SopsSecret is also returned unchanged, because that object is decrypted in the cluster. decrypt
+// recognizes such a file by calling standin.CheckFile, which rejects all other encrypted files.
 func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
 	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.CheckFile(name, data) == nil {
 		return data, nil, nil

@@ -109,9 +109,9 @@ func (c *carrier) sample(ctx context.Context) error {
 func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]render.Path, error) {
 	sameLookups := slices.Equal(c.base.Answers, c.out.Answers)
 	uncertain := func() []render.Path {
-		// If the chart's lookup calls returned the same results, the changed input must be the cluster's version
-		// or API list. Those change often, and a plain random token such as a password does not depend on them, so
-		// such a token is not uncertain.
+		// Treat plain random tokens, such as passwords, as safe if the chart's lookup results are unchanged. A
+		// rerender uses the same chart and values, so only the cluster's version or API list can then have changed.
+		// Those change often, and tokens do not depend on them.
 		return slices.DeleteFunc(render.Uncertain(c.stored, c.samples, random), func(p render.Path) bool {
 			return sameLookups && render.IsToken(c.stored, c.samples[0], p)
 		})

@@ -10,9 +10,11 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// reuse returns one of the stored renders in `known` if it is still current. Otherwise it takes the cheapest step
-// that suffices: it applies the Addon's changed options, such as patches, to a stored render; or renders the same
-// Helm revision again; or renders the next revision.
+// reuse returns one of the stored renders in `known` if it is still current. Otherwise it takes the first of these
+// steps that is enough:
+//   - Apply the Addon's changed options, such as patches, to a stored render.
+//   - Render the same Helm revision again.
+//   - Render the next Helm revision.
 func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, error) {
 	record, err := r.helmRecord(ctx)
 	if err != nil {
@@ -22,9 +24,9 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 		return Rendered{Render: known[i], Known: i}, nil
 	}
 	out, err := r.choose(ctx, known, record)
-	// out.Uncertain names the random values, such as passwords, that could not be copied from the previous render.
-	// Report them only if out would replace an applied render of the same release. In any other case, applying out
-	// overwrites none of this release's random values. The applied render is the last element of `known`.
+	// Report the random values, such as passwords, that would change if `out` replaced the applied render, which
+	// is last in `known`. Do so only if both renders have the same inputs. After a change to the chart or its
+	// values, new random values are expected.
 	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
 		out.Regenerates = out.Uncertain
 	}
@@ -86,10 +88,11 @@ func (r *rendering) applied(k kept.Render) bool {
 	return k.Content != "" && (s.AppliedHash == k.Content || s.Sync != nil && s.Sync.Hash == k.Content)
 }
 
-// sameRelease reports whether k is a render of the wanted release: the chart, values and other inputs that
-// r.inputDigest covers are the same. Before the add-on's first completed sync (status.adopted), someone may still
-// upgrade the release with Helm. During that time, an unapplied render counts only if Helm's revision has not
-// changed since the render was created.
+// sameRelease reports whether k is a render of the wanted release, meaning that it has the same chart, values and
+// other inputs.
+//
+// Until the add-on's first sync completes (status.adopted), someone may still upgrade the release with Helm. If
+// that happens, a render that was not yet applied no longer matches.
 func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
 	return k.Input.Content == r.inputDigest && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }

@@ -78,8 +78,8 @@ type Rendered struct {
 	// Unread lists the parts of a folder that may hold manifests and were not read.
 	Unread string
 	// Regenerates names random values, such as generated passwords, that could not be copied from the running
-	// release. Applying this render would replace them with new ones. The field is a copy of Render.Uncertain, and
-	// is empty once the render has been applied.
+	// release. Applying this render would replace them with new ones. Unlike the embedded Uncertain field, it is
+	// empty once this render has been applied.
 	Regenerates string
 	// Known is an index into the stored renders that were passed to Sources.Render. It identifies the one that was
 	// reused, and is -1 if none was. A folder's stored render is reused if newer commits do not affect it.

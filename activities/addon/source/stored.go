@@ -21,9 +21,9 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	if err != nil {
 		return out, err
 	}
-	// Some charts omit an object if a lookup finds it. If the lookup found only a stored copy (which has no UID),
-	// the object would stay missing from the cluster. Drop such copies and render again, so that the chart
-	// recreates the objects.
+	// Some charts render an object only if a lookup does not find it. A stored copy would make such a chart skip
+	// an object that is missing from the cluster. So drop each copy that was looked up but not rendered, and
+	// render again. A stored copy is recognized by its empty UID.
 	rendered, seen, count := idsOf(out.Set), lookedUpObjects(out), len(r.stored)
 	r.stored = slices.DeleteFunc(r.stored, func(o manifest.Object) bool {
 		return !rendered[o.ID()] && slices.ContainsFunc(seen, func(s manifest.Object) bool { return s.ID() == o.ID() && s.GetUID() == "" })
@@ -34,13 +34,11 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	return r.upgrade(ctx, next)
 }
 
-// lastKnown collects the release's Secrets and ConfigMaps from the given stored renders. Each object is taken from
-// the first render that has it. The renders are ordered newest first, so a pending render (one that has not been
-// applied yet) precedes the applied one.
+// lastKnown returns the last known state of the release's Secrets and ConfigMaps. `known` is ordered newest first,
+// and each object is taken from the first render that has it.
 //
-// The output of a pending render never reached the cluster, so it is ignored. Such a render contributes only the
-// live objects that its lookups returned, updated with the field values that it copied from the cluster
-// (Render.Followed).
+// A render that has not been applied does not show what was in the cluster, but its lookups do. For such a render,
+// lastKnown uses the looked-up objects, plus the edits made in the cluster that Render.Followed records.
 func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
 	var out []manifest.Object
 	found := map[manifest.ID]bool{}

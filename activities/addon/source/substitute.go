@@ -131,8 +131,9 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	return out, err
 }
 
-// warnOfVariables warns that the first ${NAME} in the folder's objects will not be substituted. It is called only
-// for an add-on without spec.substitute. It skips CRDs, Secrets and objects that disable substitution.
+// warnOfVariables warns if the folder's objects contain a ${NAME}, which will not be substituted. It is called only
+// for an add-on without spec.substitute. It reports only the first match, and skips CRDs, Secrets and objects that
+// disable substitution.
 func (p *pipeline) warnOfVariables() {
 	for _, o := range p.folder.Objects {
 		if substitutionDisabled(o) || manifest.IsDefinition(o.ID().GroupKind) || isSecret(o) {

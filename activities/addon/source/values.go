@@ -128,7 +128,7 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 				p.addSecrets(t.secrets()...)
 			}
 		} else if t.kind == kindSecret {
-			// The render records these values, so that they stay masked after the Secret has changed.
+			// Store the Secret's values with the render, so that they stay masked even if the Secret changes later.
 			p.sensitive = append(p.sensitive, t.secrets()...)
 		}
 		switch {

@@ -28,9 +28,8 @@ import (
 const (
 	scopePrefix    = "https://www.googleapis.com/auth/"
 	requestTimeout = 30 * time.Second
-	// backlogSeconds sizes the limit on concurrent Prepare, Create and Delete calls (see admit). The limit is
-	// backlogSeconds * requestsPerSecond. Each call sends one request at a time, so these calls queue at most
-	// about this many seconds of requests at the rate limiter.
+	// backlogSeconds is roughly how many seconds of requests the Prepare, Create and Delete calls may queue at the
+	// rate limiter. To enforce it, admit allows backlogSeconds * requestsPerSecond such calls at once.
 	backlogSeconds = 3
 	// admissionTimeout limits how long a call waits for a slot in admit. The Temporal activity that makes the call
 	// has one minute per attempt, and most of that minute must remain for the call itself.
@@ -76,9 +75,8 @@ func newClients(s settings, t *transport) (c clients, err error) {
 // admit waits for one of a limited number of slots for Prepare, Create and Delete calls. It returns ErrBusy after
 // admissionTimeout.
 //
-// The slots are limited because a create or delete needs several requests in a row. If hundreds of calls shared
-// the rate limit, each would advance so slowly that all of them would time out. So would the periodic sweeps,
-// which share that rate limit.
+// Without slots, hundreds of calls could share the rate limit. Each needs several requests in a row, so all of
+// them would time out. The periodic sweeps use the same rate limit and would time out too.
 func (c clients) admit(ctx context.Context) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()

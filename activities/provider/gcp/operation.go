@@ -23,8 +23,9 @@ const (
 // inserts are the insert operations that Compute Engine remembers for one resource name. They let a retry, on
 // any worker, find an insert whose reply was lost.
 //
-// The operations are not listed if the outcome of every earlier insert is known (see provider.Settled). This saves
-// quota: the quota for filtered list requests cannot be raised, and gets tighter as a zone accumulates operations.
+// Fetching them takes a filtered list request. The quota for those cannot be raised, and gets tighter as a zone
+// accumulates operations. The backend therefore skips the request if it already knows how every earlier insert
+// ended (see provider.Settled).
 type inserts []*computepb.Operation
 
 // CreatePending reports whether an insert of the instance is unfinished.

@@ -23,9 +23,8 @@ func adoptable(o client.Object) bool {
 	return l[labelLegacyUID] != "" && l[labelUID] == "" && o.GetName() == provider.InstanceName(l[labelLegacyUID])
 }
 
-// adopt gives a legacy pod the labels and annotations of a pod created for req. The spec that the pod was created
-// from is unknown, so adopt assumes that the pod is up to date: the annotations include req.Hash, the hash of the
-// current spec.
+// adopt gives a legacy pod the labels and annotations of a pod created for req. These include req.Hash, which
+// marks the pod as up to date. That is an assumption, because the spec that the pod was created from is unknown.
 func (p *Provider) adopt(ctx context.Context, req provider.Request, pod *corev1.Pod) error {
 	before := pod.DeepCopy()
 	meta := p.objectMeta(req)

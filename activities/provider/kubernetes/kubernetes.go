@@ -73,8 +73,8 @@ type Provider struct {
 
 var _ provider.Provider = (*Provider)(nil)
 
-// Builder builds providers of this type. The parameter own is the client configuration for the cluster that holds
-// the Proxy objects.
+// Builder builds providers of this type. `own` is the client configuration for the cluster that holds the Proxy
+// objects.
 func Builder(own *rest.Config, clusterID string) provider.Builder {
 	return func(name string, settings json.RawMessage) (provider.Provider, error) {
 		var block struct {

@@ -17,7 +17,7 @@ import (
 )
 
 // identityTimeout limits the request for a cluster's UID, so that an unresponsive cluster cannot block a Proxy's
-// workflow. The workflow's Claim activity calls Provider.Places, which makes that request.
+// workflow.
 const identityTimeout = 5 * time.Second
 
 // clusterSeparator separates the namespace from the cluster UID in a place. A place is the string that says where

@@ -53,9 +53,9 @@ func (h *host) awaitCheck(ctx context.Context) (map[string]string, error) {
 	return nil, &hostError{"Timeout", errors.New("the host did not respond in time")}
 }
 
-// startCheck starts a check or joins the one in flight. The check ignores the caller's deadline. When a libvirt
-// call outlasts its deadline by a grace period, the function `call` assumes that it hangs and closes the host's
-// shared connection. A slow check would then break the other calls to that host.
+// startCheck starts a check or joins the one in flight. The check runs without the caller's deadline, so that a
+// slow check cannot break other calls to the host. With a deadline, `call` would treat a check that runs well past
+// it as hung, and close the host's shared connection.
 func (h *host) startCheck(ctx context.Context) *pendingCheck {
 	h.checkMu.Lock()
 	defer h.checkMu.Unlock()

@@ -24,9 +24,8 @@ func (b *backend) Delete(ctx context.Context, id provider.ID) error {
 	}))
 }
 
-// DeleteRetaining is the same as Delete, and exists only to implement provider.Retainer. For a Retainer, the
-// workflow calls Delete even if the domain no longer exists. That call removes any volumes that the domain left
-// behind.
+// DeleteRetaining retains nothing. It exists so that the backend implements provider.Retainer, which makes the
+// workflow call Delete even if the domain is already gone. Otherwise the volumes of such a domain would leak.
 func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
 	return b.Delete(ctx, id)
 }

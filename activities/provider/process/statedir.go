@@ -22,8 +22,8 @@ const identityFile = ".identity"
 // an unavailable directory, such as an unmounted disk, from being mistaken for a new one.
 const identityCopySuffix = ".identity"
 
-// idSeparator separates the two parts of a place, the string that says where an instance runs. For this provider,
-// a place is the state directory, written as "<path>#<identity>".
+// idSeparator separates the path from the identity in a place. A place is a string that says where an instance
+// runs. For this provider it names the state directory, as "<path>#<identity>".
 const idSeparator = "#"
 
 // Places returns one place, the state directory, and creates the directory if necessary.

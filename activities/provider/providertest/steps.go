@@ -95,8 +95,9 @@ func list(t *testing.T, p provider.Provider) map[string]provider.Instance {
 	return byUID
 }
 
-// unsupported reports whether an optional function field of the Harness is missing, which the caller indicates
-// with set == false. If the field is missing and the Harness gives no reason, unsupported fails the test.
+// unsupported reports whether a test must be skipped because an optional Harness function, such as Halt, is nil.
+// `field` is the function's name, and `set` is true if the function is not nil. A Harness that omits the function
+// must give a reason, or the test fails.
 func unsupported(t *testing.T, set bool, field, reason string) bool {
 	t.Helper()
 	switch {

@@ -38,8 +38,8 @@ var (
 // unmarkTimeout bounds the removal of the uninstall annotation after a failed deletion.
 const unmarkTimeout = 5 * time.Second
 
-// conflictBackoff retries for about 2.5 s. The add-on's workflow reacts to the uninstall annotation with status
-// writes, each of which can cause a conflict. The retries must outlast those writes.
+// conflictBackoff retries for about 2.5 s. Setting the uninstall annotation makes the add-on's workflow update the
+// status, and each update can cause a conflict. The retries must continue until those updates have stopped.
 func conflictBackoff() wait.Backoff {
 	return wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 }
@@ -113,9 +113,8 @@ func (r *removal) attempt(ctx context.Context) error {
 	if err := r.mark(ctx); err != nil {
 		return err
 	}
-	// The precondition limits the deletion to the resourceVersion that has the intended annotation. Another writer
-	// therefore cannot change whether this deletion uninstalls. The precondition also covers a Delete request that
-	// times out but reaches the server later. If r.unmark has removed the annotation by then, the request fails.
+	// Delete only if the Addon is unchanged. Otherwise the uninstall annotation could change before the Delete takes
+	// effect: another writer may edit it, or r.unmark may remove it while a timed-out Delete is still in flight.
 	version := r.addon.ResourceVersion
 	return r.client.Delete(ctx, &r.addon, client.Preconditions{UID: &r.uid, ResourceVersion: &version})
 }

@@ -54,7 +54,7 @@ type ReleaseRecord struct {
 	Render string `json:"render,omitempty"`
 }
 
-// RollbackStatus describes a rollback that makes the add-on's objects differ from its source.
+// RollbackStatus describes the add-on's current rollback, which applies an earlier revision instead of the source.
 type RollbackStatus struct {
 	// revision is the number of the restored revision in status.releases.
 	// +required

@@ -16,8 +16,8 @@ import (
 type Credentials struct {
 	Username string
 	Password string
-	// Version is the resourceVersion of the source Secret. It is excluded from JSON, from which an instance's spec
-	// hash is computed. Otherwise any write to the Secret would change the hash and replace the instance.
+	// Version is the resourceVersion of the source Secret. It is left out of the JSON so that it does not affect an
+	// instance's spec hash. Otherwise any write to the Secret would replace the instance.
 	Version string `json:"-"`
 }
 

@@ -48,7 +48,7 @@ type ProxyStatus struct {
 	// +optional
 	Instances []InstanceRecord `json:"instances,omitempty"`
 	// instanceUID is set on a Proxy that was restored from a backup. It is the UID of
-	// the original object, which still names and labels the instances.
+	// the original Proxy. Instance names and labels still use that UID.
 	// +optional
 	InstanceUID string `json:"instanceUID,omitempty"`
 	// ip is the address or host that clients connect to.
@@ -88,9 +88,9 @@ type ProxyStatus struct {
 	// created from the same template is healthy.
 	// +optional
 	UnprovenInstances int32 `json:"unprovenInstances,omitempty"`
-	// messageHash identifies the cause that the Provisioned condition's message describes, so that a reworded
-	// message does not count as a change. It is empty if there is no message, or if the message is an error that
-	// was passed on verbatim.
+	// messageHash identifies the Provisioned condition's message, regardless of its wording. Fairlead compares
+	// this hash instead of the text, so that an upgrade that rewords a message does not cause a status change.
+	// It is empty if there is no message, or if the message is an error that Fairlead passes on unchanged.
 	// +optional
 	MessageHash string `json:"messageHash,omitempty"`
 	// conditions are Provisioned, Healthy and Ready.

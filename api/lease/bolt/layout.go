@@ -7,10 +7,12 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The file stores the state in two buckets: a snapshot, and a log of the commits since that snapshot. Both are
-// numbered with a generation g, which the metadata bucket records and each compaction increments. To read the
-// state, apply snapshot g, then log g, then log g+1 if it exists. Log g+1 exists while generation g is being
-// compacted into snapshot g+1. That snapshot is ignored until the generation becomes g+1.
+// The file stores the state as a snapshot bucket plus a log bucket, which holds the commits since that snapshot.
+// Their names end in the current generation g, a number that the metadata bucket records.
+//
+// A compaction merges snapshot g and log g into snapshot g+1, and then increments the generation. Meanwhile, new
+// commits go to log g+1. So to read the state, apply snapshot g, then log g, then log g+1 if it exists. Ignore
+// snapshot g+1, which may be incomplete.
 var (
 	metaBucket    = []byte("meta")
 	formatKey     = []byte("format")

@@ -40,9 +40,8 @@ func (j *journal) Load(ctx context.Context, each func(lease.Change) error) error
 	})
 }
 
-// liveFilter separates live records from those overwritten or deleted later. Its input is bbolt values, each of
-// which holds several records. They must be added newest first, so that the first occurrence of a record's key is
-// its current state.
+// liveFilter drops records that were later overwritten or deleted. It treats the first record that it sees for a
+// key as the current one, so the caller must add bbolt values newest first. Each value holds several records.
 type liveFilter struct {
 	seen          map[string]struct{}
 	entries, live []entry

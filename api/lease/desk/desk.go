@@ -137,7 +137,7 @@ func (d *Desk) Synced() {
 	}
 }
 
-// SetBudgets replaces the budgets of targets.
+// SetBudgets replaces all budgets. A budget limits how many leases are granted per minute for one target.
 func (d *Desk) SetBudgets(budgets []lease.Budget) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -16,7 +16,7 @@ import (
 )
 
 // applicationPrefix starts the application_name of each database session. The rest of the name is the random ID of
-// this process (the `holder` field of Place).
+// this process.
 const applicationPrefix = "fairlead-lease/"
 
 // databaseLabel names the database and its flag in error messages.
@@ -117,8 +117,8 @@ func connectCause(err error) error {
 	return errors.Join(different...)
 }
 
-// disconnect closes a session. The error is ignored: if the server is unreachable, the server ends the session
-// when its TCP keepalives fail.
+// disconnect closes a session and ignores errors. If the close request does not reach PostgreSQL, PostgreSQL ends
+// the session itself once its TCP keepalives fail.
 func disconnect(conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -59,9 +59,9 @@ func (o Options) keepAlive() time.Duration { return max(o.LeaderLease/2, time.Se
 // database's.
 func (o Options) drift() time.Duration { return o.LeaderLease / 20 }
 
-// frozenAfter is how long the leader row must stay unchanged before a candidate claims it even though it has not
-// expired. The candidate measures this with its own clock. Expiry uses the database's clock, so without this rule,
-// setting that clock back would let a dead leader's row block elections.
+// frozenAfter is how long a candidate waits, by its own clock, before it claims a leader row that has stopped
+// changing. The candidate claims the row even if it has not expired, because expiry depends on the database's
+// clock. If that clock is set back, a dead leader's row may not expire for a long time.
 func (o Options) frozenAfter() time.Duration { return 2 * o.LeaderLease }
 
 // Place implements lease.Place: it stores the journal in PostgreSQL and elects the leader, which is the only

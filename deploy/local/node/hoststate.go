@@ -25,8 +25,8 @@ var kernelSettings = []string{
 // hostState is the state of the host before its first node started.
 type hostState struct {
 	Settings map[string]string `json:"settings"`
-	// MadeDirs lists the mount points that saveHostState created because the host lacked them. The node mounts its
-	// own directories over the paths in privateDirs, such as /var/lib/kubelet.
+	// MadeDirs lists the privateDirs, such as /var/lib/kubelet, that the host lacked. saveHostState creates them as
+	// mount points for the node.
 	MadeDirs []string `json:"madeDirs"`
 	// NamespaceMount is true if namespaceDir (/run/netns) was already a mount point. iproute2 mounts it when it
 	// creates the host's first network namespace, and never unmounts it.

@@ -20,8 +20,8 @@ var (
 )
 
 // register records the node in sharedDir and creates its network. The first node on the host also saves the host
-// state. All of this happens under one lock, so other nodes never see a registration in progress. If they find a
-// registered node without a network namespace, that node is not running.
+// state. All of this happens under the host lock, because otherNodes would treat a registered node that has no
+// network yet as stopped.
 func (n *Node) register(makeNetwork func() error) error {
 	return withHostLock(func() error {
 		others, err := n.otherNodes()

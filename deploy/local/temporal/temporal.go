@@ -17,7 +17,7 @@ import (
 )
 
 // Program is the file name of the server that is built from temporal/devserver. If it is missing, Start runs
-// the official Temporal CLI instead, whose file name is the constant CLI.
+// the official Temporal CLI instead.
 const Program = "temporal-devserver"
 
 const (

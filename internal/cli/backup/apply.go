@@ -179,12 +179,10 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
-	// A worker may have written a Proxy's status before the restore did, without the saved instances. The saved
-	// status is then still needed, but only until the worker has looked up the instance at its provider. The last
-	// two conditions check that the lookup has not happened yet. Either of its results makes one of them false:
-	//   - The instance no longer exists. The worker has written the Proxy's own UID to the origin annotation, so
-	//     origin.IsCopy is false.
-	//   - The instance exists. The worker has set status.instanceUID.
+	// A worker may already have written a Proxy's status, without the saved instances. Overwrite that status, unless
+	// the worker has looked up the instance at its provider. The lookup leaves one of two marks:
+	//   - If the instance exists, status.instanceUID is set.
+	//   - If the instance is gone, the origin annotation holds the Proxy's own UID, so origin.IsCopy is false.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 

@@ -52,9 +52,9 @@ func isSetting(o *object) bool {
 		o.GetLabels()["app.kubernetes.io/managed-by"] != "Helm" && len(o.GetOwnerReferences()) == 0
 }
 
-// clusterID returns the cluster ID that the instances are tagged with. Normally that is the ID stored in the
-// cluster. Workers that run with --cluster-id use another ID, which is recorded only on the Proxies. So if some
-// Proxies record an ID and none records the cluster's, clusterID returns an ID from the Proxies.
+// clusterID returns the cluster ID that the instances are tagged with. Normally that is the result of
+// kube.ClusterID. If the Proxies record only other IDs, clusterID returns one of those instead. This happens when
+// workers run with --cluster-id.
 func clusterID(ctx context.Context, c client.Reader, proxies []*object) (string, error) {
 	own, _, err := kube.ClusterID(ctx, c)
 	best := own

@@ -25,7 +25,7 @@ const (
 	pageSize = 500
 	parallel = 8
 	// storeType is the type of the Secrets in which Fairlead stores add-on data: release histories, renders, plans
-	// and inventories, and the key that verifies the last three.
+	// and inventories. The key Secret (setstore.KeySecret) has this type too.
 	storeType = "rendimiento.ai/addon-set"
 )
 
@@ -38,8 +38,8 @@ var (
 	kindGitSync   = addons.GroupVersion.WithKind("GitSync")
 
 	// ownKinds are Fairlead's kinds in restore order: Proxies before their pool, and Addons before their
-	// GitSync. In the reverse order, workers would create new Proxies and Addons in place of those not yet
-	// restored.
+	// GitSync. A pool or GitSync that was restored first would find its Proxies or Addons missing, and create new
+	// ones.
 	ownKinds     = []schema.GroupVersionKind{kindProxy, kindPool, kindAddon, kindGitSync}
 	restoreOrder = slices.Concat([]schema.GroupVersionKind{kindSecret, kindConfigMap}, ownKinds)
 )

@@ -33,9 +33,9 @@ type plan struct {
 	live map[id]*object
 	// own lists the cluster's Proxies, ProxyPools, Addons and GitSyncs. It omits GitSyncs that manage no Addon.
 	own []*object
-	// liveID is the ID with which the target cluster labels its proxy instances. A restore sets it to the ID in
-	// the backup, so that the cluster takes over the saved instances. takeover records whether that restore
-	// finished.
+	// liveID is the ID with which the target cluster labels its proxy instances. A restore changes the cluster's
+	// ID to the one in the backup, so that the cluster takes over the saved instances. takeover is the cluster's
+	// record of such a change by an earlier restore, and says whether that restore finished.
 	liveID   string
 	takeover kube.Takeover
 	// namespaces is the set of namespaces that exist in the cluster. It includes "", for cluster-scoped
@@ -162,9 +162,9 @@ func (p *plan) expendable(live *object) bool {
 // checkLive records a conflict for each live object that the restore would harm, or whose presence suggests that
 // this is the wrong cluster.
 //
-// A live object that is not in the backup is a conflict, with two exceptions. A new member of a saved pool is
-// allowed. Any such object is allowed if `resumed` is true, which means that an earlier restore created objects
-// from this backup. Fairlead's workers may have created more objects since then.
+// A live object that is not in the backup is a conflict, unless it is a new member of a saved pool. That check is
+// skipped if `resumed` is true, which means that an earlier restore created objects from this backup. Fairlead's
+// workers may have created more objects since then.
 func (p *plan) checkLive(inBackup map[id]bool, resumed bool) {
 	for _, live := range p.own {
 		switch cluster := origin.Of(live).Cluster; {
@@ -196,13 +196,11 @@ func (p *plan) replacedByPool(o *object) bool {
 	return (live == nil || live.GetDeletionTimestamp() != nil) && p.poolContinues(o)
 }
 
-// poolContinues reports whether o is a Proxy whose pool exists in the cluster and, at some point, had all the
-// members that the backup lists for it. If the pool's members differ from the backup, the pool has changed them
-// since, and the restore must not undo that.
+// poolContinues reports whether o is a Proxy whose saved pool exists in the cluster. The live pool must be the
+// original (it has the saved UID), or one that an earlier restore of this backup created.
 //
-// Two kinds of pool qualify. One is the original pool, recognized by its saved UID. The other is a pool that was
-// created by an earlier restore of this backup. A restore creates the members before their pool, so the pool's
-// existence proves that all members were created.
+// In both cases, the live pool once had all its saved members, because a restore creates the members before their
+// pool. If the members differ from the backup, the pool has changed them since, and the restore must not undo that.
 func (p *plan) poolContinues(o *object) bool {
 	pool := p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}]
 	if pool == nil || o.GroupVersionKind() != kindProxy {

@@ -179,10 +179,9 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	return f, nil
 }
 
-// dropUnusedKey removes the Secret with the set store's key if the backup has no sets. Sets are the add-ons'
-// stored renders, plans and inventories, and the key verifies them. A running worker switches to a restored key
-// only after verifying a set with it. Without any set, the worker would keep its own key and report the restored
-// one as wrong.
+// dropUnusedKey removes the Secret setstore.KeySecret from the backup if the backup has no other Secret of type
+// storeType. A running worker switches to a restored key only after that key has verified a stored render, plan or
+// inventory. With nothing to verify, the worker would keep its own key and report the restored one as wrong.
 func (f *file) dropUnusedKey() {
 	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
 	if !slices.ContainsFunc(f.Objects, func(o *object) bool { return secretType(o) == storeType && !isKey(o) }) {

@@ -49,8 +49,8 @@ func (r ref) String() string { return r.kind + " " + strings.TrimPrefix(r.namesp
 // object is a Kubernetes object from a file, a render or the cluster.
 type object struct {
 	*unstructured.Unstructured
-	// file is the file that the object was read from. For a rendered root app (one that no other app deploys),
-	// it is the kustomization file or Chart.yaml that was rendered. For any other rendered object, it is zero.
+	// file is the file that the object was read from. It is empty for a rendered object, with one exception: for a
+	// rendered top-level app, it is the kustomization file or Chart.yaml that was rendered.
 	file location
 	// owner is the app that deploys the object, if that is known.
 	owner *app
@@ -90,8 +90,8 @@ type app struct {
 	object, raw object
 	parent      *app
 	children    []*app
-	// deploys lists the apps that this app deploys directly, and deployers the apps that deploy it. Unlike
-	// parent and children, they can represent cycles and multiple parents.
+	// deploys lists the apps that this app deploys directly, and deployers lists the apps that deploy this app.
+	// Unlike the tree of `parent` and `children`, these lists can show cycles and apps with several deployers.
 	deploys, deployers []*app
 	// cluster names the destination cluster. The name comes from an Application's remote destination or from a
 	// folder, such as clusters/NAME. It is empty if neither gives one.
@@ -105,8 +105,8 @@ type app struct {
 	filesRead map[location]bool
 
 	addons []*addon
-	// folderAddon is the add-on for a Kustomization's folder. It stays set even if that add-on is dropped from the
-	// addons field, because the HelmReleases in the folder may still need its source and settings.
+	// folderAddon is the add-on for a Kustomization's folder. The HelmReleases in that folder may need its source
+	// and settings, so it is retained here even if it is removed from the `addons` field.
 	folderAddon *addon
 	// mergedInto is the HelmRelease whose add-on includes this Kustomization's folder.
 	mergedInto *app

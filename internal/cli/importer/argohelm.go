@@ -75,9 +75,8 @@ func (c *sourceConverter) helm(r repository) {
 }
 
 // valueFiles converts the source's values files to spec.valuesFiles. An add-on can read from only one git
-// repository and revision. If a file is in a different one, its values are copied into the definition's inline
-// values instead. All later files are then copied too. They must override the copied file, and an entry in
-// spec.valuesFiles cannot override inline values.
+// repository and revision, so a file from any other is copied into the definition's inline values instead. All
+// later files are copied too, to keep their precedence: inline values override spec.valuesFiles.
 func (c *sourceConverter) valueFiles(chart repository) {
 	d := c.addon
 	var copied map[string]any

@@ -25,8 +25,8 @@ type artifactCopy struct {
 	Strategy string   `json:"strategy"`
 }
 
-// artifact returns the git repository and folder that a folder of a Flux ExternalArtifact is copied from. An
-// ArtifactGenerator must create the artifact as a plain copy from one GitRepository. Otherwise the app is refused.
+// artifact traces a folder in a Flux ExternalArtifact back to its source in git. It refuses the app unless an
+// ArtifactGenerator creates the artifact as a plain copy from one GitRepository.
 func (im *importer) artifact(a *app, artifact ref, folder string) (repository, bool) {
 	for _, o := range im.generators(a, artifact.namespace) {
 		var spec generatorSpec

@@ -25,8 +25,8 @@ var (
 type checkout struct {
 	dir   string
 	files fs.FS
-	// urls are the URLs of the repository's remotes. If the Argo CD or Flux apps refer to the repository by a
-	// different URL, as with a mirror or a fork, guessURL may prepend that URL.
+	// urls are the URLs of the repository's remotes. The Argo CD or Flux apps may use a different URL, as with a
+	// mirror or a fork. If guessURL finds that URL, it adds it to the front of this list.
 	urls []string
 	// head holds the checked-out branch and commit.
 	head []string

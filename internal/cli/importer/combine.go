@@ -86,9 +86,12 @@ func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 }
 
 // restoreVariables undoes Flux's substitution: it puts the ${VARIABLE} references back into the values,
-// patches and images. An import from files reads the references from the original manifest. A cluster has only the
-// substituted manifest. An import from a cluster therefore restores only what must not be written to git: it
-// searches the manifest for the values that come from Secrets, and replaces each with its reference.
+// patches and images.
+//
+// An import from files reads the references from the original manifest.
+//
+// An import from a cluster has only the substituted manifest. It replaces just the values that come from Secrets
+// with references, because those values must not be written to git.
 func (im *importer) restoreVariables(a *app, d *addon) {
 	v, raw := a.parent.variables, a.raw
 	if v == nil || !v.appliesTo(raw) && d.Spec.Substitute == nil {
@@ -115,8 +118,8 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 	}
 }
 
-// resolveImageNames resets the name and digest of d's images to their values after substitution. These two fields
-// cannot hold a reference, because an add-on substitutes variables only in newName and newTag.
+// resolveImageNames copies the name and digest of each image from `substituted` to d. These two fields cannot hold
+// a ${VARIABLE} reference, because an add-on substitutes variables only in newName and newTag.
 func (im *importer) resolveImageNames(a *app, d *addon, substituted []addons.Image) {
 	if len(d.Spec.Images) != len(substituted) { // the list could not be decoded before substitution
 		d.Spec.Images = substituted
@@ -132,9 +135,12 @@ func (im *importer) resolveImageNames(a *app, d *addon, substituted []addons.Ima
 	}
 }
 
-// protectDecrypted keeps SOPS-protected values out of the definition. With -f, the values are still encrypted, so
-// it refuses an app that has any. In a cluster, Flux has already decrypted them. If the parent Kustomization uses
-// decryption, the values that look secret are therefore moved to d.private, to be stored in a Secret.
+// protectDecrypted keeps SOPS-protected values out of the add-on's definition.
+//
+// An import from files refuses an app that has such values, because they are still encrypted.
+//
+// An import from a cluster sees the values after Flux has decrypted them. If the parent Kustomization uses
+// decryption, the values that look secret are moved to d.private, to be stored in a Secret.
 func (im *importer) protectDecrypted(a *app, d *addon) {
 	if im.live == nil {
 		a.refuseCiphertext()

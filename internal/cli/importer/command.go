@@ -19,8 +19,8 @@ type options struct {
 	// chartRepos maps a release or chart name to its repository. The key "" is the default.
 	chartRepos   map[string]string
 	printSecrets bool
-	// arguments are used in the follow-up `fairlead addon import` commands that the import prints. They omit -f,
-	// so those commands read the apps from the cluster.
+	// arguments holds the flags and names for printing a command that repeats this import. It omits -f, so that
+	// the repeated import reads from the cluster.
 	arguments []string
 }
 

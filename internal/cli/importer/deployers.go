@@ -28,7 +28,7 @@ func (im *importer) linkDeployers() {
 	})
 }
 
-// deployedBy returns a predicate that reports whether the app `a` directly deploys the predicate's argument.
+// deployedBy returns a function that takes an app b and reports whether the app `a` deploys b directly.
 func (im *importer) deployedBy(a *app) func(*app) bool {
 	if im.live != nil {
 		return func(b *app) bool { return deploys(a, b) }

@@ -142,8 +142,9 @@ func (im *importer) includeUnbuilt(holder *app) {
 }
 
 // isUndeployed reports whether e appears to be commented out or never enabled, in which case importing it would
-// install new software. The evidence is that another entry deploys app files near e's file, but not e's file
-// itself. A file is near if it shares more parent directories with e's file than the other entry's file does.
+// install new software. It looks for another entry that skips e but deploys an app file near e. For example,
+// root.yaml deploys apps/a.yaml but not apps/b.yaml, so apps/b.yaml is undeployed. A file is near e if its path
+// shares more leading directories with e's path than the other entry's path does.
 //
 // The user can override this by naming e's file or folder with -f. Naming the whole checkout does not count.
 func (im *importer) isUndeployed(e *entry, entries []*entry) bool {

@@ -172,8 +172,8 @@ func (h *handover) handedOver(a *app) bool {
 	return !slices.ContainsFunc(a.reachable(), h.leavesObjects)
 }
 
-// leavesObjects reports whether app a has objects of its own that this hand-over does not import. An app that was
-// skipped without problems needs no add-on, so it leaves nothing behind.
+// leavesObjects reports whether app a has objects of its own that this hand-over does not import. It is false for
+// an app that has no problems and needs no add-on (a.skipped), such as one that only deploys other apps.
 func (h *handover) leavesObjects(a *app) bool {
 	return !h.imports(a) && (a.skipped == "" || len(a.problems) > 0)
 }

@@ -73,8 +73,8 @@ type localFiles struct {
 	filesRead  map[location]bool
 	incomplete bool
 	hosts      []string
-	// encrypted is true if any file that was read is encrypted with SOPS. withoutAge names one such file that has
-	// no recipient for the age encryption tool, or is empty. Fairlead can decrypt only with age keys.
+	// encrypted is true if any file that was read is encrypted with SOPS. withoutAge names one such file that is
+	// not encrypted for an age key, or is empty. Fairlead can decrypt only with age keys.
 	encrypted  bool
 	withoutAge string
 }

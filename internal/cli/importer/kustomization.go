@@ -175,10 +175,9 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 	}
 	o, found := im.find(a, source)
 	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
-		// The GitRepository that `flux bootstrap` creates is usually not in the imported files. Assume that the
-		// missing source is the checkout that holds the root app's file, or an artifact built from one of its
-		// subdirectories. To find out which, walk down from the top of the checkout towards the root app's file,
-		// and use the first directory that contains `folder`.
+		// Guess the missing source, because the GitRepository that `flux bootstrap` creates is usually not in the
+		// imported files. Walk from the top of the checkout down to the root app's file, and use the first directory
+		// that contains `folder`. Subdirectories are tried because the source may be an artifact built from one.
 		for dir := (location{from.in, "."}); dir.contains(from); dir = dir.join(strings.Split(strings.TrimPrefix(from.path, dir.path+"/"), "/")[0]) {
 			if dir.join("./"+folder).exists() && (source.name == fluxSystem || path.Clean("./"+folder) != ".") {
 				im.remarks = appendNew(im.remarks, source.String()+" is not in the files, and is taken to be "+path.Join(from.in.dir, dir.path))

@@ -126,9 +126,8 @@ func (a *app) wave() int {
 	return wave
 }
 
-// addonsOf returns the names of the add-ons that replace the app `needed` and its descendants. The receiver is the
-// app that depends on `needed`. If `needed` or a descendant is not imported, addonsOf adds a note for the user to
-// the receiver.
+// addonsOf returns the names of the add-ons that replace the app `needed` and its descendants. If one of those
+// apps is not imported, it records a note on `a`, the app that depends on them.
 func (a *app) addonsOf(needed *app) (names []string) {
 	for _, part := range needed.tree() {
 		if part.cluster != a.cluster {

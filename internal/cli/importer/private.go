@@ -70,8 +70,8 @@ func (c classifier) split(values map[string]any) (public, private map[string]any
 		case !c.isSecret(key, value):
 			public[key] = value
 		case !isMap && c.substitutes && variable.MatchString(fmt.Sprint(value)):
-			// The value is a list, because a string with a variable reference never counts as secret. The list
-			// stays public: the variables presumably supply its secrets.
+			// The value is a list with a variable reference. It stays public, because the variables presumably supply
+			// its secrets. A string cannot get here, because isSecret is false for a string with a reference.
 			public[key] = value
 		case !isMap && c.substitutes:
 			private[key] = newReversal(nil, nil, "$$", "$").value(value)

@@ -12,9 +12,9 @@ import (
 
 var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 
-// guessURL guesses the URL by which apps refer to checkout c when they use none of c's remotes, as with a mirror
-// or a fork. Each path that an app refers to counts as a vote for its repository URL if the path exists in c. The
-// URL with the most votes is added to c.urls.
+// guessURL guesses which repository URL the apps use for checkout c, and adds it to c.urls. The guess is needed if
+// no app uses one of c's remotes, for example because c is a clone of a fork. Each app path that exists in c is a
+// vote for the URL that the app gives with that path, and the URL with the most votes wins.
 func (im *importer) guessURL(c *checkout, objects []object) {
 	votes := map[string]int{}
 	for _, o := range objects {

@@ -20,8 +20,8 @@ import (
 
 const (
 	chartFile = "Chart.yaml"
-	// maxScanned is the size in bytes of the largest file that is searched for apps, which are Argo CD
-	// Applications and ApplicationSets, and Flux Kustomizations and HelmReleases.
+	// maxScanned is the size in bytes of the largest file that is searched for apps. An app is an Argo CD
+	// Application or ApplicationSet, or a Flux Kustomization or HelmRelease.
 	maxScanned = 32 << 20
 )
 

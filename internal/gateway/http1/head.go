@@ -210,7 +210,8 @@ func cutLine(text string) (line, rest string) {
 
 var terminatorsToSpaces = strings.NewReplacer("\r", " ", "\x00", " ")
 
-// clean trims a value, and replaces the bytes that another parser might take for its end.
+// clean trims a value and replaces CR and NUL with spaces. Another parser might treat those bytes as the end of
+// the value.
 func clean(value string) string {
 	if strings.IndexByte(value, '\r') >= 0 || strings.IndexByte(value, 0) >= 0 {
 		value = terminatorsToSpaces.Replace(value)

@@ -16,9 +16,8 @@ const (
 	// forgetAfter is how long the state of a token (its account) is retained after its last request, if it holds
 	// no leases.
 	forgetAfter = 30 * time.Second
-	// maxOutage is how long a tunnel may continue while its slot (its lease on the proxy) cannot be renewed. The
-	// actual limit is the longer of maxOutage and the lease's TTL, Options.TTL. A tunnel may outlast the TTL
-	// because the API does not count its own downtime toward the TTL, so the lease may still be valid.
+	// maxOutage is how long a tunnel stays open while its lease cannot be renewed, unless Options.TTL is longer.
+	// The lease may still be valid after its TTL, because the API does not count its own downtime.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
 )

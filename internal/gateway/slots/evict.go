@@ -6,11 +6,11 @@ import "time"
 // free its slot for another request. It either closes the tunnel or parks it. A parked tunnel stays open without a
 // slot, and must get one again before it resumes (see Hold).
 //
-// An idle tunnel cannot be distinguished from one that is pausing within a response. But the more tunnels appear
-// idle, the likelier it is that the quietest one really is. The silence required before closing a tunnel is
-// therefore quietShare / n, where n counts the candidate tunnels whose last request was answered. That time is
-// clamped between minQuiet and maxQuiet. It is then capped at half of Options.Wait, the time that a request may
-// wait for a slot.
+// A silent tunnel may be idle, or only pausing within a response. The more tunnels there are to choose from, the
+// likelier it is that the quietest one is idle. The broker therefore closes a tunnel after a silence of
+// quietShare / n, where n is the number of tunnels to choose from. Only tunnels whose last request was answered
+// count toward n. The required silence is clamped between minQuiet and maxQuiet, and then capped at half of
+// Options.Wait, the time that a request may wait for a slot.
 const (
 	quietShare = 10 * time.Second
 	minQuiet   = 250 * time.Millisecond
@@ -45,8 +45,7 @@ func (b *Broker) freeForAPIWaiters(now time.Time) {
 
 // evictFor evicts one idle tunnel to free a slot for the waiting request w, and reports whether it did. If w's
 // account is at its quota, evictFor picks one of that account's tunnels. Otherwise it picks a tunnel on a proxy
-// that w could use. It does nothing while w's order (its API call to acquire a slot) is queued at the API, because
-// freeForAPIWaiters handles that case.
+// that w could use. It does nothing while w is queued at the API, because freeForAPIWaiters handles that case.
 func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	if len(b.tunnels) == 0 || w.order == queued || time.Now().Before(w.evictAfter) {
 		return false

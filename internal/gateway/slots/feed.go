@@ -95,8 +95,8 @@ func (b *Broker) update(state reservation.Proxy) {
 }
 
 // reject handles a report that a target has banned or rate-limited one exit address of the rotating proxy p. It
-// stops the reuse of each slot (a lease on p) through which a session reaches the target from that address. After
-// a ban, it also aborts the tunnels from that address to the target.
+// stops the reuse of the slots whose session reaches the target from that address. After a ban, it also aborts the
+// tunnels from that address to the target.
 func (b *Broker) reject(p *proxy, r reservation.Rejection) {
 	for s := range p.slots {
 		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {

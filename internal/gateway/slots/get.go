@@ -205,9 +205,8 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	}
 }
 
-// acceptsAnySlot reports whether w accepts any suitable slot. After w has ordered a slot from the API, it waits
-// for that slot for up to slowOrder, because taking another would skip a proxy in the round-robin rotation. An order
-// that waits at the API for capacity has the state `queued` instead of `ordered`, so w then accepts any slot.
+// acceptsAnySlot reports whether w accepts any suitable slot. While w expects a prompt response to its order, it
+// waits up to slowOrder for the ordered slot, because taking another would skip a proxy in the round-robin rotation.
 func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }

@@ -13,7 +13,7 @@ import (
 type Tunnel interface {
 	// Quiet returns how long the tunnel has been idle. The duration is negative if the tunnel must not be evicted,
 	// for example while it waits for a response. `sure` is true if the tunnel's last request appears to have been
-	// answered. A tunnel for which it is false must be idle for longer before it is evicted.
+	// answered. If `sure` is false, the broker waits longer before it evicts the tunnel.
 	Quiet(now time.Time) (quiet time.Duration, sure bool)
 	// Close closes an idle tunnel normally. Abort resets a tunnel that may be in use.
 	Close()

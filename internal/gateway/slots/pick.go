@@ -35,9 +35,8 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 	return nil, nil, usable
 }
 
-// boundProxy returns the proxy that w is tied to, or nil if that proxy is unknown. A request is tied to a proxy if
-// it belongs to a session, or if it needs a slot for an open tunnel that gave up its slot while idle (w.only; see
-// Hold).
+// boundProxy returns the proxy that w must use, or nil if that proxy is unknown. A request in a session must use
+// the session's proxy. A request that resumes an idle tunnel must use the tunnel's proxy, which is w.only.
 func (b *Broker) boundProxy(w *waiter) *proxy {
 	if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
 		return bound.proxy

@@ -74,7 +74,7 @@ type File struct {
 // LayoutOf returns where a GitSync reads definitions from.
 func LayoutOf(g *addons.GitSync) Layout { return Layout{g.Folder(), g.Spec.Recursive} }
 
-// Read parses the definitions in a folder of files as a GitSync would. The result has no Repo.
+// Read parses the definitions in the given folder, as a GitSync would. The result has no Repo.
 func Read(files fs.FS, folder string, recursive bool) (*Checkout, error) {
 	c := &Checkout{Layout: Layout{path.Clean(folder), recursive}, FS: files, guesses: lru.New(cachedGuesses)}
 	return c, c.read()

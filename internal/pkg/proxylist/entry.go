@@ -89,8 +89,8 @@ func parseURL(text string) (item, bool) {
 	e, err := parseAddress(u.Host + lastPort)
 	e.Scheme, e.Username = u.Scheme, u.User.Username()
 	e.Password, _ = u.User.Password()
-	// A vendor's scheme://host:port@user:1234, with a numeric password, also parses as a URL, but with the address
-	// and the login swapped. So reject the result if its user name looks more like a host than its host does.
+	// Reject the result if its user name looks more like a host than its host does. Some vendors put the address
+	// first, as in http://10.0.0.1:8080@user:1234, and url.Parse then takes the address for the login.
 	other, otherErr := newItem(e.Username, e.Password)
 	return e, err == nil && (otherErr != nil || hostRank(other.Host) <= hostRank(e.Host))
 }

@@ -77,14 +77,13 @@ func (f *format) compile(separators []string) *regexp.Regexp {
 		fields[f.host] = `(\[[^\]]+\]|[^\s:@]+)`
 	}
 	// An attribute field must not match a separator. Otherwise, on a line with too many fields, it would absorb
-	// the extra ones, which may be a user name and password. The address, scheme and login fields have the kind
-	// `ignored`, so this restriction does not apply to them.
+	// the extra ones, which may be a user name and password.
 	attribute := `([^:`
 	for _, r := range strings.Join(separators, "") {
 		attribute += strings.Replace(fmt.Sprintf(`\x{%x}`, r), `\x{20}`, `\s`, 1)
 	}
 	for i, k := range f.kinds {
-		if k != ignored {
+		if k != ignored { // not an address, scheme, login or "-" field
 			fields[i] = attribute + `]*?)`
 		}
 	}

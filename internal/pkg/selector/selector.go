@@ -61,10 +61,10 @@ func Matches(s Selector, attributes map[string]string, placeholders []string) bo
 
 // MatchesEntry is Matches for one entry of a selector.
 //
-// If the proxy has a placeholder for the attribute, its vendor can be asked for any value. The proxy then matches
-// an exact or AnyOf term as long as a requested value passes placeholder.Valid. A NoneOf term requests no value,
-// so the vendor might choose an excluded one. The proxy therefore matches a NoneOf term only if it has its own
-// value for the attribute, and that value is not excluded.
+// If the proxy has a placeholder for the attribute, its vendor can be asked for any value. Two rules then apply:
+//   - An exact or AnyOf term matches if one of its values passes placeholder.Valid.
+//   - A NoneOf term matches only if the proxy also has the attribute, with a value that is not excluded. Without
+//     that value, the vendor might choose an excluded one.
 func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
 	if Exact(name) {
 		have, ok := attributes[name]

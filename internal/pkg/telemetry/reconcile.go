@@ -10,10 +10,9 @@ import (
 	"go.temporal.io/sdk/workflow"
 )
 
-// reconcileTracing adapts the Temporal SDK's tracing interceptor to workflows that live as long as their
-// Kubernetes object. The SDK would put all runs of such a workflow in one trace, the one that started the first
-// run. With reconcileTracing, activities join the trace of the latest signal instead. Signals trigger the
-// reconciles, so each reconcile gets its own trace.
+// reconcileTracing wraps the Temporal SDK's tracing interceptor to give each reconcile its own trace. The SDK
+// alone would use one trace for the whole lifetime of a Kubernetes object. With this wrapper, an activity joins
+// the trace of the latest signal, which is the signal that triggered the reconcile.
 //
 // A call into the workflow passes through runTracing, then the SDK's interceptor, then signalTracing.
 type reconcileTracing struct {
@@ -50,8 +49,8 @@ type signalTracing struct {
 	interceptor.WorkflowInboundInterceptor
 	tracer interceptor.Tracer
 	signal interceptor.TracerSpan
-	// continueAsNew holds the workflow's continue-as-new error. ExecuteWorkflow hides that error from the SDK's
-	// interceptor, which would record it as a failure. runTracing then returns it from this field.
+	// continueAsNew carries the workflow's continue-as-new error past the SDK's interceptor, which would record it
+	// as a failure. signalTracing stores the error here and returns nil; runTracing returns the stored error.
 	continueAsNew error
 }
 

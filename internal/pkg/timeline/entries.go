@@ -91,9 +91,8 @@ func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
 	return entries
 }
 
-// addonRemoval returns the entry for the deletion of an Addon. Annotations show whether an uninstall or an eject
-// (a handover to Helm) was requested. They are removed before the deletion completes, so pass the Addon as it was
-// when the deletion began.
+// addonRemoval returns the entry for the deletion of an Addon. Pass the Addon as it was when the deletion began,
+// because the message depends on annotations that are removed during the deletion.
 func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], directUser)}
 	switch {
@@ -120,7 +119,9 @@ func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
 		return nil
 	}
 	last := lastSync(a)
-	retried := was == addons.PhaseSyncing && is == addons.PhaseError // a retry that fails with the same error adds no history entry
+	// Skip a failure that status.history already records. Either the failure was just added as the last entry, or
+	// a retry repeated it. A retry that fails with the same error adds no history entry.
+	retried := was == addons.PhaseSyncing && is == addons.PhaseError
 	if last.Outcome == api.SyncFailed && (retried || last != lastSync(old)) {
 		return nil
 	}
@@ -134,9 +135,8 @@ func lastSync(a *addons.Addon) api.Activity {
 	return api.Activity{}
 }
 
-// planApproval returns the entry for a newly approved plan. It reads the approval from the status instead of the
-// spec, because only the status says whether the approver's name is verified. An approval appears in the status
-// once the workflow has accepted it.
+// planApproval returns the entry for a plan approval that the workflow has just accepted. It reads the Addon's
+// status, because the spec does not say whether the approver's name is verified.
 func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := lastApproval(old, now), lastApproval(a, now)
 	resumed := is.Time.Before(a.CreationTimestamp.Time) && a.Status.Sync == nil // the approval is from the history of an earlier Addon with this name

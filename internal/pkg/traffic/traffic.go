@@ -201,8 +201,8 @@ type streak struct {
 // merge combines o into s. Updates may arrive in any order, because batches and reports can overtake each
 // other.
 //
-// A successful request ends any streak. A successful tunnel ends a streak of failed connections at once. It
-// ends a streak of bans or rate limits only if the last one is more than banGracePeriod older than the tunnel.
+// A successful request ends any streak. A successful tunnel ends a streak of failed connections at once. To end a
+// streak of bans or rate limits, the tunnel must come more than banGracePeriod after the last failure.
 func (s *streak) merge(o streak) {
 	s.LastSuccess, s.LastTunnel = max(s.LastSuccess, o.LastSuccess), max(s.LastTunnel, o.LastTunnel)
 	if s.FailingSince == 0 && o.FailingSince == 0 {

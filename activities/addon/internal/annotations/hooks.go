@@ -9,7 +9,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// hookEvents maps lower-case Argo CD phases and Helm events to the events that run hooks.
+// hookEvents maps a value of Argo CD's or Helm's hook annotation, in lower case, to the events on which the hook
+// runs.
 var hookEvents = map[string][]manifest.Event{
 	"presync":       {manifest.PreInstall, manifest.PreUpgrade},
 	"sync":          {manifest.PostInstall, manifest.PostUpgrade},

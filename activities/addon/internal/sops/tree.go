@@ -52,9 +52,8 @@ func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		// When redacting, encrypted values are replaced with placeholders instead of being decrypted. A
-		// placeholder is not a valid Kubernetes kind, so omit an object whose kind is encrypted (matches
-		// valueForm).
+		// When redacting, omit an object whose kind is encrypted. Redaction would replace the kind with a
+		// placeholder, which is not a valid Kubernetes kind.
 		_, kind := find(document.Content[0], "kind")
 		if d.redact && kind != nil && valueForm.MatchString(kind.Value) {
 			continue

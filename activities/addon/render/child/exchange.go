@@ -61,9 +61,8 @@ func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 
 // result decodes the child's reply into the rendered objects and the lookup results that they depend on.
 //
-// e.answers may also hold lookups that the objects do not depend on, and result omits those. They occur if the
-// chart's values contain large integers: the child then renders the chart several times and returns only one of
-// the renders.
+// It returns only the lookups in e.reply.Asked, although e.answers may hold more. The extra lookups come from
+// discarded renders: the child may render a chart several times if its values contain large integers.
 func (e *exchange) result() (manifest.Set, []render.Answer, error) {
 	if e.reply.Error != "" {
 		return manifest.Set{}, nil, errorOf(e.reply)

@@ -215,8 +215,8 @@ func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, e
 	return render.Merge(rendered, deferred), err
 }
 
-// merge returns the parameter sets of the first generator. A parameter set from a later generator overrides each
-// of those sets that has the same values for the merge keys.
+// merge returns the parameter sets of the first generator, with overrides from the later generators. An override
+// applies to a parameter set if both have the same value for every merge key.
 func (e *expansion) merge(g *combination) ([]params, error) {
 	if len(g.Generators) < 2 || len(g.MergeKeys) == 0 {
 		return nil, errors.New("a merge must have mergeKeys and at least two generators")
