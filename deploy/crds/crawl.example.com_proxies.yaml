@@ -736,7 +736,7 @@ spec:
               instanceUID:
                 description: |-
                   instanceUID is set on a Proxy that was restored from a backup. It is the UID of
-                  the original object, which still names and labels the instances.
+                  the original Proxy. Instance names and labels still use that UID.
                 type: string
               instances:
                 description: instances lists every instance that exists or may exist.
@@ -799,9 +799,9 @@ spec:
                 type: integer
               messageHash:
                 description: |-
-                  messageHash identifies the cause that the Provisioned condition's message describes, so that a reworded
-                  message does not count as a change. It is empty if there is no message, or if the message is an error that
-                  was passed on verbatim.
+                  messageHash identifies the Provisioned condition's message, regardless of its wording. Fairlead compares
+                  this hash instead of the text, so that an upgrade that rewords a message does not cause a status change.
+                  It is empty if there is no message, or if the message is an error that Fairlead passes on unchanged.
                 type: string
               observedGeneration:
                 description: observedGeneration is the metadata.generation that was

@@ -293,9 +293,9 @@ spec:
                 type: string
               unread:
                 description: |-
-                  unread lists the first 100 definition files under spec.path that the sync does not read, for example because
-                  they are in a subfolder and spec.recursive is not set. If an existing Addon would be deleted because its file
-                  is not read, the Addon is retained, and the file is listed in status.invalid instead.
+                  unread lists the first 100 definition files under spec.path that the sync does not read, such as files in a
+                  subfolder when spec.recursive is not set. If skipping a file would delete an existing Addon, the Addon is
+                  retained and the file is listed in status.invalid instead.
                 items:
                   description: InvalidFile is a definition file that could not be
                     applied.
