@@ -41,8 +41,9 @@ stage_setup() {
   "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}"
 }
 stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
-# Most tests wait for servers, so run more at once than there are cores.
-stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}" -parallel 4; }
+# Most tests wait for servers, so run more packages at once than there are cores. Within a package, keep the default
+# of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
+stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}"; }
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
 stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
