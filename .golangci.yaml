@@ -12,11 +12,11 @@ issues:
   max-same-issues: 0
 
 formatters:
-  enable: [gofmt, goimports]
+  enable: [gofmt, gci]
   settings:
-    goimports:
+    gci:
       # Import groups: the standard library, third parties, this module.
-      local-prefixes: [example.com/fairlead]
+      sections: [standard, default, prefix(example.com/fairlead)]
 
 linters:
   default: none

@@ -5,10 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
-
-	"example.com/fairlead/activities/addon/setstore"
 )
 
 const secret = `
