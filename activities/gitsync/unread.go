@@ -26,9 +26,10 @@ func (p *plan) misplaced(r removal, deletion git.Removal) (*checkout.Unread, err
 		if u.Name != r.addon.Name || p.readByOther(u.Path) {
 			return false
 		}
-		// u defines an Addon of the same name. If u never existed alongside the original file, assume that the
-		// definition moved to u. Otherwise u is a separate definition, such as another cluster's. It then prevents
-		// the removal only if it is in the GitSync's folder and no uninstall was requested.
+		// u defines an Addon of the same name. If the original file still exists, or u existed just before that
+		// file was deleted, u is a separate definition, such as another cluster's. It then prevents the removal
+		// only if it is in the GitSync's folder and no uninstall was requested. Otherwise assume that the
+		// definition moved to u.
 		separate := present || deletion.Coexisted(u.Path)
 		return !separate || p.tip.Contains(u.Path) && r.intent != intentUninstall
 	})

@@ -139,8 +139,8 @@ func (s *state) interval() time.Duration {
 		return min(c.Interval, confirmEvery)
 	}
 	// The proxy is still healthy, but its last probe failed. Shorten the interval, so that a proxy that times out
-	// is marked unhealthy as quickly as one that refuses connections. Reaching the threshold takes
-	// FailureThreshold-1 intervals, so divide the failed probe's duration among them.
+	// is marked unhealthy as quickly as one that refuses connections. A timeout adds the probe's duration to
+	// that time. FailureThreshold-1 more probes follow the first failure, so each of them makes up an equal part.
 	return c.Interval - s.lastFailure.Sub(s.lastProbe)/time.Duration(max(1, c.FailureThreshold-1))
 }
 

@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// drifted returns the Proxies whose instance is missing or differs from their status. It checks only settled
+// drifted returns the Proxies whose instance is missing or differs from their status. It checks only steady
 // Proxies (see steady). The result is only a hint: each workflow queries the provider itself.
 func (v view) drifted() []wire.ProxyRef {
 	var refs []wire.ProxyRef

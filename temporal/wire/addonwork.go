@@ -45,8 +45,8 @@ type AddonPreview struct {
 	Waits string `json:"waits,omitempty"`
 	// Rollback is set if the plan restores an earlier release revision instead of applying the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
-	// Held is true if a rollback undid a change that is still in the source. Applying that change again needs
-	// approval.
+	// Held is true if the source still has exactly the content that a rollback undid. Applying that content again
+	// needs approval. Any change to the content lifts the hold.
 	Held bool `json:"held,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
 	// may still use them.

@@ -92,7 +92,8 @@ var wording = map[messageID]string{
 // message formats a message. The arguments are hashed into the key, so they must be the same on replay.
 //
 // Do not pass the text of another message as an argument. Rewording that text would change this message's key and
-// break replay. Text that comes from the workflow history is safe to pass, because it never changes.
+// break replay. Passing such a text is safe only if it comes from the workflow history, or if the caller overwrites
+// the key of the returned message, as decideEndpoint does.
 func (s *State) message(id messageID, args ...string) message {
 	format := wording[id]
 	if s.planAtMost4() {

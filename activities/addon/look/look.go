@@ -72,7 +72,7 @@ type Look struct {
 
 	// Rollback is set during a rollback. Render is then a stored revision instead of the source's output.
 	Rollback addons.RollbackStatus
-	// Held is true if a rollback undid a change, and the source still has that change. The change must not be
+	// Held is true if the source still has exactly the content that a rollback undid. That content must not be
 	// applied again automatically.
 	Held bool
 	// Risk explains why the plan needs approval even if spec.manualSync is false.

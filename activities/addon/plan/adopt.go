@@ -39,9 +39,9 @@ func (s *session) adopts(t *target) bool {
 // apply, and removes the fields that only former managers own. If the API server rejects the removal as invalid,
 // as for an immutable field, migrate returns result unchanged and sets t.migrates to false.
 //
-// migrate removes the fields with a dry-run update, so that the API server fills in their defaults again.
-// Server-side apply would remove too much. If the manifest sets a map to {} and the map holds only defaults, an
-// apply would delete the whole map.
+// migrate removes the fields with a dry-run update, so that the API server fills in their defaults again. That
+// sets t.rewrite, so the real write is an update too. Server-side apply would remove too much. If the manifest
+// sets a map to {} and the map holds only defaults, an apply would delete the whole map.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)

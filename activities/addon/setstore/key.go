@@ -84,9 +84,9 @@ func (s *Store) KeepKey(ctx context.Context) error {
 	return err
 }
 
-// verify reports whether d is the digest of the given set. If d does not match with the key in memory, verify
-// tries the key in the Secret. A match then means that the Secret was restored from a backup, so the store
-// switches to the Secret's key.
+// verify reports whether d is the digest of the given set. It computes the digest with the key in memory, and
+// if that differs from d, with the key in the Secret. If only the second matches, the Secret was restored from a
+// backup, so the store switches to the Secret's key.
 func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
 	if s.Digest(addon, kind, data) == d {
 		return true, nil
