@@ -53,7 +53,7 @@ func testCheck(t *testing.T, l lab) {
 			t.Errorf("Check = %+v", status)
 		}
 		l.run("cp known_hosts client_key /run; " + script)
-		if status := p.Check(t.Context())[0]; status.Ready || status.Reason != want || status.Place != l.request("a").ID.Place {
+		if status := p.Check(t.Context())[0]; status.Ready || status.Reason != want || status.Place != l.request("a").Place {
 			t.Errorf("Check = %+v, want %s", status, want)
 		}
 		if err := p.Delete(t.Context(), l.request("a").ID); !errors.Is(err, provider.ErrTransient) {
