@@ -140,7 +140,7 @@ func (s *sequence) helmUpgrade(v settings, flags ...string) {
 		flags = append(flags, "--post-renderer=sh", "--post-renderer-args=-c", "--post-renderer-args="+script)
 	}
 	archive := filepath.Join(s.archives, s.chart+"-"+v.version+".tgz")
-	args := append([]string{"upgrade", s.chart, archive, "--values", values, "--history-max=0", "--disable-openapi-validation"}, flags...)
+	args := append([]string{"upgrade", s.chart, archive, "--values", values, "--history-max=0", noOpenAPI}, flags...)
 	out, err := s.helm.command(localtest.Program(s.helm, "helm"), args...).CombinedOutput()
 	if (err != nil) != (v.fails != "") {
 		s.helm.Fatalf("helm %v: %v\n%s", args, err, out)

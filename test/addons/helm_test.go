@@ -23,6 +23,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
+// noOpenAPI stops Helm from downloading and parsing the API schema, which is slow.
+const noOpenAPI = "--disable-openapi-validation"
+
 // snapshot maps each field of each object, as "Kind name .path", to its value.
 type snapshot map[string]string
 
@@ -58,9 +61,9 @@ func (e env) matchesHelm(chart string, mine func(client.Object) bool) {
 		return s
 	}
 
-	e.run("helm", "install", e.name, chart)
+	e.run("helm", "install", e.name, chart, noOpenAPI)
 	helm := []snapshot{take()}
-	e.run("helm", "upgrade", e.name, chart, "--values", valuesFile)
+	e.run("helm", "upgrade", e.name, chart, "--values", valuesFile, noOpenAPI)
 	helm = append(helm, take())
 	e.run("helm", "uninstall", e.name)
 	helm = append(helm, take())
@@ -76,7 +79,7 @@ func (e env) matchesHelm(chart string, mine func(client.Object) bool) {
 	ours = append(ours, take())
 	e.wipe(mine)
 
-	e.run("helm", "install", e.name, chart)
+	e.run("helm", "install", e.name, chart, noOpenAPI)
 	adopted := []snapshot{take()}
 	e.install(spec)
 	after := take()
