@@ -40,7 +40,11 @@ stage_setup() {
   [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
   "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}"
 }
-stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
+# CI runs every check.
+stage_lint() (
+  [ -n "${CI:-}" ] || export QUICK_LINT=1
+  "$here/lint.sh" 2>&1 | tee "$reports/lint.log"
+)
 # Most tests wait for servers, so run more packages at once than there are cores. Within a package, keep the default
 # of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
 stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}"; }
