@@ -163,7 +163,7 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		// Send the ban rules only with a snapshot (an update that carries the full state). Gateways miss no change
 		// to the rules: they come from the targets file, and each reload of that file triggers a snapshot through
 		// Engine.SetBudgets.
-		update.Bans = s.Targets.banRules()
+		update.Bans, update.Rules = s.Targets.gatewayRules()
 	}
 	respond(w, r, http.StatusOK, update)
 }

@@ -27,6 +27,8 @@ type targetEntry struct {
 	Target            string     `yaml:"target"`
 	PerProxyPerMinute *float64   `yaml:"perProxyPerMinute"`
 	Bans              []banEntry `yaml:"bans"`
+	Intercept         *bool      `yaml:"intercept"`
+	SkipVerify        *bool      `yaml:"insecureSkipVerify"`
 
 	line int
 }
@@ -42,7 +44,7 @@ func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
-	return firstOf(onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "bans"), n.Decode((*plain)(e)))
+	return firstOf(onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "bans", "intercept", "insecureSkipVerify"), n.Decode((*plain)(e)))
 }
 
 // onlyFields returns an error unless n is a mapping whose keys are all among the given fields.
@@ -68,6 +70,7 @@ type Targets struct {
 type targetPolicies struct {
 	budgets []lease.Budget
 	bans    map[string][]reservation.BanRule
+	rules   map[string]reservation.Rules
 }
 
 // OpenTargets reads the targets file at path.
@@ -94,12 +97,12 @@ func (t *Targets) Follow(ctx context.Context, apply func([]lease.Budget)) {
 	}
 }
 
-func (t *Targets) banRules() map[string][]reservation.BanRule {
+func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]reservation.Rules) {
 	if t == nil {
-		return nil
+		return nil, nil
 	}
 	policies, _ := t.file.current()
-	return policies.bans
+	return policies.bans, policies.rules
 }
 
 func parseTargets(data []byte) (*targetPolicies, error) {
@@ -107,7 +110,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 	if err := yaml.Unmarshal(data, &f); err != nil {
 		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perProxyPerMinute, bans: [{status, header, body}]}]: %w", err)
 	}
-	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}}
+	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}}
 	seen := map[string]int{}
 	for _, t := range f.Targets {
 		target, err := t.validate()
@@ -121,6 +124,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 		if t.PerProxyPerMinute != nil {
 			policies.budgets = append(policies.budgets, lease.Budget{Target: target, PerProxyPerMinute: *t.PerProxyPerMinute})
 		}
+		policies.rules[target] = reservation.Rules{SkipVerify: t.SkipVerify != nil && *t.SkipVerify, Tunnel: t.Intercept != nil && !*t.Intercept}
 		for _, rule := range t.Bans {
 			policies.bans[target] = append(policies.bans[target], reservation.BanRule(rule))
 		}
@@ -130,13 +134,13 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 
 // validate returns the normalized target.
 func (e targetEntry) validate() (string, error) {
-	target, err := hostname.Normalize(e.Target)
+	target, err := hostname.NormalizePattern(e.Target)
 	switch rate := e.PerProxyPerMinute; {
 	case err != nil:
 		return "", fmt.Errorf("target %w", err)
 	case target == "":
 		return "", errors.New("target must be a host, such as shop.example")
-	case rate == nil && len(e.Bans) == 0:
+	case rate == nil && len(e.Bans) == 0 && e.Intercept == nil && e.SkipVerify == nil:
 		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0, unless the target has bans", target)
 	case rate != nil && (!(*rate > 0) || math.IsInf(*rate, 1)):
 		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0", target)

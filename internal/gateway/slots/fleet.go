@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
@@ -18,11 +19,10 @@ const maxRings = 128
 // the round-robin positions and the proxies to avoid.
 type fleet struct {
 	// known is true after the first snapshot.
-	known    bool
-	proxies  map[string]*proxy
-	budgeted map[string]bool
-	bans     map[string][]reservation.BanRule
-	wanted   []*proxy
+	known   bool
+	proxies map[string]*proxy
+	rules   map[string]reservation.Rules
+	wanted  []*proxy
 	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
 	sorted []*proxy
 	rings  recent.Map[string, []*proxy]
@@ -99,15 +99,17 @@ func (f *fleet) remove(uid string) *proxy {
 // setTargets stores the target policies of snapshot u. It returns the UIDs of the known proxies that are
 // missing from the snapshot.
 func (f *fleet) setTargets(u reservation.Update) (missing []string) {
-	f.bans, f.budgeted = u.Bans, map[string]bool{}
-	for _, target := range u.Budgeted {
-		f.budgeted[target] = true
-	}
+	f.rules = u.AllRules()
 	absent := maps.Clone(f.proxies)
 	for _, state := range u.Proxies {
 		delete(absent, state.UID)
 	}
 	return slices.Collect(maps.Keys(absent))
+}
+
+func (f *fleet) rulesOf(host string) reservation.Rules {
+	rules, _ := hostname.Match(f.rules, host)
+	return rules
 }
 
 // setWanted marks the proxies that requests are waiting for at the API. The parameter waiting counts those

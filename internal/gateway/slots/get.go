@@ -107,6 +107,13 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	return w.use, w.err
 }
 
+// Rules returns the rules of a normalized host. They are known once Login or Get has succeeded.
+func (b *Broker) Rules(host string) reservation.Rules {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.fleet.rulesOf(host)
+}
+
 func (b *Broker) await(ctx context.Context, w *waiter) {
 	b.options.Waiting.Add(1)
 	defer b.options.Waiting.Add(-1)
@@ -150,7 +157,7 @@ func (b *Broker) timedOut(w *waiter) *Refusal {
 func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 	w.finished, w.err = true, err
 	if s != nil {
-		w.use = Use{Slot: s, Bans: b.fleet.bans[w.Host]}
+		w.use = Use{Slot: s, Bans: b.fleet.rulesOf(w.Host).Bans}
 		if s.uses == 0 {
 			w.use.Moved = s.SessionMoved
 		}

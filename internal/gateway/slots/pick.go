@@ -97,7 +97,7 @@ func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
 // case if the target has a budget (a rate limit that the API enforces), or if p has an entry in Cooldowns for the
 // target. Such an entry means that p is cooling down, or is due for a trial request after a ban.
 func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
-	return !b.fleet.budgeted[w.Host] && p.Cooldowns[w.Host] == ""
+	return !b.fleet.rulesOf(w.Host).Budgeted && p.Cooldowns[w.Host] == ""
 }
 
 func (w *waiter) allows(p *proxy) bool {

@@ -123,7 +123,8 @@ type Poll struct {
 // Update holds the changes since a Cursor.
 type Update struct {
 	Cursor Cursor `json:"cursor"`
-	// Snapshot means that Proxies is complete. Only a snapshot has Budgeted and Bans.
+	// Snapshot means that Proxies is complete. Only a snapshot has Budgeted, Bans and Rules, which name their
+	// targets by pattern (see hostname.Match).
 	Snapshot bool     `json:"snapshot,omitempty"`
 	Proxies  []Proxy  `json:"proxies,omitempty"`
 	Removed  []string `json:"removed,omitempty"`
@@ -131,6 +132,7 @@ type Update struct {
 	// target must count against the budget, so the gateway cannot reuse a reservation for it.
 	Budgeted []string             `json:"budgeted,omitempty"`
 	Bans     map[string][]BanRule `json:"bans,omitempty"`
+	Rules    map[string]Rules     `json:"rules,omitempty"`
 	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.
 	Wanted map[string]int `json:"wanted,omitempty"`
 }

@@ -1,0 +1,31 @@
+package reservation
+
+// Rules is an entry of the targets file, as far as a gateway applies it.
+type Rules struct {
+	// Bans and Budgeted come from the Update's fields of the same names, which older gateways read too.
+	Bans     []BanRule `json:"-"`
+	Budgeted bool      `json:"-"`
+	// SkipVerify accepts any certificate from an intercepted target.
+	SkipVerify bool `json:"skipVerify,omitempty"`
+	// Tunnel leaves the target's tunnels opaque, even for a client with the intercept option.
+	Tunnel bool `json:"tunnel,omitempty"`
+}
+
+// AllRules returns the rules of a snapshot by target pattern.
+func (u Update) AllRules() map[string]Rules {
+	all := map[string]Rules{}
+	for target, rules := range u.Rules {
+		all[target] = rules
+	}
+	for target, bans := range u.Bans {
+		rules := all[target]
+		rules.Bans = bans
+		all[target] = rules
+	}
+	for _, target := range u.Budgeted {
+		rules := all[target]
+		rules.Budgeted = true
+		all[target] = rules
+	}
+	return all
+}
