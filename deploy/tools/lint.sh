@@ -17,14 +17,6 @@ fi
 "$here/setup.sh" lint
 failed=()
 
-# These five staticcheck checks analyze the function bodies of every dependency, which doubles the time of a first
-# run. QUICK_LINT omits them. The derived file is in the root, because paths in it are relative to its directory.
-config=$root/.golangci.yaml
-if [ -n "${QUICK_LINT:-}" ]; then
-  sed 's/checks: \[all,/& -S1011, -SA4017, -SA4018, -SA4023, -SA5012,/' "$config" > "$root/.golangci.quick.yaml"
-  config=$root/.golangci.quick.yaml
-fi
-
 # check WHAT COMMAND...: continues after a failure, so that one run reports everything.
 check() {
   local started=$SECONDS
@@ -41,7 +33,7 @@ in_module() (
   flock 8
   ln -sfn "$root" "$lint_dir/checkout"
   cd "$lint_dir/checkout/$1"
-  "$bin/golangci-lint" run --allow-parallel-runners --config "$config" ./...
+  "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" ./...
 )
 
 workflows() (
@@ -87,6 +79,7 @@ if [ $# -gt 0 ]; then
   exit
 fi
 check 'the module' in_module .
+check 'no additions to the frozen API' go -C "$root" run ./internal/apilint
 check 'determinism of workflows/' workflows
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts
