@@ -1,15 +1,17 @@
 #!/bin/bash
 # compat.sh: compares the exported Go API with each release, and links each release's
-# binary as .bin/fairlead-COMMIT for the upgrade tests.
+# binary as .bin/fairlead-COMMIT for the upgrade tests. RELEASES selects some of them.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root"
-releases='34f633d 775fbc1'
+releases=${RELEASES:-34f633d 775fbc1 8e9e853}
 module=example.com/fairlead
-# Both releases build with this one's modules, so that the dependencies compile only once.
-modules_of=775fbc1
-# The releases pin Helm v3.22.0, which is not approved and must never be downloaded.
+# The first two releases pin Helm v3.22.0, which is not approved and must never be downloaded.
 helm=helm.sh/helm/v3@v3.22.1
+
+# modules_of RELEASE: prints the commit whose modules the release builds with. The first two share theirs, so that
+# the dependencies compile only once.
+modules_of() { echo "${1/34f633d/775fbc1}"; }
 
 apidiff() { "$bin/apidiff" "$@" 2> >(grep -v "^Ignoring internal package" >&2); }
 
@@ -18,7 +20,7 @@ build() (
   echo "building release $1 ..."
   mkdir "$work/$1"
   git archive "$1" | tar -C "$work/$1" -xf -
-  git archive "$modules_of" go.mod go.sum | tar -C "$work/$1" -xf -
+  git archive "$(modules_of "$1")" go.mod go.sum | tar -C "$work/$1" -xf -
   cd "$work/$1"
   # This must precede every go command that loads modules.
   go mod edit -require "$helm"
@@ -32,7 +34,7 @@ build() (
 "$here/build.sh" apidiff
 declare -A api
 for release in $releases; do
-  binary=$cache/fairlead-$release-$(digest <<< "$modules_of $helm")
+  binary=$cache/fairlead-$release-$(digest <<< "$(modules_of "$release") $helm")
   api[$release]=$cache/api-$release-$({ go env GOVERSION; cat "$here/test/go.mod"; } | digest)
   if [ ! -e "$binary" ] || [ ! -e "${api[$release]}" ]; then
     git cat-file -e "$release" || { echo "release $release is not in this clone; run git fetch --unshallow" >&2; exit 1; }

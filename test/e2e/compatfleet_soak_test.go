@@ -19,10 +19,16 @@ import (
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1
 // introduced.
 func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
+	for _, release := range []string{"775fbc1", "8e9e853"} {
+		t.Run(release, func(t *testing.T) { upgradeFleetFrom(t, release) })
+	}
+}
+
+func upgradeFleetFrom(t *testing.T, release string) {
 	s := newStack(t)
 	cloud := s.useExternalEmulator()
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
-	s.program = localtest.Program(t, "fairlead-775fbc1")
+	s.program = localtest.Program(t, "fairlead-"+release)
 	s.start()
 	s.kubectl("apply", "-f", "test/e2e/testdata/compat-fleet.yaml", "-f", s.example("proxy-gcp.yaml"))
 	vendor := startProxy(t).Host
