@@ -626,6 +626,28 @@ spec:
                 - Never
                 - OnApproval
                 type: string
+              serviceAccountRef:
+                description: |-
+                  serviceAccountRef confines the add-on to the permissions of a ServiceAccount. Fairlead impersonates it to
+                  plan, apply, run hooks, correct drift and prune, for a chart's lookups, and to read every Secret and
+                  ConfigMap that the spec refers to. Without it, the add-on is applied as a cluster administrator.
+                properties:
+                  name:
+                    description: name is the name of the ServiceAccount.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  namespace:
+                    description: namespace is the namespace of the ServiceAccount.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                - namespace
+                type: object
               skipHooks:
                 description: skipHooks disables all hooks.
                 type: boolean

@@ -122,6 +122,27 @@ spec:
                   rule: self.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')
                 - message: repo must not contain credentials; use credentialsSecretRef
                   rule: '!self.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'')'
+              serviceAccountRef:
+                description: |-
+                  serviceAccountRef confines every Addon of this GitSync to the permissions of a ServiceAccount. A definition
+                  cannot name another account, or take over an Addon that has another account or none.
+                properties:
+                  name:
+                    description: name is the name of the ServiceAccount.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  namespace:
+                    description: namespace is the namespace of the ServiceAccount.
+                    maxLength: 63
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                    type: string
+                required:
+                - name
+                - namespace
+                type: object
               webhookSecretRef:
                 description: |-
                   webhookSecretRef names a Secret in Fairlead's namespace whose key "token" authenticates

@@ -81,6 +81,7 @@ kustomize: {namePrefix: eu-}
 omit: [{kind: HelmRelease}]
 substitute: {values: {DOMAIN: example.com}}
 decryption: {secretRef: {name: age}}
+serviceAccountRef: {namespace: team-a, name: deployer}
 namespaceMetadata: {labels: {tier: web}}
 `
 
@@ -117,6 +118,7 @@ func TestParseValidDefinitions(t *testing.T) {
 			Omit:              []addons.PatchTarget{{Kind: "HelmRelease"}},
 			Substitute:        &addons.Substitute{Values: map[string]string{"DOMAIN": "example.com"}},
 			Decryption:        &addons.Decryption{SecretRef: addons.DataRef{Name: "age"}},
+			ServiceAccountRef: &addons.ServiceAccountRef{Namespace: "team-a", Name: "deployer"},
 			NamespaceMetadata: &addons.Metadata{Labels: map[string]string{"tier": "web"}},
 			ReleaseName:       "web.front", Values: "replicas: 3\n",
 			SkipSchemaValidation: true,

@@ -53,6 +53,10 @@ func (p *problems) checkRules(d *Definition) {
 	p.ignoreDifferences(d.Spec.IgnoreDifferences)
 	p.dependsOn(d.Name, d.Spec.DependsOn)
 	p.policies(&d.Spec)
+	if ref := d.Spec.ServiceAccountRef; ref != nil {
+		p.label("serviceAccountRef.namespace", ref.Namespace)
+		p.matches("serviceAccountRef.name", ref.Name, maxName, releaseForm, "use lowercase letters, digits, dashes and dots, and start and end with a letter or digit")
+	}
 	if t := d.Spec.HookTimeout; t < 0 || t > maxTimeout {
 		p.add("hookTimeout", "hookTimeout is %d: set seconds from 1 to %d, or 0 for the default of 600", t, maxTimeout)
 	}

@@ -168,6 +168,12 @@ type AddonSpec struct {
 	// +optional
 	Decryption *Decryption `json:"decryption,omitempty"`
 
+	// serviceAccountRef confines the add-on to the permissions of a ServiceAccount. Fairlead impersonates it to
+	// plan, apply, run hooks, correct drift and prune, for a chart's lookups, and to read every Secret and
+	// ConfigMap that the spec refers to. Without it, the add-on is applied as a cluster administrator.
+	// +optional
+	ServiceAccountRef *ServiceAccountRef `json:"serviceAccountRef,omitempty"`
+
 	// adopt allows taking over objects managed by Helm, Argo CD or Flux, provided none of them
 	// would change. With nothing to take over, the first sync is a normal install.
 	// +optional
@@ -247,6 +253,22 @@ type AddonSpec struct {
 	// +kubebuilder:validation:MaxLength=65536
 	// +optional
 	Description string `json:"description,omitempty"`
+}
+
+// ServiceAccountRef names a ServiceAccount.
+type ServiceAccountRef struct {
+	// namespace is the namespace of the ServiceAccount.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
+	// +required
+	Namespace string `json:"namespace"`
+	// name is the name of the ServiceAccount.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`
+	// +required
+	Name string `json:"name"`
 }
 
 // IgnoredDifference selects fields whose live values are preserved.

@@ -78,6 +78,10 @@ type GitSyncSpec struct {
 	// push webhooks.
 	// +optional
 	WebhookSecretRef *SecretRef `json:"webhookSecretRef,omitempty"`
+	// serviceAccountRef confines every Addon of this GitSync to the permissions of a ServiceAccount. A definition
+	// cannot name another account, or take over an Addon that has another account or none.
+	// +optional
+	ServiceAccountRef *ServiceAccountRef `json:"serviceAccountRef,omitempty"`
 	// approveRemoval approves the Addon deletions that are listed in status.pendingRemoval. Set it to the value of
 	// status.pendingRemoval.hash.
 	// +kubebuilder:validation:MaxLength=64

@@ -94,7 +94,8 @@ type GitSource struct {
 	CredentialsSecretRef *SecretRef `json:"credentialsSecretRef,omitempty"`
 }
 
-// SecretRef names a Secret in the namespace that Fairlead runs in.
+// SecretRef names a Secret in the namespace that Fairlead runs in. For an Addon with serviceAccountRef, a Secret
+// of that name in the ServiceAccount's namespace takes precedence.
 type SecretRef struct {
 	// name is the name of the Secret.
 	// +kubebuilder:validation:MinLength=1

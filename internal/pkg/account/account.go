@@ -1,0 +1,96 @@
+// Package account carries the identity of an add-on in a context. The clients of package cluster send each request
+// as the identity in its context, so code that works for an add-on calls With once and passes the context on.
+package account
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+
+	"k8s.io/client-go/transport"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// ErrForeignHistory means that a confined Addon has the name of a release history that was not saved under its
+// ServiceAccount.
+var ErrForeignHistory = errors.New("a removed add-on of this name left a release history under another identity")
+
+// Account is the ServiceAccount that confines one operation, such as an activity. It is safe for concurrent use.
+type Account struct {
+	addons.ServiceAccountRef
+
+	mu       sync.Mutex
+	verified bool
+}
+
+type key struct{}
+
+// With returns a context for working on a. It is confined to spec.serviceAccountRef if that is set, and unconfined
+// otherwise, whatever ctx was.
+func With(ctx context.Context, a *addons.Addon) context.Context {
+	ref := a.Spec.ServiceAccountRef
+	if ref == nil {
+		return Unconfined(ctx)
+	}
+	if current := From(ctx); current != nil && current.ServiceAccountRef == *ref {
+		return ctx
+	}
+	return context.WithValue(ctx, key{}, &Account{ServiceAccountRef: *ref})
+}
+
+// Unconfined returns a context for the default add-on account, a cluster administrator. On behalf of a confined
+// add-on, use it only for reads whose content reaches neither the add-on's objects nor its messages.
+func Unconfined(ctx context.Context) context.Context {
+	return context.WithValue(ctx, key{}, (*Account)(nil))
+}
+
+// From returns the account that confines ctx, or nil.
+func From(ctx context.Context) *Account {
+	a, _ := ctx.Value(key{}).(*Account)
+	return a
+}
+
+// Verify calls check, unless an earlier call for this operation succeeded.
+func (a *Account) Verify(check func() error) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.verified {
+		return nil
+	}
+	err := check()
+	a.verified = err == nil
+	return err
+}
+
+// Name returns namespace/name, or "" for nil.
+func Name(ref *addons.ServiceAccountRef) string {
+	if ref == nil {
+		return ""
+	}
+	return ref.Namespace + "/" + ref.Name
+}
+
+// Covers reports whether something that is confined to `ref` may control what belongs to `owner`. Nil stands for
+// unconfined, and covers every owner.
+func Covers(ref, owner *addons.ServiceAccountRef) bool {
+	return ref == nil || Name(ref) == Name(owner)
+}
+
+// Require is a transport wrapper that refuses requests whose context came from neither With nor Unconfined. Code
+// that forgets the add-on's identity then fails, instead of acting as a cluster administrator.
+var Require transport.WrapperFunc = func(next http.RoundTripper) http.RoundTripper { return required{next} }
+
+type required struct{ next http.RoundTripper }
+
+func (r required) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.Context().Value(key{}) == nil {
+		return nil, fmt.Errorf("internal error: %s request without the identity of an add-on", req.Method)
+	}
+	return r.next.RoundTrip(req)
+}
+
+// WrappedRoundTripper lets client-go reach the underlying transport.
+func (r required) WrappedRoundTripper() http.RoundTripper { return r.next }
