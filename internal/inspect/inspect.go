@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -116,6 +117,7 @@ func cached[T any](ctx context.Context, i *Inspector, addon, view string, read f
 	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
 		return zero, err
 	}
+	ctx = account.With(ctx, &a)
 	key := addon + "@" + a.ResourceVersion + view
 	if hit, ok := i.results.Get(key); ok {
 		result, _ := hit.(T)

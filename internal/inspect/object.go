@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -161,6 +162,9 @@ func (i *Inspector) events(ctx context.Context, m member, tree ownerTree) ([]api
 	}
 	var list corev1.EventList
 	err := i.Cluster.List(ctx, &list, options...)
+	if m.Namespace == "" && apierrors.IsForbidden(err) {
+		err = nil // a confined add-on may not list Events cluster-wide
+	}
 	events := []api.Event{}
 	// The API server lists Events by name, and the names of one object's Events sort by creation time. Iterate
 	// backward, so that the stable sort below leaves the newer Event first when two timestamps are equal.

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -104,6 +105,7 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 //
 // Errors have secrets redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
+	ctx = account.With(ctx, a)
 	in, err := s.read(ctx, a)
 	if err == nil {
 		var r Rendered
