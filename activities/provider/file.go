@@ -14,6 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/pkg/yamldoc"
 )
 
 // reservedNames cannot be provider names. Each provider has a sweep (a periodic check), whose Temporal Schedule
@@ -47,6 +49,9 @@ func (e entry) same(other entry) bool {
 func parseFile(data []byte, types []string) ([]entry, error) {
 	asJSON, err := yaml.YAMLToJSONStrict(data)
 	if err != nil {
+		return nil, err
+	}
+	if err := yamldoc.Single(data); err != nil {
 		return nil, err
 	}
 	var file struct {

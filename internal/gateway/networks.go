@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/pkg/yamldoc"
 )
 
 // Networks maps source addresses to logins, for clients that cannot send a proxy password.
@@ -41,6 +43,9 @@ func LoadNetworks(path string) (Networks, error) {
 	}
 	if err := yaml.UnmarshalStrict(data, &file); err != nil {
 		return nil, fmt.Errorf("%s must be YAML of the form clients: [{cidr, token or tokenFile, options}]: %w", path, err)
+	}
+	if err := yamldoc.Single(data); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	var networks Networks
 	for i, entry := range file.Clients {

@@ -1,0 +1,30 @@
+// Package yamldoc checks that a configuration file is one YAML document. YAML parsers read only the first
+// document, so the settings in another would be ignored without notice.
+package yamldoc
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Single returns an error if data is invalid YAML or has content after its first document. A leading "---" and
+// trailing empty documents are allowed.
+func Single(data []byte) error {
+	decoder := yaml.NewDecoder(bytes.NewReader(data))
+	for first := true; ; first = false {
+		var document yaml.Node
+		err := decoder.Decode(&document)
+		switch {
+		case errors.Is(err, io.EOF):
+			return nil
+		case err != nil:
+			return err
+		case !first && document.Content[0].Tag != "!!null":
+			return fmt.Errorf("a second document begins in line %d: merge it into the first", document.Line)
+		}
+	}
+}
