@@ -23,6 +23,8 @@ type Pool struct {
 	// Reason and Message come from the pool's Ready condition.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Warning is set if the caller can see a pool of the same name in another namespace.
+	Warning string `json:"warning,omitempty"`
 }
 
 // PoolList describes the proxy list that a pool mirrors.

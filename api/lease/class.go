@@ -172,6 +172,7 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 // Candidate.Placeholders). ok is false if the index can answer no term of s.
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
+		_, v = selector.Split(k, v)
 		have := f.byAttribute[attribute{k, v}]
 		if selector.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(proxies)) {
 			proxies, ok = have, true

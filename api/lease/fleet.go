@@ -6,6 +6,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // fleet holds the proxies and their indexes.
@@ -105,7 +106,7 @@ func (c Candidate) matches(s map[string]string) bool {
 		case uidKey:
 			ok = c.UID == v
 		default:
-			ok = selector.MatchesEntry(k, v, c.Attributes, c.Placeholders)
+			ok = selector.MatchesEntry(team.NamespaceOf(c.Key), k, v, c.Attributes, c.Placeholders)
 		}
 		if !ok {
 			return false

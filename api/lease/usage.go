@@ -1,5 +1,10 @@
 package lease
 
+import (
+	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
+)
+
 // Usage is the demand on a group of proxies.
 type Usage struct {
 	// Active is the number of active leases.
@@ -15,12 +20,15 @@ type Usage struct {
 // UsageBy groups the proxies by the value of an attribute. If a waiting request's selector sets that attribute,
 // the request counts for that group, even if the group has no proxies. Otherwise it counts for every group that
 // has a matching proxy.
-func (e *Engine) UsageBy(attribute string) map[string]Usage {
+func (e *Engine) UsageBy(attribute string) map[string]Usage { return e.UsageIn("", attribute) }
+
+// UsageIn is UsageBy for the proxies of one namespace, or of all if namespace is "".
+func (e *Engine) UsageIn(namespace, attribute string) map[string]Usage {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	groups := map[string]Usage{}
 	for _, p := range e.fleet.proxies {
-		if name, ok := p.Attributes[attribute]; ok {
+		if name, ok := p.Attributes[attribute]; ok && p.in(namespace) {
 			groups[name] = groups[name].plus(p)
 		}
 	}
@@ -29,7 +37,7 @@ func (e *Engine) UsageBy(attribute string) map[string]Usage {
 			continue
 		}
 		waiting := c.waiting.demand()
-		for name := range e.fleet.groupsOf(c.selector, attribute) {
+		for name := range e.fleet.groupsOf(c.selector, namespace, attribute) {
 			u := groups[name]
 			u.Waiting += waiting
 			groups[name] = u
@@ -53,13 +61,21 @@ func (u Usage) plus(p *proxy) Usage {
 	return u
 }
 
-func (f *fleet) groupsOf(selector map[string]string, attribute string) map[string]bool {
-	if name, ok := selector[attribute]; ok {
+func (p *proxy) in(namespace string) bool {
+	return namespace == "" || team.NamespaceOf(p.Key) == namespace
+}
+
+func (f *fleet) groupsOf(s selector.Selector, namespace, attribute string) map[string]bool {
+	if namespace != "" && !selector.Admits(s, namespace) {
+		return nil
+	}
+	if value, ok := s[attribute]; ok {
+		_, name := selector.Split(attribute, value)
 		return map[string]bool{name: true}
 	}
 	names := map[string]bool{}
-	for p := range f.matching(selector) {
-		if name, ok := p.Attributes[attribute]; ok {
+	for p := range f.matching(s) {
+		if name, ok := p.Attributes[attribute]; ok && p.in(namespace) {
 			names[name] = true
 		}
 	}

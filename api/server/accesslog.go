@@ -5,6 +5,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // leaseHandler serves a request on the replica that grants leases.
@@ -44,16 +45,53 @@ func succeeded(r *http.Request) bool {
 	return ok && c.status < http.StatusMultipleChoices
 }
 
+// syncLogged calls Engine.SyncReservations, and writes an access log entry for each reservation that it renews or
+// releases.
+func (s *server) syncLogged(r *http.Request, e *lease.Engine, sync reservation.Sync) (lost []string, err error) {
+	released := s.leasesToLog(r, e, sync.Release)
+	lost, err = e.SyncReservations(r.Context(), callerOf(r).client, sync)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range s.leasesToLog(r, e, sync.Renew) {
+		s.logLease(r, "renew", l, "")
+	}
+	for _, l := range released {
+		l.ExpiresAt = s.Clock.Now()
+		s.logLease(r, "release", l, "")
+	}
+	return lost, nil
+}
+
+// leasesToLog returns the caller's active leases among ids, or none if there is no access log.
+func (s *server) leasesToLog(r *http.Request, e *lease.Engine, ids []string) (leases []lease.Lease) {
+	if s.AccessLog == nil {
+		return nil
+	}
+	own := func(client string) bool { return client == callerOf(r).client }
+	for _, id := range ids {
+		if l, active, _ := e.Lookup(r.Context(), id, own); active {
+			leases = append(leases, l)
+		}
+	}
+	return leases
+}
+
 func (s *server) logLease(r *http.Request, event string, l lease.Lease, result lease.Result) {
+	remote := r.RemoteAddr
+	if r.Header.Get(forwardedHeader) != "" { // a forwarded request comes from another replica, not the client
+		remote = ""
+	}
+	s.logLeaseFrom(remote, event, l, result)
+}
+
+func (s *server) logLeaseFrom(remote, event string, l lease.Lease, result lease.Result) {
 	if s.AccessLog == nil {
 		return
 	}
 	entry := accesslog.Entry{
 		Event: event, Start: accesslog.Time(l.GrantedAt), End: accesslog.Time(l.ExpiresAt), Client: l.Client, Session: l.Session, Lease: l.ID,
-		Proxy: l.Proxy.Key, Address: l.Proxy.State().Address, ExitIP: s.exitIP(l.Proxy), Host: l.Target, Result: string(result),
-	}
-	if r.Header.Get(forwardedHeader) == "" { // a forwarded request comes from another replica, not the client
-		entry.Remote = r.RemoteAddr
+		Proxy: l.Proxy.Key, Address: l.Proxy.State().Address, ExitIP: s.exitIP(l.Proxy), Host: l.Target, Result: string(result), Remote: remote,
 	}
 	s.AccessLog.Write(entry)
 }

@@ -106,7 +106,7 @@ func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquir
 	}
 	who := callerOf(r)
 	req = lease.Request{
-		Selector: body.terms().Selector(), Target: body.Target, TTL: ttl, Client: who.name, Quota: who.quota,
+		Selector: selector.Confine(body.terms().Selector(), who.namespaces(ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.client, Quota: who.quota,
 		Exclusive: body.Exclusive, Session: body.Session, Strategy: body.Strategy, Schemes: body.Schemes,
 		Wait: time.Duration(body.WaitSeconds) * time.Second, Priority: body.Priority,
 	}
@@ -162,6 +162,9 @@ func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, re
 		g, err := e.Acquire(ctx, req)
 		if err != nil {
 			return granted{}, s.explainUnusable(err, skipped, req.Selector)
+		}
+		if err := s.checkGrant(g.Leases); err != nil {
+			return granted{}, firstOf(e.Undo(context.WithoutCancel(ctx), req, g), err)
 		}
 		credentials, err := s.readCredentials(ctx, e, g.Leases)
 		if err == nil {

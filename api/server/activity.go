@@ -31,8 +31,8 @@ func (s *server) activityRoutes(r chi.Router, store ActivityStore) {
 // listActivity serves the timeline. If the Addons or the store cannot be read, the response is partial and has
 // a warning.
 func (s *server) listActivity(w http.ResponseWriter, r *http.Request, store ActivityStore) {
-	if who := callerOf(r); !who.canViewAll() {
-		respondError(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view activity: the read or operator scope is required")
+	if err := readerOnly(r, "view activity"); err != nil {
+		s.fail(w, r, err)
 		return
 	}
 	filter, err := timeline.ParseFilter(r.URL.Query(), s.Clock.Now())
@@ -46,6 +46,13 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request, store Acti
 	if store != nil {
 		stored, storeErr := store.Entries(ctx)
 		all, err = append(all, stored...), errors.Join(err, storeErr)
+	}
+	if namespaces := callerOf(r).namespaces(ScopeRead); namespaces != nil {
+		// Only proxies and pools have a namespace. Notifications describe the installation's receivers.
+		all = slices.DeleteFunc(all, func(e *api.Activity) bool { return !namespaces.Has(e.Namespace) || e.Action == api.ActionNotification })
+		if err != nil {
+			err = errors.New("part of it cannot be read")
+		}
 	}
 	page := filter.Page(all)
 	if err != nil {

@@ -64,8 +64,8 @@ type addonHandler func(w http.ResponseWriter, r *http.Request, a *Addons) error
 // converts an error from h to a response.
 func (s *server) withAddons(h addonHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if who := callerOf(r); !who.canViewAll() {
-			respondError(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view add-ons: the read or operator scope is required")
+		if err := firstOf(readerOnly(r, "view add-ons"), allNamespacesOnly(r, callerOf(r).namespaces(ScopeRead), "view add-ons")); err != nil {
+			s.fail(w, r, err)
 			return
 		}
 		if s.Addons == nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // Scope is a set of permissions granted to a token.
@@ -27,11 +28,18 @@ var scopes = []Scope{ScopeCrawler, ScopeOperator, ScopeRead}
 
 // caller is the authenticated identity behind a request.
 type caller struct {
-	name   string
+	// name is shown in messages, approvals and commits.
+	name string
+	// client owns the caller's leases, sessions and quota. For a token it is the name; see personPrefix.
+	client string
 	scopes []Scope
+	// limits holds the namespaces to which a scope is limited. A scope without an entry applies to all.
+	limits map[Scope]team.Namespaces
 	quota  lease.Quota
 	// person is true for a user who signed in through single sign-on, and false for an API token.
 	person bool
+	// formerClient is the name under which earlier versions stored a person's leases, or "".
+	formerClient string
 }
 
 // crawlerPaths are the URL path prefixes under which a token with the crawler scope may make changes.
@@ -47,12 +55,48 @@ func (c *caller) subject() string {
 
 func (c *caller) has(s Scope) bool { return slices.Contains(c.scopes, s) }
 
-// canViewAll reports whether c may view everything, including the leases of other clients.
-func (c *caller) canViewAll() bool { return c.has(ScopeOperator) || c.has(ScopeRead) }
+// namespaces returns where c has a scope. An operator has every scope everywhere.
+func (c *caller) namespaces(s Scope) team.Namespaces {
+	switch {
+	case c.has(ScopeOperator):
+		return nil
+	case c.has(s):
+		return c.limits[s]
+	}
+	return team.Namespaces{}
+}
+
+// visible returns the namespaces whose proxies c may view.
+func (c *caller) visible() team.Namespaces {
+	return c.namespaces(ScopeCrawler).Union(c.namespaces(ScopeRead))
+}
+
+// owns reports whether the leases of client are c's own.
+func (c *caller) owns(client string) bool {
+	return client == c.client || client != "" && client == c.formerClient
+}
 
 // canModify reports whether c may release, renew and report on the leases of client.
 func (c *caller) canModify(client string) bool {
-	return c.has(ScopeOperator) || c.has(ScopeCrawler) && c.name == client
+	return c.has(ScopeOperator) || c.has(ScopeCrawler) && c.owns(client)
+}
+
+// readerOnly returns a 403 error unless the caller has the read or operator scope. The handler must still limit its
+// response to caller.namespaces(ScopeRead).
+func readerOnly(r *http.Request, what string) error {
+	if who := callerOf(r); !who.has(ScopeOperator) && !who.has(ScopeRead) {
+		return &httpError{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope read or operator"}
+	}
+	return nil
+}
+
+// allNamespacesOnly returns a 403 error unless `allowed`, the caller's namespaces for an action, are all. It guards
+// data that belongs to no namespace.
+func allNamespacesOnly(r *http.Request, allowed team.Namespaces, what string) error {
+	if allowed != nil {
+		return &httpError{http.StatusForbidden, "forbidden", callerOf(r).subject() + " may not " + what + ": it is limited to the namespaces " + strings.Join(allowed, ", ")}
+	}
+	return nil
 }
 
 // operatorOnly returns a 403 error unless the caller has the operator scope.
@@ -69,7 +113,7 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		who := callerOf(r)
 		if s.Tokens == nil {
-			*who = caller{name: "anonymous", scopes: []Scope{ScopeOperator}}
+			*who = caller{name: "anonymous", client: "anonymous", scopes: []Scope{ScopeOperator}}
 			next.ServeHTTP(w, r)
 			return
 		}

@@ -174,6 +174,8 @@ func TestUnauthorizedSetsWWWAuthenticate(t *testing.T) {
 	}
 }
 
+var emptyTokenFiles = []string{"", "# none yet\n", "null", "{}", "---\n", "tokens:\n", "tokens: []"}
+
 func TestTokensFileIsReloaded(t *testing.T) {
 	w, path, as := withTokens(t, "operator")
 	code := func(who func(*http.Request)) int { return w.do(http.MethodGet, "/v1/proxies", "", who).code }
@@ -201,12 +203,6 @@ func TestTokensFileIsReloaded(t *testing.T) {
 	if !strings.Contains(w.log.String(), "64 hexadecimal digits") {
 		t.Error("the log does not say what is wrong with the file")
 	}
-	for _, empty := range []string{"", "tokens: []"} {
-		change(empty)
-		if got := code(func(*http.Request) {}); got != http.StatusUnauthorized {
-			t.Errorf("a file that became %q let everybody in: %d", empty, got)
-		}
-	}
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
@@ -221,6 +217,15 @@ func TestTokensFileIsReloaded(t *testing.T) {
 	if got := code(as["operator"]); got != http.StatusUnauthorized {
 		t.Errorf("the removed token still works: %d", got)
 	}
+	for _, empty := range emptyTokenFiles {
+		change("tokens:\n" + entryFor("read", hash))
+		before := code(withBearer(plain))
+		change(empty)
+		got := []int{before, code(withBearer(plain)), code(func(*http.Request) {})}
+		if diff := cmp.Diff([]int{200, 401, 401}, got); diff != "" {
+			t.Errorf("the token before and after the file became %q, and no token:\n%s", empty, diff)
+		}
+	}
 }
 
 func TestTokensFile(t *testing.T) {
@@ -230,7 +235,7 @@ func TestTokensFile(t *testing.T) {
 	w := newWorld(t)
 	for name, tt := range map[string]struct{ content, wantMsg string }{
 		"not YAML":              {"tokens: [", "must be YAML"},
-		"unknown field":         {"tokens: [{name: a, sha256: " + hash + ", scope: [read]}]", `: unknown field "tokens[0].scope": the fields are name, quota, scopes, sha256`},
+		"unknown field":         {"tokens: [{name: a, sha256: " + hash + ", scope: [read]}]", `: unknown field "tokens[0].scope": the fields are name, namespaces, quota, scopes, sha256`},
 		"unknown list":          {"token: []", `: unknown field "token": the fields are tokens`},
 		"no name":               {"tokens: [{sha256: " + hash + ", scopes: [read]}]", "tokens[0]: name"},
 		"name with a space":     {"tokens: [{name: a b, sha256: " + hash + ", scopes: [read]}]", "tokens[0]: name"},
@@ -240,6 +245,14 @@ func TestTokensFile(t *testing.T) {
 		"quota of another kind": {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {proxies: 1}}]", `: unknown field "tokens[0].quota.proxies": the fields are leases, waiting`},
 		"zero quota":            {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {leases: 0}}]", "quota of a: leases is 0: must be at least 1"},
 		"negative quota":        {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {waiting: -1}}]", "quota of a: waiting is -1"},
+		"second document":       {"tokens: []\n---\ntokens: []", "a second document begins in line 2"},
+		"empty token":           {"tokens: [{name: a, sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855, scopes: [read]}]", "hash of an empty token"},
+		"no namespaces":         {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], namespaces: []}]", "namespaces of a: list at least one"},
+		"null namespaces":       {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], namespaces: null}]", "namespaces of a: list at least one"},
+		"misspelled namespaces": {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], namespace: [a]}]", `unknown field "tokens[0].namespace"`},
+		"namespaces as text":    {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], namespaces: a}]", "must be a list of strings"},
+		"wildcard namespace":    {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], namespaces: ['*']}]", `"*" is not a namespace`},
+		"limited operator":      {"tokens: [{name: a, sha256: " + hash + ", scopes: [read, operator], namespaces: [a]}]", "operator scope cannot be limited"},
 		"name given twice":      {"tokens:\n" + entryFor("read", hash) + entryFor("read", other), "tokens[1]"},
 		"hash given twice":      {"tokens:\n" + entryFor("read", hash) + entryFor("operator", strings.ToUpper(hash)), "tokens[1]"},
 	} {
@@ -262,18 +275,23 @@ func TestTokensFile(t *testing.T) {
 			t.Error("no error")
 		}
 	})
-	t.Run("no file, or an empty one, disables authentication with a warning", func(t *testing.T) {
-		empty := filepath.Join(dir, "empty")
-		if err := os.WriteFile(empty, []byte("# none yet\n"), 0o600); err != nil {
+}
+
+func TestOnlyOmittingTheTokensFileDisablesAuthentication(t *testing.T) {
+	w, path, _ := withTokens(t)
+	for _, empty := range emptyTokenFiles {
+		if err := os.WriteFile(path, []byte(empty), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		for _, path := range []string{"", empty} {
-			w := newWorld(t)
-			w.options.Tokens = w.openTokens(path)
-			w.build()
-			if r := w.do(http.MethodGet, "/v1/proxies", ""); r.code != http.StatusOK || !strings.Contains(w.log.String(), "WARNING") {
-				t.Errorf("%q: %d, log %s", path, r.code, w.log)
-			}
+		w.options.Tokens = w.openTokens(path)
+		w.build()
+		if r := w.do(http.MethodGet, "/v1/whoami", "", withBearer("")); r.code != http.StatusUnauthorized {
+			t.Errorf("tokens file %q: %d %s, want 401", empty, r.code, r.text)
 		}
-	})
+	}
+	w.options.Tokens = w.openTokens("")
+	w.build()
+	if r := w.do(http.MethodGet, "/v1/proxies", ""); r.code != http.StatusOK || !w.logs("WARNING") {
+		t.Errorf("without a file: %d, log %s", r.code, w.log)
+	}
 }

@@ -16,6 +16,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/probestate"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // Informers is the part of a controller-runtime cache that Watch needs.
@@ -182,6 +183,11 @@ func (f *fleet) all() []*crawl.Proxy {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return slices.Collect(maps.Values(f.byUID))
+}
+
+// inNamespaces returns the proxies that are in the given namespaces. It modifies the slice.
+func inNamespaces(namespaces team.Namespaces, proxies []*crawl.Proxy) []*crawl.Proxy {
+	return slices.DeleteFunc(proxies, func(p *crawl.Proxy) bool { return !namespaces.Has(p.Namespace) })
 }
 
 // sorted returns the proxies sorted by namespace and name.

@@ -3,7 +3,9 @@ package server
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +15,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -51,7 +55,7 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	start := time.Now()
 	order, req, err := s.readOrder(r)
 	if err == nil && len(order.Release) > 0 {
-		_, err = e.SyncReservations(r.Context(), req.Client, reservation.Sync{Release: order.Release})
+		_, err = s.syncLogged(r, e, reservation.Sync{Release: order.Release})
 	}
 	var g granted
 	if err == nil {
@@ -63,6 +67,7 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return
 	}
 	s.metrics.observe(g.Waited, time.Since(start))
+	s.logLease(r, "acquire", g.Leases[0], "")
 	respond(w, r, http.StatusCreated, s.grantOf(r.Context(), g))
 }
 
@@ -77,7 +82,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	ttl, ttlErr := s.ttl(&order.TTLSeconds, 0)
 	who := callerOf(r)
 	req = lease.Request{
-		Selector: order.Selector(), Target: target, TTL: ttl, Client: who.name, Quota: who.quota, Session: order.Session,
+		Selector: selector.Confine(order.Selector(), who.namespaces(ScopeCrawler)), Target: target, TTL: ttl, Client: who.client, Quota: who.quota, Session: order.Session,
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
 	}
 	if order.Wait {
@@ -98,7 +103,7 @@ func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reser
 	}
 	message := none.Error() + "; use another session name for these options"
 	if none.SessionProxy == "" {
-		if message = s.explainSelector(order.Terms); message == "" {
+		if message = s.explainSelector(order.Terms, callerOf(r).namespaces(ScopeCrawler)); message == "" {
 			respondError(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
 			return
 		}
@@ -135,9 +140,9 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 		}
 	}
 	who := callerOf(r)
-	synced := reservation.Synced{Client: who.name, Quota: who.quota.Leases}
+	synced := reservation.Synced{Client: who.client, Quota: who.quota.Leases, Namespaces: who.namespaces(ScopeCrawler)}
 	if err == nil {
-		synced.Lost, err = e.SyncReservations(r.Context(), who.name, sync)
+		synced.Lost, err = s.syncLogged(r, e, sync)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -165,5 +170,19 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		// Engine.SetBudgets.
 		update.Bans, update.Rules = s.Targets.gatewayRules()
 	}
+	s.confineUpdate(&update, callerOf(r).namespaces(ScopeCrawler))
 	respond(w, r, http.StatusOK, update)
+}
+
+// confineUpdate removes the proxies of other namespaces from u. The UIDs in u.Removed reveal nothing about them.
+func (s *server) confineUpdate(u *reservation.Update, namespaces team.Namespaces) {
+	if namespaces == nil {
+		return
+	}
+	u.Namespaces = namespaces
+	u.Proxies = slices.DeleteFunc(u.Proxies, func(p reservation.Proxy) bool { return !namespaces.HasKey(p.Name) })
+	maps.DeleteFunc(u.Wanted, func(uid string, _ int) bool {
+		p := s.fleet.get(uid)
+		return p == nil || !namespaces.Has(p.Namespace)
+	})
 }

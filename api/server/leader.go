@@ -14,6 +14,7 @@ func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engi
 	return func(w http.ResponseWriter, r *http.Request) {
 		e, err := s.Desk.Engine()
 		if err == nil {
+			s.revoke(r.Context(), e)
 			h(w, r, e)
 			return
 		}

@@ -3,6 +3,7 @@ package server
 import (
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -97,14 +98,18 @@ func responseOf(l lease.Lease) leaseResponse {
 func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	err := noParameters(r.URL.Query(), "GET "+leasesPath)
 	who := callerOf(r)
+	readable, visible := who.namespaces(ScopeRead), who.visible()
 	var leases []lease.Lease
 	if err == nil {
-		leases, err = e.List(r.Context(), func(client string) bool { return who.canViewAll() || client == who.name })
+		leases, err = e.List(r.Context(), func(client string) bool { return who.has(ScopeOperator) || who.has(ScopeRead) || who.owns(client) })
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
+	leases = slices.DeleteFunc(leases, func(l lease.Lease) bool {
+		return !visible.HasKey(l.Proxy.Key) || !who.owns(l.Client) && !readable.HasKey(l.Proxy.Key)
+	})
 	list := leaseList{Leases: make([]leaseView, len(leases)), Count: len(leases)}
 	for i, l := range leases {
 		list.Leases[i] = leaseView{leaseResponse: responseOf(l), Client: l.Client, Target: l.Target, GrantedAt: l.GrantedAt.UTC()}

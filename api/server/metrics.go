@@ -2,9 +2,11 @@ package server
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
@@ -54,6 +56,18 @@ func (s *server) registerMetrics() error {
 		}
 	}
 	return nil
+}
+
+// metricsHandler serves the metrics. They name the pools and count the leases of all namespaces.
+func (s *server) metricsHandler() http.HandlerFunc {
+	handler := promhttp.HandlerFor(s.Metrics, promhttp.HandlerOpts{})
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := allNamespacesOnly(r, callerOf(r).visible(), "view metrics"); err != nil {
+			s.fail(w, r, err)
+			return
+		}
+		handler.ServeHTTP(w, r)
+	}
 }
 
 // count records the outcome of a lease request. A nil err means that it was granted.

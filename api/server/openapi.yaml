@@ -39,7 +39,7 @@ paths:
   /metrics:
     get:
       operationId: metrics
-      summary: Get Prometheus metrics
+      summary: Get Prometheus metrics. A caller that is limited to namespaces gets 403.
       responses:
         "200": {description: The metrics., content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -335,11 +335,12 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
       responses:
         "204": {description: The batch is counted.}
+        "403": {description: "`forbidden`: the caller has no recent lease on some of the proxies. The rest of the batch is counted.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/addons:
     get:
       operationId: listAddons
-      summary: List add-ons, sorted by name. All add-on routes require scope read or operator.
+      summary: List add-ons, sorted by name. All add-on routes require scope read or operator, without a limit to namespaces.
       responses:
         "200": {description: The add-ons., content: {application/json: {schema: {$ref: "#/components/schemas/AddonList"}}}}
         "503": {$ref: "#/components/responses/NoAddons"}
@@ -581,9 +582,20 @@ paths:
   /v1/whoami:
     get:
       operationId: whoami
-      summary: Get the name and scopes of the caller's token.
+      summary: Get the name, scopes and namespaces of the caller's token.
       responses:
-        "200": {description: "The caller.", content: {application/json: {schema: {type: object, required: [name, scopes], properties: {name: {type: string}, scopes: {type: array, items: {type: string}}}}}}}
+        "200":
+          description: The caller.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [name, scopes]
+                properties:
+                  name: {type: string}
+                  scopes: {type: array, items: {type: string}}
+                  namespaces: {type: array, items: {type: string}, description: The namespaces whose proxies the caller sees. Absent means all.}
+                  readNamespaces: {type: array, items: {type: string}, description: The namespaces to which the read scope is limited.}
         default: {$ref: "#/components/responses/Problem"}
 components:
   securitySchemes:
@@ -725,6 +737,7 @@ components:
         draining: {type: integer}
         reason: {type: string}
         message: {type: string}
+        warning: {type: string, description: Set if the caller can see a pool of the same name in another namespace.}
     PoolList:
       type: object
       required: [pools, importNamespace]

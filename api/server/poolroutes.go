@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/go-chi/chi/v5"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -22,6 +23,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/proxylist"
+	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
 )
 
@@ -118,14 +120,25 @@ func (s *server) listPools(r *http.Request) (poolList, error) {
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
 	}
+	var visible []*crawl.ProxyPool
 	for _, namespace := range namespaces {
 		var list crawl.ProxyPoolList
 		if err := s.Pools.Client.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
 			return result, err
 		}
 		for i := range list.Items {
-			result.Pools = append(result.Pools, poolViewOf(&list.Items[i]))
+			if callerOf(r).namespaces(ScopeRead).Has(list.Items[i].Namespace) {
+				visible = append(visible, &list.Items[i])
+			}
 		}
+	}
+	for _, p := range visible {
+		view := poolViewOf(p)
+		view.Warning = team.SharedPoolName(p.Namespace, p.Name, visible)
+		result.Pools = append(result.Pools, view)
+	}
+	if !callerOf(r).namespaces(ScopeRead).Has(result.ImportNamespace) {
+		result.ImportNamespace = ""
 	}
 	slices.SortFunc(result.Pools, func(a, b apiclient.Pool) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
@@ -235,6 +248,9 @@ func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult,
 func (s *server) previewImport(i *poolimport.Import, list *proxylist.List) apiclient.PoolImportResult {
 	result := apiclient.PoolImportResult{
 		Proxies: len(list.Entries), Duplicates: list.Duplicates, InvalidLines: list.Invalid, Errors: list.Errors, Warning: list.Warning(),
+	}
+	if shared := team.SharedPoolName(i.Namespace, i.Name, s.fleet.pools.in(nil)); shared != "" {
+		result.Warning = strings.TrimPrefix(result.Warning+"; "+shared, "; ")
 	}
 	type address struct {
 		host string

@@ -15,6 +15,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/probestate"
 	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // pools holds the cached ProxyPools. Its zero value has none.
@@ -38,7 +39,7 @@ func (a *API) WatchPools(ctx context.Context, informers Informers) error {
 	if err := watchObjects(ctx, informers, &corev1.Secret{}, f.setVerdicts); err != nil {
 		return fmt.Errorf("watch the probe verdicts of pools: %w", err)
 	}
-	if err := watchObjects(ctx, informers, &crawl.ProxyPool{}, f.pools.set); err != nil {
+	if err := watchObjects(ctx, informers, &crawl.ProxyPool{}, a.server.setPool); err != nil {
 		return fmt.Errorf("watch ProxyPools: %w", err)
 	}
 	return nil
@@ -73,6 +74,16 @@ func watchObjects[O client.Object](ctx context.Context, informers Informers, pro
 	return err
 }
 
+// setPool handles a change to a ProxyPool. It logs a warning when a pool appears whose name is already in use.
+func (s *server) setPool(pool *crawl.ProxyPool, exists bool) {
+	before := s.fleet.pools.in(nil)
+	s.fleet.pools.set(pool, exists)
+	known := slices.ContainsFunc(before, func(p *crawl.ProxyPool) bool { return p.UID == pool.UID })
+	if warning := team.SharedPoolName(pool.Namespace, pool.Name, before); warning != "" && exists && !known && pool.DeletionTimestamp.IsZero() {
+		s.Log.Warn(warning, "pool", client.ObjectKeyFromObject(pool).String())
+	}
+}
+
 func (p *pools) set(pool *crawl.ProxyPool, exists bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,13 +110,14 @@ func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
 	return autoscaled
 }
 
-// poolAttributes returns the attributes that each pool gives its members, including pools that currently have
-// no members. The maps must not be modified.
-func (f *fleet) poolAttributes() (all []map[string]string) {
-	f.pools.mu.Lock()
-	defer f.pools.mu.Unlock()
-	for _, pool := range f.pools.byUID {
-		all = append(all, pool.attributes)
+// in returns the pools of the given namespaces, including those that have no members. They must not be modified.
+func (p *pools) in(namespaces team.Namespaces) (all []*crawl.ProxyPool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, pool := range p.byUID {
+		if namespaces.Has(pool.object.Namespace) {
+			all = append(all, pool.object)
+		}
 	}
 	return all
 }
@@ -121,7 +133,7 @@ func (f *fleet) noteRequest(sel map[string]string) {
 	defer f.pools.mu.Unlock()
 	for _, pool := range f.pools.byUID {
 		if pool.object.Spec.Autoscale != nil && !pool.requested {
-			pool.requested = selector.Matches(sel, pool.attributes, nil)
+			pool.requested = selector.MatchesIn(pool.object.Namespace, sel, pool.attributes, nil)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func attributesOf(m map[string]string) map[string]string {
 func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	namespace, name := pathParam(r, "namespace"), pathParam(r, "name")
 	p := s.fleet.named(namespace, name)
-	if p == nil {
+	if p == nil || !callerOf(r).visible().Has(namespace) {
 		unknownProxy(w, r, namespace, name)
 		return
 	}

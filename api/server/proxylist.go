@@ -11,6 +11,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 type proxyList struct {
@@ -53,7 +54,7 @@ func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.En
 	want, err := parseProxyFilter(r)
 	// Read the Proxies before the lease counts, so that each count is at least as recent as the Proxy it is shown
 	// with.
-	proxies := s.fleet.sorted()
+	proxies := inNamespaces(callerOf(r).visible(), s.fleet.sorted())
 	var counts map[string]int
 	var cooldowns map[string][]lease.Cooldown
 	if err == nil {
@@ -117,7 +118,8 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 
 func (f proxyFilter) inScope(p *crawl.Proxy) bool {
 	for k, v := range f.attributes {
-		if have, ok := p.Spec.Attributes[k]; !ok || have != v {
+		namespace, want := selector.Split(k, v)
+		if have, ok := p.Spec.Attributes[k]; !ok || have != want || namespace != "" && namespace != p.Namespace {
 			return false
 		}
 	}

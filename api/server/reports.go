@@ -44,13 +44,13 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 	report, err := readReport(r, "")
 	var bound lease.Candidate
 	if err = firstOf(err, checkName("the session name", name)); err == nil {
-		bound, err = e.ReportSession(r.Context(), callerOf(r).name, name, report)
+		bound, err = e.ReportSession(r.Context(), callerOf(r).client, name, report)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	client := callerOf(r).name
+	client := callerOf(r).client
 	s.recordReport(r, e, lease.Lease{Client: client, Session: name, Target: cmp.Or(report.Target, e.SessionTarget(client, name)), Proxy: bound}, report.Result)
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)

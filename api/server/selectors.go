@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -40,16 +41,19 @@ func checkLists(field string, lists map[string][]string) error {
 }
 
 // explainSelector returns the error message for a selector that matches no proxy. The message lists the attributes
-// and values that do exist. If the selector matches a pool that has no members yet, matching proxies may still
+// and values that exist in the given namespaces. If the selector matches a pool that has no members yet, matching proxies may still
 // appear, so explainSelector returns "".
-func (s *server) explainSelector(terms selector.Terms) string {
+func (s *server) explainSelector(terms selector.Terms, namespaces team.Namespaces) string {
 	var existing attributeValues
-	proxies := s.fleet.all()
+	proxies := inNamespaces(namespaces, s.fleet.all())
+	populated := map[string]bool{}
 	for _, p := range proxies {
+		populated[p.Namespace+"/"+p.Spec.Attributes[poolAttribute]] = true
 		existing.add(p.Spec.Attributes, s.candidate(p).Placeholders)
 	}
-	for _, attributes := range s.fleet.poolAttributes() {
-		if !existing[poolAttribute][attributes[poolAttribute]] && selector.Matches(terms.Selector(), attributes, nil) {
+	for _, pool := range s.fleet.pools.in(namespaces) {
+		attributes := pool.MemberAttributes()
+		if !populated[pool.Namespace+"/"+pool.Name] && selector.MatchesIn(pool.Namespace, terms.Selector(), attributes, nil) {
 			return ""
 		}
 		existing.add(attributes, nil)

@@ -14,7 +14,6 @@ import (
 	"github.com/go-chi/chi/v5"
 	"github.com/go-chi/chi/v5/middleware"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -90,6 +89,7 @@ type server struct {
 
 	probeRequests probeRequests
 	statistics    statistics
+	revocation    revocation
 	// planDownloads is a semaphore that limits the plans held in memory.
 	planDownloads chan struct{}
 }
@@ -149,7 +149,7 @@ func (s *server) routes() *chi.Mux {
 	r.Method(http.MethodPost, "/v1/webhooks/{host}", &webhooks{server: s})
 	r.Group(func(r chi.Router) {
 		r.Use(s.authenticate)
-		r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(s.Metrics, promhttp.HandlerOpts{}))
+		r.Method(http.MethodGet, "/metrics", s.metricsHandler())
 		r.Get("/v1/proxies", s.onLeader(s.listProxies))
 		r.Get("/v1/proxies/{namespace}/{name}", s.onLeader(s.getProxy))
 		r.Post("/v1/proxies/{namespace}/{name}/replace", s.replace)

@@ -11,12 +11,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"k8s.io/utils/clock"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/yamldoc"
 )
 
 var tokenNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,62}$`)
@@ -28,10 +32,12 @@ type tokensFile struct {
 }
 
 type tokenEntry struct {
-	Name   string      `json:"name"`
-	SHA256 string      `json:"sha256"`
-	Scopes []Scope     `json:"scopes"`
-	Quota  *tokenQuota `json:"quota,omitempty"`
+	Name   string  `json:"name"`
+	SHA256 string  `json:"sha256"`
+	Scopes []Scope `json:"scopes"`
+	// Namespaces limits the token to the proxies and pools of these namespaces.
+	Namespaces team.Namespaces `json:"namespaces,omitzero"`
+	Quota      *tokenQuota     `json:"quota,omitempty"`
 }
 
 // tokenQuota limits a token's concurrent use. An omitted field is unlimited.
@@ -46,11 +52,21 @@ const DiscoveryTokenEnv = "DISCOVERY_TOKEN"
 
 // Tokens are the accepted bearer tokens. Their file is reloaded when it changes.
 type Tokens struct {
-	file watched[[]entry]
+	file watched[*tokenSet]
 	// discovery is the entry for DiscoveryTokenEnv, or nil.
 	discovery *entry
 	// sessions verifies console sign-in sessions. It may be nil.
 	sessions Sessions
+	// listed has the name of every token that the file has listed since the API started.
+	listed sync.Map
+}
+
+// tokenSet is one version of the tokens file.
+type tokenSet struct {
+	entries []entry
+	byName  map[string]*caller
+	// settled is when leases may be revoked on account of this version; see blankGrace.
+	settled time.Time
 }
 
 // Sessions recognizes the bearer tokens of people who signed in to the console.
@@ -64,8 +80,8 @@ type entry struct {
 	hash [sha256.Size]byte
 }
 
-// OpenTokens reads the tokens file at path. If path is empty or the file lists no tokens, it returns nil, which
-// disables authentication. A missing file is an error, so that a mistyped path cannot leave the API unprotected.
+// OpenTokens reads the tokens file at path. If path is empty, it returns nil, which disables authentication. A file
+// without entries accepts no token, and a missing file is an error.
 func OpenTokens(path string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
 	return OpenTokensWithDiscovery(path, "", log, c)
 }
@@ -74,30 +90,22 @@ func OpenTokens(path string, log *slog.Logger, c clock.PassiveClock) (*Tokens, e
 // not empty, clients may present it as a bearer token with the crawler scope. Setting it enables authentication
 // even without a tokens file.
 func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c clock.PassiveClock) (*Tokens, error) {
-	t := &Tokens{file: watched[[]entry]{kind: "tokens file", path: path, parse: readTokens, log: log, clock: c}}
+	if path == "" && discoveryToken == "" {
+		return nil, nil
+	}
+	t := &Tokens{}
+	t.file = watched[*tokenSet]{kind: "tokens file", path: path, parse: t.read, log: log, clock: c}
 	if discoveryToken != "" {
 		token := trimToken(discoveryToken)
 		if token == "" {
 			return nil, errors.New(DiscoveryTokenEnv + " contains only whitespace: set a token or unset the variable")
 		}
-		t.discovery = &entry{caller{name: DiscoveryTokenEnv, scopes: []Scope{ScopeCrawler}}, sha256.Sum256([]byte(token))}
+		t.discovery = &entry{caller{name: DiscoveryTokenEnv, client: DiscoveryTokenEnv, scopes: []Scope{ScopeCrawler}}, sha256.Sum256([]byte(token))}
 	}
 	if path != "" {
 		if err := t.file.open(); err != nil {
 			return nil, err
 		}
-	}
-	if len(t.file.value) == 0 && t.discovery == nil {
-		return nil, nil
-	}
-	// On later reloads, treat a file without tokens as invalid. An invalid file leaves the previous tokens in
-	// effect, so truncating the file by accident does not lock clients out.
-	t.file.parse = func(data []byte) ([]entry, error) {
-		entries, err := readTokens(data)
-		if err == nil && len(entries) == 0 {
-			err = errors.New("the file lists no tokens: restart the API to remove all tokens")
-		}
-		return entries, err
 	}
 	return t, nil
 }
@@ -116,15 +124,15 @@ func WithSessions(t *Tokens, sessions Sessions) *Tokens {
 // tries console sessions if none matches. If the token equals the discovery token and is also listed in the file,
 // the file's entry is used.
 func (t *Tokens) find(token string) (caller, bool) {
+	if token == "" {
+		return caller{}, false
+	}
 	hash := sha256.Sum256([]byte(token))
 	var found *entry
 	if t.discovery != nil && subtle.ConstantTimeCompare(hash[:], t.discovery.hash[:]) == 1 {
 		found = t.discovery
 	}
-	var entries []entry
-	if t.file.path != "" {
-		entries, _ = t.file.current()
-	}
+	entries := t.current().entries
 	for i := range entries {
 		if subtle.ConstantTimeCompare(hash[:], entries[i].hash[:]) == 1 {
 			found = &entries[i]
@@ -136,8 +144,19 @@ func (t *Tokens) find(token string) (caller, bool) {
 	case t.sessions == nil:
 		return caller{}, false
 	}
-	name, scopes, ok := t.sessions.Session(token)
-	return caller{name: name, scopes: scopes, person: true}, ok
+	return t.findPerson(token)
+}
+
+// noTokens stands for the tokens file if there is none.
+var noTokens = &tokenSet{}
+
+// current returns the latest valid version of the tokens file.
+func (t *Tokens) current() *tokenSet {
+	if t.file.path == "" {
+		return noTokens
+	}
+	set, _ := t.file.current()
+	return set
 }
 
 // trimToken removes the byte order mark and whitespace that editors add.
@@ -145,17 +164,33 @@ func trimToken(text string) string {
 	return strings.TrimSpace(strings.TrimPrefix(text, "\ufeff"))
 }
 
-func readTokens(data []byte) ([]entry, error) {
+// read converts the content of the tokens file.
+func (t *Tokens) read(data []byte) (*tokenSet, error) {
 	parsed, err := parseTokens(data)
 	if err != nil {
 		return nil, err
 	}
-	entries := make([]entry, len(parsed.Tokens))
+	set := &tokenSet{entries: make([]entry, len(parsed.Tokens)), byName: map[string]*caller{}}
 	for i, p := range parsed.Tokens {
-		entries[i].caller = caller{name: p.Name, scopes: p.Scopes, quota: p.Quota.quota()}
-		copy(entries[i].hash[:], p.hash())
+		if t.discovery != nil && p.Name == t.discovery.name {
+			return nil, fmt.Errorf("tokens[%d]: the name %s belongs to the token in that environment variable: choose another", i, p.Name)
+		}
+		namespaces := p.Namespaces.Union(team.Namespaces{})
+		set.entries[i].caller = caller{
+			name: p.Name, client: p.Name, scopes: p.Scopes, quota: p.Quota.quota(),
+			limits: map[Scope]team.Namespaces{ScopeCrawler: namespaces, ScopeRead: namespaces},
+		}
+		copy(set.entries[i].hash[:], p.hash())
+		set.byName[p.Name] = &set.entries[i].caller
+		t.listed.Store(p.Name, true)
 	}
-	return entries, nil
+	if len(set.entries) == 0 {
+		t.file.log.Warn("the tokens file lists no tokens, so it grants no access", "file", t.file.path)
+	}
+	if len(bytes.TrimSpace(data)) == 0 {
+		set.settled = t.file.clock.Now().Add(blankGrace)
+	}
+	return set, nil
 }
 
 func parseTokens(data []byte) (tokensFile, error) {
@@ -167,7 +202,10 @@ func parseTokens(data []byte) (tokensFile, error) {
 		if unknown := unknownFieldsIn(data, &f); unknown != nil {
 			err = unknown
 		}
-		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, quota: {leases, waiting}}]: %w", err)
+		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, namespaces, quota: {leases, waiting}}]: %w", err)
+	}
+	if err := yamldoc.Single(data); err != nil {
+		return f, err
 	}
 	names, hashes := map[string]bool{}, map[string]bool{}
 	for i, e := range f.Tokens {
@@ -201,6 +239,10 @@ func (e tokenEntry) validate() error {
 		return fmt.Errorf("name %q: use 1 to 63 letters, digits and ._@-", e.Name)
 	case len(e.hash()) != sha256.Size:
 		return fmt.Errorf("sha256 of %s must be the 64 hexadecimal digits of the token's SHA-256", e.Name)
+	case slices.ContainsFunc([]string{"", "\n", "\r\n"}, func(empty string) bool { return strings.EqualFold(e.SHA256, hashToken(empty)) }):
+		return fmt.Errorf("sha256 of %s is the hash of an empty token; was the variable unset when it was computed?", e.Name)
+	case e.Namespaces != nil && slices.Contains(e.Scopes, ScopeOperator):
+		return fmt.Errorf("namespaces of %s: the operator scope cannot be limited; use crawler or read", e.Name)
 	case len(e.Scopes) == 0:
 		return fmt.Errorf("scopes of %s: must include at least one of %v", e.Name, scopes)
 	}
@@ -208,6 +250,9 @@ func (e tokenEntry) validate() error {
 		if !slices.Contains(scopes, s) {
 			return fmt.Errorf("scopes of %s: %q is not one of %v", e.Name, s, scopes)
 		}
+	}
+	if err := e.Namespaces.Validate(); err != nil {
+		return fmt.Errorf("namespaces of %s: %w", e.Name, err)
 	}
 	if err := e.Quota.validate(); err != nil {
 		return fmt.Errorf("quota of %s: %w", e.Name, err)

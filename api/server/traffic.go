@@ -76,8 +76,30 @@ func (s *server) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.Eng
 		s.fail(w, r, err)
 		return
 	}
-	s.trafficOf(e).AddBatch(strings.Clone(id), batch, s.Clock.Now())
+	who := callerOf(r)
+	refused := dropNotLeased(who, e, &batch)
+	s.trafficOf(e).AddBatch(who.client+" "+id, batch, s.Clock.Now())
+	if len(refused) > 0 {
+		respondError(w, r, http.StatusForbidden, "forbidden", who.subject()+" has no recent lease on these proxies, so their traffic was not counted: "+listOf(refused))
+		return
+	}
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// dropNotLeased removes the samples of the proxies that `who` has not leased, and returns those proxies. An
+// operator may report on any lease, and so on any proxy.
+func dropNotLeased(who *caller, e *lease.Engine, batch *traffic.Batch) map[string]bool {
+	if who.has(ScopeOperator) {
+		return nil
+	}
+	proxies := make([]string, len(batch.Samples))
+	for i := range batch.Samples {
+		proxies[i] = batch.Samples[i].Proxy
+	}
+	slices.Sort(proxies)
+	refused := e.NotLeased(who.client, slices.Compact(proxies))
+	batch.Samples = slices.DeleteFunc(batch.Samples, func(sample traffic.Sample) bool { return refused[sample.Proxy] })
+	return refused
 }
 
 func invalidSample(sample traffic.Sample) bool {
@@ -102,12 +124,9 @@ func serveTraffic[T any](s *server, view func(*http.Request, *lease.Engine) (T, 
 	}
 }
 
-// readerOnly returns a 403 error unless the caller has the read or operator scope.
-func readerOnly(r *http.Request, what string) error {
-	if who := callerOf(r); !who.canViewAll() {
-		return &httpError{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope read or operator"}
-	}
-	return nil
+// readableTraffic returns the traffic that the caller may view.
+func (s *server) readableTraffic(r *http.Request, e *lease.Engine) *traffic.Store {
+	return s.trafficOf(e).In(callerOf(r).namespaces(ScopeRead))
 }
 
 func (p *parameters) window() apiclient.Window {
@@ -130,7 +149,7 @@ func (s *server) getTraffic(r *http.Request, e *lease.Engine) (apiclient.Traffic
 	if p.err != nil {
 		return apiclient.Traffic{}, p.err
 	}
-	return s.trafficOf(e).Traffic(q, s.Clock.Now()), nil
+	return s.readableTraffic(r, e).Traffic(q, s.Clock.Now()), nil
 }
 
 // siteCooldowns returns the active cooldowns that apply to a specific host, keyed by host and proxy. They come
@@ -140,8 +159,11 @@ func (s *server) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Ke
 	byKey := map[traffic.Key]lease.Cooldown{}
 	for uid, cooldowns := range active {
 		p := s.fleet.get(uid)
+		if p == nil || !callerOf(r).namespaces(ScopeRead).Has(p.Namespace) {
+			continue
+		}
 		for _, c := range cooldowns {
-			if p != nil && c.Target != "" && c.Target != lease.AllTargets {
+			if c.Target != "" && c.Target != lease.AllTargets {
 				byKey[traffic.Key{Host: c.Target, Proxy: p.Namespace + "/" + p.Name}] = c
 			}
 		}
@@ -151,7 +173,7 @@ func (s *server) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Ke
 
 func (s *server) listSites(r *http.Request, e *lease.Engine) (apiclient.SiteList, error) {
 	p := parametersOf(r, "window", "search", "limit", "offset")
-	window, search, page, store := p.window(), p.search(), p.paging(defaultSites), s.trafficOf(e)
+	window, search, page, store := p.window(), p.search(), p.paging(defaultSites), s.readableTraffic(r, e)
 	cooldowns, err := s.siteCooldowns(r, e)
 	if err = firstOf(p.err, err); err != nil {
 		return apiclient.SiteList{}, err
@@ -187,8 +209,8 @@ func (s *server) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetail
 	if err = firstOf(p.err, err); err != nil {
 		return apiclient.SiteDetails{}, err
 	}
-	site := s.trafficOf(e).Site(host, window, s.Clock.Now())
-	addCooldowns(&site, cooldowns, s.trafficOf(e))
+	site := s.readableTraffic(r, e).Site(host, window, s.Clock.Now())
+	addCooldowns(&site, cooldowns, s.readableTraffic(r, e))
 	for i := range site.Proxies {
 		row := &site.Proxies[i]
 		if proxy := s.proxyByKey(row.Proxy); proxy == nil {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -28,6 +29,7 @@ type watched[T any] struct {
 	mu      sync.Mutex
 	value   T
 	seen    fileVersion
+	content []byte
 	checked time.Time
 }
 
@@ -54,7 +56,7 @@ func (w *watched[T]) current() (value T, changed bool) {
 		return w.value, false
 	}
 	w.checked = w.clock.Now()
-	if w.version() == w.seen {
+	if w.version() == w.seen && !w.replaced() {
 		return w.value, false
 	}
 	if err := w.load(); err != nil {
@@ -73,6 +75,13 @@ func (w *watched[T]) version() fileVersion {
 	return fileVersion{modified: info.ModTime(), size: info.Size()}
 }
 
+// replaced reports whether the content differs from what was last read. Metadata misses a replacement that has the
+// same size and time, such as a file from a reproducible build in which one hash changed.
+func (w *watched[T]) replaced() bool {
+	data, err := os.ReadFile(filepath.Clean(w.path))
+	return err == nil && !bytes.Equal(data, w.content)
+}
+
 func (w *watched[T]) load() error {
 	w.seen = w.version() // stat first, so that a change during the read is detected by the next check
 	w.checked = w.clock.Now()
@@ -83,6 +92,7 @@ func (w *watched[T]) load() error {
 	if err != nil {
 		return fmt.Errorf("read %s: %w", w.kind, err)
 	}
+	w.content = data
 	value, err := w.parse(data)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", w.kind, w.path, err)

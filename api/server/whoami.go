@@ -3,6 +3,8 @@ package server
 import (
 	"context"
 	"net/http"
+
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // The console runs in the API's process and shows Events.
@@ -23,8 +25,16 @@ func isQuiet(r *http.Request, code int) bool {
 
 func whoami(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r)
-	respond(w, r, http.StatusOK, struct {
+	identity := struct {
 		Name   string  `json:"name"`
 		Scopes []Scope `json:"scopes"`
-	}{who.name, who.scopes})
+		// Namespaces limits the proxies that the caller sees. ReadNamespaces limits its read scope, which is
+		// narrower if a person's groups grant the crawler scope elsewhere.
+		Namespaces     team.Namespaces `json:"namespaces,omitzero"`
+		ReadNamespaces team.Namespaces `json:"readNamespaces,omitzero"`
+	}{Name: who.name, Scopes: who.scopes, Namespaces: who.visible()}
+	if who.has(ScopeRead) {
+		identity.ReadNamespaces = who.namespaces(ScopeRead)
+	}
+	respond(w, r, http.StatusOK, identity)
 }

@@ -32,6 +32,8 @@ type apiSettings struct {
 	// accessLog is the path of the access log, or "".
 	accessLog       string
 	importNamespace string
+	// tokensGiven reports whether --tokens was set. It is nil if the command has no such flag.
+	tokensGiven func() bool
 	// onReady, if set, is called once the API can grant leases.
 	onReady func()
 }
@@ -46,6 +48,7 @@ func defaultAPISettings() apiSettings {
 func (s *apiSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.address, "http-address", s.address, "`host:port` to listen on")
 	f.StringVar(&s.tokensFile, "tokens", "", "`file` of accepted bearer tokens; without it or $DISCOVERY_TOKEN, authentication is disabled")
+	s.tokensGiven = func() bool { return f.Changed("tokens") }
 	addAccessLogFlag(f, &s.accessLog)
 	addImportFlag(f, &s.importNamespace)
 	s.tls.addFlags(f)
@@ -93,7 +96,11 @@ func (r *runner) addAPI(context.Context) error {
 		d.Run(ctx)
 		return nil
 	}
-	serving := []anyReplica{runDesk, closingAfter(r.serveAPI(api), access), r.watchProxies(api, d)}
+	revokeLeases := func(ctx context.Context) error {
+		api.RevokeLeases(ctx)
+		return nil
+	}
+	serving := []anyReplica{runDesk, revokeLeases, closingAfter(r.serveAPI(api), access), r.watchProxies(api, d)}
 	if r.manager.managesProxies() {
 		serving = append(serving, r.servePools(api))
 	}

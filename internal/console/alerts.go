@@ -21,7 +21,7 @@ const (
 // alert is a provider, pool or notification receiver that needs attention.
 type alert struct{ Title, Page, Message string }
 
-// alertCache holds the alerts for alertsMaxAge. All users with the read scope share it, because reading each
+// alertCache holds the alerts for alertsMaxAge. All users who read every namespace share it, because reading each
 // kind of alert costs a request to Kubernetes.
 type alertCache struct {
 	mu      sync.Mutex
@@ -32,6 +32,10 @@ type alertCache struct {
 // alerts returns up to maxAttention alerts of each kind: provider, pool and notification. It omits a kind that
 // cannot be read. The caller must have checked the read scope, and must not modify the result.
 func (r *request) alerts() []alert {
+	if !r.user.ReadsAll() { // the cache holds the alerts of all namespaces
+		own := r.poolAlerts()
+		return own[:min(len(own), maxAttention)]
+	}
 	c := &r.console.alertCache
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -111,8 +111,29 @@ func (c *console) routes() http.Handler {
 		w.Header().Set("Cache-Control", "max-age=300")
 		http.FileServerFS(assets).ServeHTTP(w, r)
 	})
-	c.loginRoutes(mux)
-	for pattern, h := range map[string]handler{
+	for pattern, h := range publicPages() {
+		mux.Handle(pattern, c.handle(h))
+	}
+	for pattern, h := range signedInPages() {
+		mux.Handle(pattern, c.handle(signedIn(h)))
+	}
+	return mux
+}
+
+// publicPages returns the pages that need no session, by pattern.
+func publicPages() map[string]handler {
+	return map[string]handler{
+		"GET /login":                 loginForm,
+		"POST /login":                login,
+		"GET /login/start":           startSignIn,
+		"GET " + signin.CallbackPath: finishSignIn,
+		"POST /logout":               logout,
+	}
+}
+
+// signedInPages returns the pages and actions that need a session, by pattern.
+func signedInPages() map[string]handler {
+	return map[string]handler{
 		"GET /{$}":                     overview,
 		"GET /addons":                  addonList,
 		"GET /addons/{name}":           addonDetail,
@@ -148,11 +169,8 @@ func (c *console) routes() http.Handler {
 		"POST " + importPath:                        needsOperator(importPool),
 		"GET /sites":                                siteList,
 		"GET /sites/{name}":                         siteDetail,
-		"GET /providers":                            needsRead(providerList),
+		"GET /providers":                            needsReadAll(providerList),
 
 		"/": func(*request) error { return errNotFound },
-	} {
-		mux.Handle(pattern, c.handle(signedIn(h)))
 	}
-	return mux
 }

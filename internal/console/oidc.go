@@ -37,6 +37,10 @@ func startSignIn(r *request) error {
 	if err != nil {
 		return r.refuseSignIn(err)
 	}
+	return r.sendToProvider(attempt)
+}
+
+func (r *request) sendToProvider(attempt signin.Attempt) error {
 	r.setAttemptCookie(attempt.State, attempt.Sealed, int(signin.AttemptTTL.Seconds()))
 	return r.redirect(attempt.URL)
 }
@@ -53,6 +57,9 @@ func finishSignIn(r *request) error {
 	done, err := r.console.SignIn.Finish(r.Context(), sealed, r.Form)
 	if err != nil {
 		return r.refuseSignIn(err)
+	}
+	if done.Retry != nil {
+		return r.sendToProvider(*done.Retry)
 	}
 	r.console.Log.InfoContext(r.Context(), "signed in", "client", done.Name)
 	r.setCookie(done.Token, int(done.TTL.Seconds()))

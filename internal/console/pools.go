@@ -12,10 +12,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/temporal/wire"
 )
 
-type pool struct{ crawl.ProxyPool }
+type pool struct {
+	crawl.ProxyPool
+
+	// Warning is set in a list if the user can see a pool of the same name in another namespace.
+	Warning string
+}
 
 func (p pool) Ready() *metav1.Condition {
 	return meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionReady)
@@ -44,27 +50,34 @@ func poolList(r *request) error {
 	return r.show("pools", "Pools", pools, nil)
 }
 
+// pools returns the pools that the user may see.
 func (r *request) pools() ([]pool, error) {
 	namespaces := r.console.Namespaces
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
 	}
-	var pools []pool
+	var visible []*crawl.ProxyPool
 	for _, namespace := range namespaces {
 		var list crawl.ProxyPoolList
 		if err := r.console.Cluster.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
 			return nil, err
 		}
 		for _, p := range list.Items {
-			pools = append(pools, pool{p})
+			if r.user.Reads(p.Namespace) {
+				visible = append(visible, &p)
+			}
 		}
+	}
+	var pools []pool
+	for _, p := range visible {
+		pools = append(pools, pool{*p, team.SharedPoolName(p.Namespace, p.Name, visible)})
 	}
 	return pools, nil
 }
 
 func poolDetail(r *request) error {
 	key := client.ObjectKey{Namespace: r.PathValue("namespace"), Name: r.PathValue("name")}
-	if scope := r.console.Namespaces; len(scope) > 0 && !slices.Contains(scope, key.Namespace) {
+	if scope := r.console.Namespaces; len(scope) > 0 && !slices.Contains(scope, key.Namespace) || !r.user.Reads(key.Namespace) {
 		return errNotFound
 	}
 	var p pool

@@ -140,7 +140,7 @@ func proxyDetail(r *request) error {
 	}
 	key := client.ObjectKey{Namespace: data.Proxy.Namespace, Name: data.Proxy.Name}
 	data.Leases = slices.DeleteFunc(data.Leases, func(l lease) bool { return client.ObjectKey(l.Proxy) != key })
-	if r.user.Reader() {
+	if r.user.Reads(key.Namespace) {
 		var object crawl.Proxy
 		if err := r.console.Cluster.Get(r.Context(), key, &object); err != nil {
 			return err

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/signin"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -24,6 +24,9 @@ var localPath = regexp.MustCompile(`^/[a-z][^\\\s]*$`)
 type user struct {
 	Name   string         `json:"name"`
 	Scopes []server.Scope `json:"scopes"`
+	// Namespaces limits the proxies that the user sees, and ReadNamespaces limits the read scope.
+	Namespaces     team.Namespaces `json:"namespaces"`
+	ReadNamespaces team.Namespaces `json:"readNamespaces"`
 }
 
 // Operator reports whether the user has the operator scope. The console uses it to choose the actions and forms
@@ -34,14 +37,11 @@ func (u user) Operator() bool { return slices.Contains(u.Scopes, server.ScopeOpe
 // own leases.
 func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeRead) }
 
-// loginRoutes adds the pages that need no session.
-func (c *console) loginRoutes(mux *http.ServeMux) {
-	mux.Handle("GET /login", c.handle(loginForm))
-	mux.Handle("POST /login", c.handle(login))
-	mux.Handle("GET /login/start", c.handle(startSignIn))
-	mux.Handle("GET "+signin.CallbackPath, c.handle(finishSignIn))
-	mux.Handle("POST /logout", c.handle(logout))
-}
+// Reads reports whether the user may see the pools, statuses, Events and traffic of a namespace.
+func (u user) Reads(namespace string) bool { return u.Reader() && u.ReadNamespaces.Has(namespace) }
+
+// ReadsAll reports whether the user may also see what belongs to no namespace, such as add-ons and providers.
+func (u user) ReadsAll() bool { return u.Reader() && u.ReadNamespaces == nil }
 
 // signedIn requires a valid session. It checks the token with the API on every request, so revoking the token
 // ends the session.
@@ -70,6 +70,16 @@ func needsRead(next handler) handler {
 		}
 		return next(r)
 	}
+}
+
+// needsReadAll is needsRead for the pages that show what belongs to no namespace.
+func needsReadAll(next handler) handler {
+	return needsRead(func(r *request) error {
+		if !r.user.ReadsAll() {
+			return &httpError{status: http.StatusForbidden, Message: "This page is not available to users who are limited to namespaces."}
+		}
+		return next(r)
+	})
 }
 
 func loginForm(r *request) error {

@@ -57,6 +57,7 @@ func (f *failover) count(s *slots.Slot, u *usage) {
 func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {
 	if f.meter != nil {
 		e.Key = traffic.Key{Host: f.target.host, Proxy: s.Proxy.Name}
+		e.Token = s.Token()
 		f.meter.Add(e)
 	}
 }

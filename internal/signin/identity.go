@@ -20,10 +20,14 @@ import (
 // recorded in a field that holds at most 253 bytes.
 const maxName = 200
 
+const claimEmail, claimEmailVerified = "email", "email_verified"
+
 // person is the signed-in user, as stored in the session cookie.
 type person struct {
-	Name   string
-	Groups []string
+	Name string
+	// Subject is the provider's unique ID of the person. Sessions of versions up to 0.3 have none.
+	Subject string
+	Groups  []string
 }
 
 // claims holds the claims of an ID token or of a UserInfo response.
@@ -43,15 +47,47 @@ func (c *Client) identify(ctx context.Context, p pendingAttempt, code string) (p
 	if err != nil {
 		return person{}, fmt.Errorf("%w: invalid ID token: %w", ErrRejected, err)
 	}
-	// In the authorization code flow, a provider may leave the requested claims out of the ID token. In that case,
-	// read them from the UserInfo endpoint.
-	incomplete := found.list(c.config.GroupsClaim) == nil || found.text(cmp.Or(c.config.NameClaim, "email")) == ""
-	if incomplete && provider.UserInfoEndpoint() != "" {
-		if err := found.addUserInfo(ctx, provider, token); err != nil && found.list(c.config.GroupsClaim) == nil {
-			return person{}, fmt.Errorf("read the groups from the UserInfo endpoint: %.300s", err.Error())
-		}
+	if err := c.complete(ctx, provider, token, found); err != nil {
+		return person{}, err
 	}
-	return person{found.name(c.config.NameClaim), found.list(c.config.GroupsClaim)}, nil
+	who := person{Name: found.name(c.config.NameClaim), Subject: found.text("sub"), Groups: found.list(c.config.GroupsClaim)}
+	switch {
+	case c.config.GroupsClaim == claimEmail && found.emailUnverified():
+		return person{}, fmt.Errorf("%w: the provider has not verified the email address of %s; verify it and sign in again", ErrNoAccess, who.Name)
+	case who.Groups == nil && (found.find("_claim_names."+c.config.GroupsClaim) != nil || found["hasgroups"] != nil):
+		return person{}, fmt.Errorf("%w: %s has too many groups for the provider to send; ask an administrator to send only the groups that are assigned to this application", ErrNoAccess, who.Name)
+	}
+	return who, nil
+}
+
+// complete adds the claims that a provider may leave out of the ID token in the authorization code flow.
+func (c *Client) complete(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, found claims) error {
+	groups := c.config.GroupsClaim
+	lacksAccess := found.list(groups) == nil || groups == claimEmail && found[claimEmailVerified] == nil
+	var err error
+	if (lacksAccess || found.text(cmp.Or(c.config.NameClaim, claimEmail)) == "") && provider.UserInfoEndpoint() != "" {
+		err = found.addUserInfo(ctx, provider, token)
+	}
+	if found.list(groups) == nil && groups != claimEmail && c.addFromAccessToken(ctx, provider, token, found) {
+		return nil
+	}
+	if err != nil && lacksAccess {
+		return fmt.Errorf("read the groups from the UserInfo endpoint: %.300s", err.Error())
+	}
+	return nil
+}
+
+// addFromAccessToken copies the groups from the access token, which is the only place where Keycloak puts
+// realm_access.roles by default. It reports false unless the provider signed that token for this person and client.
+func (c *Client) addFromAccessToken(ctx context.Context, provider *oidc.Provider, token *oauth2.Token, found claims) bool {
+	// The audience of an access token is a resource server, so the client is checked in the claim azp instead.
+	verified, err := provider.Verifier(&oidc.Config{SkipClientIDCheck: true, Now: c.config.Now}).Verify(ctx, token.AccessToken)
+	var access claims
+	if err != nil || verified.Claims(&access) != nil || verified.Subject != found.text("sub") || access.text("azp") != c.config.ClientID {
+		return false
+	}
+	found[c.config.GroupsClaim] = access.find(c.config.GroupsClaim)
+	return found.list(c.config.GroupsClaim) != nil
 }
 
 // exchangeError converts an error from the token endpoint. It omits the response body, which may echo the
@@ -115,6 +151,9 @@ func (c claims) addUserInfo(ctx context.Context, provider *oidc.Provider, token 
 	}
 	var more claims
 	err = info.Claims(&more)
+	if c[claimEmail] == nil && more[claimEmailVerified] != nil { // the flag belongs to the address that it came with
+		c[claimEmailVerified] = more[claimEmailVerified]
+	}
 	for name, value := range more {
 		if c[name] == nil {
 			c[name] = value
@@ -126,9 +165,11 @@ func (c claims) addUserInfo(ctx context.Context, provider *oidc.Provider, token 
 // name returns the person's name, sanitized for use as a commit author and on one line of a commit message.
 func (c claims) name(claim string) string {
 	name := c.text(claim)
-	// If no name claim is configured, use the email address. Skip an unverified address, which could be anyone's.
-	if unverified := strings.Trim(string(c["email_verified"]), `"`) == "false"; claim == "" && !unverified {
-		name = c.text("email")
+	switch isEmail := claim == "" || claim == claimEmail; {
+	case isEmail && c.emailUnverified(): // the address could be anyone's
+		name = ""
+	case isEmail:
+		name = c.text(claimEmail)
 	}
 	printable := strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) || r == '<' || r == '>' {
@@ -137,6 +178,13 @@ func (c claims) name(claim string) string {
 		return r
 	}, cmp.Or(name, c.text("preferred_username"), c.text("sub")))
 	return text.Head(printable, maxName, "…")
+}
+
+// emailUnverified reports whether the claim email_verified is present and not true. Like the Kubernetes API server,
+// it trusts a provider that does not send the claim. Some providers send it as a string.
+func (c claims) emailUnverified() bool {
+	verified := c[claimEmailVerified]
+	return verified != nil && !strings.EqualFold(strings.Trim(string(verified), `"`), "true")
 }
 
 // text returns the value of a string claim, or "" if the claim is missing or has another type.

@@ -41,7 +41,7 @@ func (s *Settings) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.clientSecretFile, "oidc-client-secret-file", "", "`file` with the client secret; omit it for a public client")
 	f.StringVar(&c.RedirectURL, "oidc-redirect-url", "", "redirect `URL` registered at the provider: the console's address followed by "+CallbackPath)
 	f.StringVar(&s.sessionKeyFile, "oidc-session-key-file", "", "`file` with at least 32 random bytes that encrypt sessions; the same on every replica")
-	f.StringArrayVar(&s.groups, "oidc-group", nil, "grant a group's members a scope, as `GROUP=SCOPE` with operator, read or crawler; repeatable")
+	f.StringArrayVar(&s.groups, "oidc-group", nil, "grant a group's members a scope, as `GROUP=SCOPE` with operator, read or crawler, or as GROUP=SCOPE:NAMESPACE,... to limit read or crawler; repeatable")
 	f.StringVar(&c.GroupsClaim, "oidc-groups-claim", defaultGroupsClaim, "`claim` that lists a person's groups, or a path such as realm_access.roles")
 	f.StringVar(&c.NameClaim, "oidc-name-claim", "", "`claim` that names a person in commits and approvals (default email, then preferred_username, then sub)")
 	f.StringSliceVar(&c.Scopes, "oidc-scopes", nil, "OAuth `scopes` to request besides openid (default profile,email, and groups if the provider supports it)")
@@ -88,14 +88,25 @@ func (s *Settings) readGroups(c *Config) error {
 	if len(s.groups) == 0 {
 		return errors.New("--oidc-group is required: only members of a mapped group can sign in")
 	}
-	c.Groups = map[string][]server.Scope{}
+	c.Groups = map[string][]Grant{}
 	for _, mapping := range s.groups {
 		i := strings.LastIndex(mapping, "=") // an LDAP group name also contains "="
-		scope := server.Scope(mapping[i+1:])
+		name, namespaces, limited := strings.Cut(mapping[i+1:], ":")
+		scope := server.Scope(name)
 		if i <= 0 || !slices.Contains([]server.Scope{server.ScopeOperator, server.ScopeRead, server.ScopeCrawler}, scope) {
 			return fmt.Errorf("--oidc-group %q must be GROUP=SCOPE, with operator, read or crawler", mapping)
 		}
-		c.Groups[mapping[:i]] = append(c.Groups[mapping[:i]], scope)
+		grant := Grant{Scope: scope}
+		if limited {
+			grant.Namespaces = strings.Split(namespaces, ",")
+		}
+		if limited && scope == server.ScopeOperator {
+			return fmt.Errorf("--oidc-group %q: the operator scope cannot be limited to namespaces; use crawler or read", mapping)
+		}
+		if err := grant.Namespaces.Validate(); err != nil {
+			return fmt.Errorf("--oidc-group %q: %w", mapping, err)
+		}
+		c.Groups[mapping[:i]] = append(c.Groups[mapping[:i]], grant)
 	}
 	return nil
 }

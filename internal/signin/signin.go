@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -49,14 +51,20 @@ type Config struct {
 	// name is the first of these claims that has a value: email, preferred_username, sub. An email address that
 	// the provider marks as unverified is skipped.
 	NameClaim, GroupsClaim string
-	// Groups maps a group to the API scopes of its members.
-	Groups map[string][]server.Scope
+	// Groups maps a group to what its members may do.
+	Groups map[string][]Grant
 	// SessionKey is random, secret and the same on all replicas.
 	SessionKey []byte
 	SessionTTL time.Duration
 	States     *States
 	HTTP       *http.Client
 	Now        func() time.Time
+}
+
+// Grant is an API scope in some namespaces, or in all.
+type Grant struct {
+	Scope      server.Scope
+	Namespaces team.Namespaces
 }
 
 // Client runs the flow. It is safe for concurrent use.
@@ -83,10 +91,16 @@ type Result struct {
 	TTL   time.Duration
 	// Next is the value that was given to Start.
 	Next string
+	// Retry, if set, replaces all other fields: the sign-in continues with this attempt.
+	Retry *Attempt
 }
 
 // pendingAttempt is the content of Attempt.Sealed.
-type pendingAttempt struct{ State, Nonce, Verifier, Next string }
+type pendingAttempt struct {
+	State, Nonce, Verifier, Next string
+	// GuessedGroups is true if the scope "groups" was requested only because the provider lists it.
+	GuessedGroups bool
+}
 
 // New returns a Client. It does not contact the provider, so that a provider outage cannot keep the API from
 // starting.
@@ -100,6 +114,10 @@ func (c *Client) RedirectURL() string { return c.config.RedirectURL }
 
 // Start begins a sign-in. The parameter `next` is the page to open afterwards; Finish returns it as Result.Next.
 func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
+	return c.start(ctx, next, true)
+}
+
+func (c *Client) start(ctx context.Context, next string, guessGroups bool) (Attempt, error) {
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
 	defer cancel()
 	provider, err := c.discover(ctx)
@@ -107,8 +125,13 @@ func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
 		return Attempt{}, err
 	}
 	p := pendingAttempt{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
+	config := c.oauth(provider)
+	p.GuessedGroups = guessGroups && c.config.Scopes == nil && listsGroupsScope(provider)
+	if p.GuessedGroups {
+		config.Scopes = append(config.Scopes, "groups")
+	}
 	sealed, err := seal(c.sealer, purposeAttempt, p, AttemptTTL)
-	return Attempt{c.oauth(provider).AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
+	return Attempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
 }
 
 // Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
@@ -116,6 +139,11 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 	p, ok := unseal[pendingAttempt](c.sealer, purposeAttempt, sealed)
 	if !ok || p.State != query.Get("state") {
 		return Result{}, ErrStale
+	}
+	// Keycloak lists the scopes of all its clients, and refuses one that this client does not have.
+	if query.Get("error") == "invalid_scope" && p.GuessedGroups {
+		retry, err := c.start(ctx, p.Next, false)
+		return Result{Retry: &retry}, err
 	}
 	if code := query.Get("error"); code != "" {
 		return Result{}, fmt.Errorf("%w: the provider answered %.100s %.300s", ErrRejected, code, query.Get("error_description"))
@@ -143,10 +171,26 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 func (c *Client) Session(token string) (name string, scopes []server.Scope, ok bool) {
 	who, _ := unseal[person](c.sealer, purposeSession, token)
 	for _, group := range who.Groups {
-		scopes = append(scopes, c.config.Groups[group]...)
+		for _, grant := range c.config.Groups[group] {
+			scopes = append(scopes, grant.Scope)
+		}
 	}
 	slices.Sort(scopes)
 	return who.Name, slices.Compact(scopes), len(scopes) > 0
+}
+
+// Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
+// scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
+// namespace.
+func (c *Client) Limits(token string) (subject string, limits map[server.Scope]team.Namespaces, ok bool) {
+	who, ok := unseal[person](c.sealer, purposeSession, token)
+	limits = map[server.Scope]team.Namespaces{server.ScopeCrawler: {}, server.ScopeRead: {}}
+	for _, group := range who.Groups {
+		for _, grant := range c.config.Groups[group] {
+			limits[grant.Scope] = limits[grant.Scope].Union(grant.Namespaces)
+		}
+	}
+	return who.Subject, limits, ok
 }
 
 // discover returns the provider's metadata, which is cached after the first successful request. The provider's
@@ -156,6 +200,9 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 		return provider, nil
 	}
 	provider, err := oidc.NewProvider(ctx, c.config.Issuer)
+	if err != nil && strings.Contains(err.Error(), "{tenantid}") {
+		return nil, fmt.Errorf("the issuer %s serves many tenants: set --oidc-issuer to https://login.microsoftonline.com/TENANT-ID/v2.0", c.config.Issuer)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration of the provider %s: %.300s", c.config.Issuer, err.Error())
 	}
@@ -163,17 +210,19 @@ func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 	return provider, nil
 }
 
-func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
+// listsGroupsScope reports whether the provider advertises the scope "groups". Google and Entra ID refuse it.
+func listsGroupsScope(provider *oidc.Provider) bool {
 	var supported struct {
 		Scopes []string `json:"scopes_supported"`
 	}
 	_ = provider.Claims(&supported) // the field is optional
+	return slices.Contains(supported.Scopes, "groups")
+}
+
+func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
 	scopes := c.config.Scopes
 	if scopes == nil {
 		scopes = []string{"profile", "email"}
-		if slices.Contains(supported.Scopes, "groups") { // only if advertised: Google and Entra ID refuse this scope
-			scopes = append(scopes, "groups")
-		}
 	}
 	endpoint := provider.Endpoint()
 	if c.config.ClientSecret == "" {

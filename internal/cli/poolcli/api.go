@@ -41,7 +41,13 @@ func listCommand() *cobra.Command {
 			for _, p := range pools {
 				t.Row(poolRow(p)...)
 			}
-			return t.Flush()
+			err = t.Flush()
+			for _, p := range pools {
+				if p.Warning != "" {
+					cmd.PrintErrf("Warning: %s/%s: %s\n", p.Namespace, p.Name, p.Warning)
+				}
+			}
+			return err
 		}),
 	}
 	c.AddFlags(cmd.Flags())

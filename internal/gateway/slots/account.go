@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
@@ -27,6 +28,9 @@ type account struct {
 	token, name string
 	quota       int
 	slots       map[*Slot]struct{}
+	// feed follows the proxies that the token may lease. selections caches the results of confine.
+	feed       *feed
+	selections recent.Map[string, *Selection]
 	// ordering counts the orders (API calls that acquire a slot) in flight. The queued map counts, by target host,
 	// the orders that are waiting at the API for capacity.
 	ordering int
@@ -48,7 +52,7 @@ func (b *Broker) Login(ctx context.Context, token string) error {
 // login returns the account of a token. If the API's feed has not yet delivered the list of proxies, login waits
 // for it. It requires b.mu, and unlocks it while it waits.
 func (b *Broker) login(ctx context.Context, token string) (*account, error) {
-	if a := b.accounts[token]; a != nil && b.fleet.known {
+	if a := b.accounts[token]; a != nil && a.feed.known {
 		return a, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, b.options.Wait)
@@ -57,7 +61,7 @@ func (b *Broker) login(ctx context.Context, token string) (*account, error) {
 	if err != nil {
 		return nil, err
 	}
-	synced := b.followFeed()
+	synced := a.feed.synced
 	b.mu.Unlock()
 	defer b.mu.Lock()
 	select {
@@ -86,6 +90,7 @@ func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
 				slots: map[*Slot]struct{}{}, queued: map[string]int{}, wake: make(chan struct{}, 1),
 			}
 			b.accounts[token] = a
+			b.setNamespaces(a, synced.Namespaces)
 			b.tasks.Go(func() { b.maintain(a) })
 		}
 	}
@@ -183,6 +188,7 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 		return true, err
 	}
 	a.quota, a.released = synced.Quota, a.released[len(message.Release):]
+	b.setNamespaces(a, synced.Namespaces)
 	for _, s := range renew {
 		if s.renewed = now; slices.Contains(synced.Lost, s.ID) {
 			b.lose(s)

@@ -60,8 +60,8 @@ type Broker struct {
 	stopping bool
 	accounts map[string]*account
 	fleet    fleet
-	// synced is closed once the feed has delivered a snapshot. It is nil while the feed is stopped.
-	synced   chan struct{}
+	// feeds has an entry for each distinct set of namespaces among the accounts.
+	feeds    []*feed
 	bindings recent.Map[bindingKey, *binding]
 	waiters  []*waiter
 	// tunnels holds the slots that carry a tunnel.

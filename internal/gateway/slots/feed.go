@@ -2,40 +2,46 @@ package slots
 
 import (
 	"crypto/rand"
+	"maps"
 	"slices"
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // minPoll is the minimum interval between feed requests, which limits their rate when the state changes
 // constantly.
 const minPoll = 5 * time.Millisecond
 
-// followFeed starts polling the API's feed of proxy updates, unless polling is already running. The returned
-// channel is closed once the first snapshot has arrived. It requires b.mu.
-func (b *Broker) followFeed() <-chan struct{} {
-	if b.synced == nil {
-		b.synced = make(chan struct{})
-		b.tasks.Go(b.poll)
-	}
-	return b.synced
+// feed is the broker's subscription to the API's updates about the proxies of some namespaces. All feeds update the
+// same fleet.
+type feed struct {
+	namespaces team.Namespaces
+	// known is true, and synced is closed, once the feed has delivered a snapshot.
+	known  bool
+	synced chan struct{}
+	// wanted is the latest Update.Wanted.
+	wanted map[string]int
 }
 
-// poll applies the feed's updates for as long as any account exists. It uses any account's token, because the
-// gateway has none of its own and every token sees the same feed.
-func (b *Broker) poll() {
+// poll applies the updates of f for as long as any account follows it. It uses the token of such an account,
+// because the gateway has none of its own.
+func (b *Broker) poll(f *feed) {
 	poll := reservation.Poll{Reader: rand.Text()}
-	for a := b.feedAccount(); a != nil; a = b.feedAccount() {
+	for a := b.feedAccount(f); a != nil; a = b.feedAccount(f) {
 		started, pause := time.Now(), minPoll
 		update, err := post[reservation.Update](b.ctx, b.api, a.token, reservation.PathFeed, poll)
 		b.mu.Lock()
-		if err != nil {
+		switch {
+		case err != nil:
 			b.handleAPIError(a, err)
 			pause = retryPause
-		} else {
+		case !update.Namespaces.Equal(f.namespaces): // the token changed, so the update belongs to another feed
+			b.setNamespaces(a, update.Namespaces)
+		default:
 			poll.Since = update.Cursor
-			b.apply(update)
+			b.apply(f, update)
 		}
 		b.mu.Unlock()
 		if !sleep(b.ctx, pause-time.Since(started)) {
@@ -44,21 +50,29 @@ func (b *Broker) poll() {
 	}
 }
 
-// feedAccount returns an arbitrary account. If there is none, it marks the feed as stopped and returns nil.
-func (b *Broker) feedAccount() *account {
+// feedAccount returns an arbitrary account that follows f. If there is none, it removes f and returns nil.
+func (b *Broker) feedAccount(f *feed) *account {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, a := range b.accounts {
-		return a
+		if a.feed == f {
+			return a
+		}
 	}
-	b.synced, b.fleet = nil, newFleet()
+	if !f.known {
+		close(f.synced) // a login may be waiting
+	}
+	b.feeds = slices.DeleteFunc(b.feeds, func(other *feed) bool { return other == f })
+	if len(b.feeds) == 0 {
+		b.fleet = newFleet()
+	}
 	return nil
 }
 
-func (b *Broker) apply(u reservation.Update) {
+func (b *Broker) apply(from *feed, u reservation.Update) {
 	f := &b.fleet
 	if u.Snapshot {
-		u.Removed = f.setTargets(u)
+		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
 	}
 	for _, uid := range u.Removed {
 		if p := f.remove(uid); p != nil {
@@ -69,14 +83,19 @@ func (b *Broker) apply(u reservation.Update) {
 	for _, state := range u.Proxies {
 		b.update(state)
 	}
-	b.slotsToFree = f.setWanted(u.Wanted)
+	from.wanted = u.Wanted
+	wanted := map[string]int{}
+	for _, each := range b.feeds {
+		maps.Copy(wanted, each.wanted)
+	}
+	b.slotsToFree = f.setWanted(wanted)
 	for _, a := range b.accounts {
 		b.slotsToFree -= len(a.released)
 	}
 	b.freeForAPIWaiters(b.options.Clock.Now())
-	if !f.known {
-		f.known = true
-		close(b.synced)
+	if !from.known {
+		from.known = true
+		close(from.synced)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/selector"
 )
 
 // maxRings limits the number of selectors whose matching proxies (see fleet.ring) are cached.
@@ -18,8 +17,6 @@ const maxRings = 128
 // fleet is the broker's copy of the proxies and target policies from the API's feed. It also holds local state:
 // the round-robin positions and the proxies to avoid.
 type fleet struct {
-	// known is true after the first snapshot.
-	known   bool
 	proxies map[string]*proxy
 	rules   map[string]reservation.Rules
 	wanted  []*proxy
@@ -138,7 +135,7 @@ func (f *fleet) ring(s *Selection) []*proxy {
 		f.sorted = slices.SortedFunc(maps.Values(f.proxies), byName)
 	}
 	for _, p := range f.sorted {
-		if selector.Matches(s.selector, p.Attributes, p.Placeholders) {
+		if s.matches(p) {
 			ring = append(ring, p)
 		}
 	}

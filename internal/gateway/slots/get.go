@@ -95,6 +95,7 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		b.mu.Unlock()
 		return Use{}, err
 	}
+	r.Selection = a.confine(r.Selection)
 	w, now := &waiter{Request: r, account: a}, b.options.Clock.Now()
 	a.used = now
 	if b.advance(w, now); w.finished {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/selector"
 )
 
 // pick chooses a proxy for request w. It goes through the proxies that match w's selector in round-robin order,
@@ -107,7 +106,7 @@ func (w *waiter) allows(p *proxy) bool {
 }
 
 func (w *waiter) selects(p *proxy) bool {
-	return selector.Matches(w.Selection.selector, p.Attributes, p.Placeholders)
+	return w.Selection.matches(p)
 }
 
 // owns reports whether s belongs to w's token and session. A session's slot must also have w's selector and

@@ -19,10 +19,14 @@ const (
 	lastBatchTimeout = 2 * time.Second
 )
 
+// batch holds samples of one token. The API accepts them only from a client that leased their proxies.
 type batch struct {
-	id      string
-	samples []traffic.Sample
+	id, token string
+	samples   []traffic.Sample
 }
+
+// Token returns the API token that s was leased with, for traffic.Event.Token.
+func (s *Slot) Token() string { return s.account.token }
 
 // sendTraffic periodically sends the statistics from Options.Traffic to the API, until the broker stops. During an
 // API outage it retries the same batches, while further traffic accumulates in Options.Traffic.
@@ -40,8 +44,14 @@ func (b *Broker) sendTraffic() {
 }
 
 func (b *Broker) takeBatches() (batches []batch) {
-	for samples := range slices.Chunk(b.options.Traffic.Take(), batchSamples) {
-		batches = append(batches, batch{rand.Text(), samples})
+	byToken := map[string][]traffic.Sample{}
+	for _, sample := range b.options.Traffic.Take() {
+		byToken[sample.Token] = append(byToken[sample.Token], sample)
+	}
+	for token, all := range byToken {
+		for samples := range slices.Chunk(all, batchSamples) {
+			batches = append(batches, batch{rand.Text(), token, samples})
+		}
 	}
 	return batches
 }
@@ -49,12 +59,8 @@ func (b *Broker) takeBatches() (batches []batch) {
 // sendBatches sends the batches in order, and returns those that must be retried.
 func (b *Broker) sendBatches(ctx context.Context, batches []batch) []batch {
 	for i, next := range batches {
-		token := b.anyToken()
-		if token == "" {
-			return batches[i:]
-		}
-		_, err := send[struct{}](ctx, b.api, http.MethodPut, token, traffic.PathBatch+next.id, traffic.Batch{Now: time.Now().UnixNano(), Samples: next.samples})
-		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
+		_, err := send[struct{}](ctx, b.api, http.MethodPut, next.token, traffic.PathBatch+next.id, traffic.Batch{Now: time.Now().UnixNano(), Samples: next.samples})
+		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Final {
 			b.options.Log.WarnContext(ctx, "the API rejected traffic statistics", "error", err)
 		} else if err != nil {
 			b.options.Log.DebugContext(ctx, "cannot send traffic statistics; retrying", "error", err)
@@ -62,15 +68,4 @@ func (b *Broker) sendBatches(ctx context.Context, batches []batch) []batch {
 		}
 	}
 	return nil
-}
-
-// anyToken returns the API token of any client that recently used the gateway, or "" if there is none. The gateway
-// has no token of its own.
-func (b *Broker) anyToken() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for token := range b.accounts {
-		return token
-	}
-	return ""
 }

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/placeholder"
 	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // The routes, all POST.
@@ -100,6 +101,8 @@ type Synced struct {
 	// no limit.
 	Client string `json:"client"`
 	Quota  int    `json:"quota,omitempty"`
+	// Namespaces limits the proxies that the token may lease.
+	Namespaces team.Namespaces `json:"namespaces,omitzero"`
 	// Lost lists the reservations that could not be renewed.
 	Lost []string `json:"lost,omitempty"`
 }
@@ -123,6 +126,8 @@ type Poll struct {
 // Update holds the changes since a Cursor.
 type Update struct {
 	Cursor Cursor `json:"cursor"`
+	// Namespaces are those of the polling token. The update covers only their proxies.
+	Namespaces team.Namespaces `json:"namespaces,omitzero"`
 	// Snapshot means that Proxies is complete. Only a snapshot has Budgeted, Bans and Rules, which name their
 	// targets by pattern (see hostname.Match).
 	Snapshot bool     `json:"snapshot,omitempty"`

@@ -51,34 +51,45 @@ func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 // Matches reports whether a proxy satisfies s. The parameter `placeholders` lists the variables in the proxy's
 // credentials. For example, it contains "country" if the user name is "bob-country-{country}".
 func Matches(s Selector, attributes map[string]string, placeholders []string) bool {
+	return MatchesIn("", s, attributes, placeholders)
+}
+
+// MatchesIn is Matches for a proxy in a namespace. Matches itself is false for a selector that requires one.
+func MatchesIn(namespace string, s Selector, attributes map[string]string, placeholders []string) bool {
 	for name, value := range s {
-		if !MatchesEntry(name, value, attributes, placeholders) {
+		if !MatchesEntry(namespace, name, value, attributes, placeholders) {
 			return false
 		}
 	}
 	return true
 }
 
-// MatchesEntry is Matches for one entry of a selector.
+// MatchesEntry is MatchesIn for one entry of a selector.
 //
 // If the proxy has a placeholder for the attribute, its vendor can be asked for any value. Two rules then apply:
 //   - An exact or AnyOf term matches if one of its values passes placeholder.Valid.
 //   - A NoneOf term matches only if the proxy also has the attribute, with a value that is not excluded. Without
 //     that value, the vendor might choose an excluded one.
-func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
+func MatchesEntry(namespace, name, value string, attributes map[string]string, placeholders []string) bool {
+	if name == namespacesKey {
+		return listsNamespace(value, namespace)
+	}
 	if Exact(name) {
 		have, ok := attributes[name]
+		if in, pool := Split(name, value); in != "" {
+			return ok && in == namespace && have == pool
+		}
 		return ok && have == value || slices.Contains(placeholders, name) && placeholder.Valid(value)
 	}
-	return matchesList(name, value, attributes, placeholders)
+	return matchesList(namespace, name, value, attributes, placeholders)
 }
 
-func matchesList(name, value string, attributes map[string]string, placeholders []string) bool {
+func matchesList(namespace, name, value string, attributes map[string]string, placeholders []string) bool {
 	have, ok := attributes[name[1:]]
 	hasPlaceholder := slices.Contains(placeholders, name[1:])
 	listed, fillable := false, false
 	for v := range strings.SplitSeq(value, separator) {
-		listed = listed || ok && strings.EqualFold(v, have)
+		listed = listed || ok && refersTo(name[1:], v, namespace, have)
 		fillable = fillable || hasPlaceholder && placeholder.Valid(v)
 	}
 	if name[:1] == noneOfPrefix {

@@ -11,20 +11,25 @@ const (
 	meterSamples = 20_000
 )
 
-// Meter sums traffic events by proxy and host, until Take returns and resets the sums. Its zero value is ready,
+// Meter sums traffic events by proxy, host and token, until Take returns and resets the sums. Its zero value is ready,
 // and safe for concurrent use.
 type Meter struct {
 	mu      sync.Mutex
 	samples []Sample
-	index   map[Key]int
+	index   map[sampleKey]int
 	hosts   map[string]struct{}
+}
+
+type sampleKey struct {
+	Key
+	token string
 }
 
 // Add counts an event.
 func (m *Meter) Add(e *Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	i, ok := m.index[e.Key]
+	i, ok := m.index[sampleKey{e.Key, e.Token}]
 	if !ok {
 		i = m.admit(e)
 	}
@@ -45,9 +50,9 @@ func (m *Meter) Take() []Sample {
 // admit returns the index of the sample for an event whose key is new.
 func (m *Meter) admit(e *Event) int {
 	if m.index == nil {
-		m.index, m.hosts = map[Key]int{}, map[string]struct{}{}
+		m.index, m.hosts = map[sampleKey]int{}, map[string]struct{}{}
 	}
-	key := e.Key
+	key := sampleKey{e.Key, e.Token}
 	_, known := m.hosts[key.Host]
 	if len(m.samples) < meterSamples && (known || len(m.hosts) < meterHosts || e.Result == Banned || e.Result == RateLimited) {
 		m.hosts[key.Host] = struct{}{}
@@ -58,6 +63,6 @@ func (m *Meter) admit(e *Event) int {
 		}
 	}
 	m.index[key] = len(m.samples)
-	m.samples = append(m.samples, Sample{Key: key})
+	m.samples = append(m.samples, Sample{Key: key.Key, Token: key.token})
 	return len(m.samples) - 1
 }

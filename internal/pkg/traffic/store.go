@@ -7,6 +7,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // rememberedBatches is the minimum number of recent batch IDs that are remembered in order to ignore retries.
@@ -14,29 +15,44 @@ const rememberedBatches = 4096
 
 // Store holds the traffic of the last day. It is safe for concurrent use.
 type Store struct {
+	*shared
+
+	// namespaces limits what the queries cover.
+	namespaces team.Namespaces
+}
+
+// shared is the state that a Store has in common with the results of Store.In.
+type shared struct {
 	created time.Time
 	poolOf  func(proxy string) (pool string, known bool)
 
-	mu      sync.Mutex
-	total   series
+	mu       sync.Mutex
+	shards   map[string]*shard
+	batches  recent.Map[string, struct{}]
+	lastAged time.Time
+}
+
+// shard holds the traffic through the proxies of one namespace. Each has its own limits, so that one team's crawl
+// cannot evict another's sites.
+type shard struct {
+	total   entry
 	pools   table[string]
 	proxies table[string]
 	sites   table[string]
 	// pairs holds the traffic of each combination of host and proxy. It covers only the hosts in the sites table.
-	pairs    table[Key]
-	batches  recent.Map[string, struct{}]
-	lastAged time.Time
+	pairs table[Key]
 }
 
 // NewStore returns an empty Store. poolOf returns the namespace/name of a proxy's pool, or "" if it has none,
 // and whether the proxy is known. An unknown proxy's traffic counts only toward the site and the total.
 func NewStore(now time.Time, poolOf func(proxy string) (pool string, known bool)) *Store {
-	return &Store{
-		created: now, lastAged: now, poolOf: poolOf, batches: recent.Map[string, struct{}]{Limit: rememberedBatches},
-		pools: newTable[string](200, 400, true), proxies: newTable[string](20_000, 24_000, false),
-		sites: newTable[string](500, 1000, true), pairs: newTable[Key](8000, 10_000, false),
-	}
+	return &Store{shared: &shared{
+		created: now, lastAged: now, poolOf: poolOf, batches: recent.Map[string, struct{}]{Limit: rememberedBatches}, shards: map[string]*shard{},
+	}}
 }
+
+// In returns a view of s whose queries cover only the proxies of the given namespaces.
+func (s *Store) In(namespaces team.Namespaces) *Store { return &Store{s.shared, namespaces} }
 
 // AddBatch counts the samples of a batch as traffic that occurred at time `now`. It ignores the batch if one with
 // the same ID was added recently, so that a retry is not counted twice.
@@ -66,53 +82,86 @@ func (s *Store) add(key Key, c *counts, update streak, now time.Time) {
 	if now.Sub(s.lastAged) >= time.Hour {
 		s.age(now)
 	}
-	s.total.add(now, true, c)
+	namespace := team.NamespaceOf(key.Proxy)
+	if s.shards[namespace] == nil {
+		s.shards[namespace] = &shard{
+			pools: newTable[string](200, 400, true), proxies: newTable[string](20_000, 24_000, false),
+			sites: newTable[string](500, 1000, true), pairs: newTable[Key](8000, 10_000, false),
+		}
+	}
+	t := s.shards[namespace]
+	t.total.add(now, true, c)
 	pool, known := s.poolOf(key.Proxy)
 	if known {
-		s.proxies.add(key.Proxy, now, c)
+		t.proxies.add(key.Proxy, now, c)
 	}
 	if pool != "" {
-		s.pools.add(pool, now, c)
+		t.pools.add(pool, now, c)
 	}
 	if key.Host == "" {
 		return
 	}
-	if _, evicted := s.sites.add(key.Host, now, c); evicted {
-		maps.DeleteFunc(s.pairs.entries, func(k Key, _ *entry) bool { return s.sites.entries[k.Host] == nil })
+	if _, evicted := t.sites.add(key.Host, now, c); evicted {
+		maps.DeleteFunc(t.pairs.entries, func(k Key, _ *entry) bool { return t.sites.entries[k.Host] == nil })
 	}
 	if known {
-		pair, _ := s.pairs.add(key, now, c)
+		pair, _ := t.pairs.add(key, now, c)
 		pair.merge(update)
 	}
 }
 
 func (s *Store) age(now time.Time) {
 	s.lastAged = now
-	s.pools.age(now)
-	s.proxies.age(now)
-	s.sites.age(now)
-	s.pairs.age(now)
+	for namespace, t := range s.shards {
+		t.pools.age(now)
+		t.proxies.age(now)
+		t.sites.age(now)
+		t.pairs.age(now)
+		if len(s.period(client.LastDay, now).buckets(&t.total)) == 0 {
+			delete(s.shards, namespace)
+		}
+	}
+}
+
+// visible iterates over the shards that the queries cover. It requires s.mu.
+func (s *Store) visible(yield func(*shard) bool) {
+	for namespace, t := range s.shards {
+		if s.namespaces.Has(namespace) && !yield(t) {
+			return
+		}
+	}
+}
+
+// find returns the entry for q in each visible shard, or nil where there is none. It requires s.mu.
+func (s *Store) find(q client.TrafficQuery) (entries []*entry) {
+	for t := range s.visible {
+		e := &t.total
+		switch {
+		case q.Pool != "":
+			e = t.pools.entries[q.Pool]
+		case q.Proxy != "":
+			e = t.proxies.entries[q.Proxy]
+		case q.Site != "":
+			e = t.sites.entries[q.Site]
+		}
+		entries = append(entries, e)
+	}
+	return entries
 }
 
 // Traffic returns a time series, which is all zero for an unknown pool, proxy or site.
 func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p, e := s.period(q.Window, now), &entry{series: s.total}
-	switch {
-	case q.Pool != "":
-		e = s.pools.entries[q.Pool]
-	case q.Proxy != "":
-		e = s.proxies.entries[q.Proxy]
-	case q.Site != "":
-		e = s.sites.entries[q.Site]
-	}
+	p, entries := s.period(q.Window, now), s.find(q)
 	step := windows[p.index].step(q.Proxy == "")
 	points := make([]sum, (now.Unix()-p.From.Unix())/step+1)
-	for _, b := range p.buckets(e) {
-		points[min(int((b.start-p.From.Unix())/step), len(points)-1)].add(&b.counts, 1)
+	for _, e := range entries {
+		for _, b := range p.buckets(e) {
+			points[min(int((b.start-p.From.Unix())/step), len(points)-1)].add(&b.counts, 1)
+		}
 	}
-	t := client.Traffic{TrafficPeriod: p.TrafficPeriod, Total: p.sum(e).view(), StepSeconds: int(step)}
+	t := client.Traffic{TrafficPeriod: p.TrafficPeriod, Total: p.sum(entries...).view(), StepSeconds: int(step)}
 	for i := range points {
 		t.Points = append(t.Points, points[i].view())
 	}
@@ -126,17 +175,23 @@ func (s *Store) Sites(w client.Window, now time.Time) (list client.SiteList, fai
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.period(w, now)
-	other := p.sum(&entry{series: s.total})
-	for host, e := range s.sites.entries {
-		if p.subtract(other, e) {
-			list.Sites = append(list.Sites, client.Site{Host: host, TrafficCounts: p.sum(e).view()})
+	other := p.sum(s.find(client.TrafficQuery{})...)
+	byHost := map[string][]*entry{}
+	failing = map[Key]time.Time{}
+	for t := range s.visible {
+		for host, e := range t.sites.entries {
+			if p.subtract(other, e) {
+				byHost[host] = append(byHost[host], e)
+			}
+		}
+		for key, e := range t.pairs.entries {
+			if e.FailingSince != 0 && len(p.buckets(e)) > 0 {
+				failing[key] = timeOf(e.FailingSince)
+			}
 		}
 	}
-	failing = map[Key]time.Time{}
-	for key, e := range s.pairs.entries {
-		if e.FailingSince != 0 && len(p.buckets(e)) > 0 {
-			failing[key] = timeOf(e.FailingSince)
-		}
+	for host, entries := range byHost {
+		list.Sites = append(list.Sites, client.Site{Host: host, TrafficCounts: p.sum(entries...).view()})
 	}
 	list.TrafficPeriod, list.Other = p.TrafficPeriod, other.view()
 	return list, failing
@@ -147,17 +202,19 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.period(w, now)
-	other := p.sum(s.sites.entries[host])
+	other := p.sum(s.find(client.TrafficQuery{Site: host})...)
 	site := client.SiteDetails{TrafficPeriod: p.TrafficPeriod, Site: client.Site{Host: host, TrafficCounts: other.view()}}
-	for key, e := range s.pairs.entries {
-		if key.Host != host || !p.subtract(other, e) {
-			continue
+	for t := range s.visible {
+		for key, e := range t.pairs.entries {
+			if key.Host != host || !p.subtract(other, e) {
+				continue
+			}
+			row := client.SiteProxy{Proxy: key.Proxy, TrafficCounts: p.sum(e).view(), LastSuccess: timeOf(e.LastSuccess)}
+			if e.FailingSince != 0 {
+				row.FailingSince, row.Failure = timeOf(e.FailingSince), string(e.Failure)
+			}
+			site.Proxies = append(site.Proxies, row)
 		}
-		row := client.SiteProxy{Proxy: key.Proxy, TrafficCounts: p.sum(e).view(), LastSuccess: timeOf(e.LastSuccess)}
-		if e.FailingSince != 0 {
-			row.FailingSince, row.Failure = timeOf(e.FailingSince), string(e.Failure)
-		}
-		site.Proxies = append(site.Proxies, row)
 	}
 	site.Other = other.view()
 	return site
@@ -168,8 +225,10 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 func (s *Store) FailingSince(key Key) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if e := s.pairs.entries[key]; e != nil {
-		return timeOf(e.FailingSince)
+	for t := range s.visible {
+		if e := t.pairs.entries[key]; e != nil {
+			return timeOf(e.FailingSince)
+		}
 	}
 	return time.Time{}
 }
@@ -200,10 +259,12 @@ func (p period) buckets(e *entry) []bucket {
 	return e.since(p.index, p.From.Unix())
 }
 
-func (p period) sum(e *entry) *sum {
+func (p period) sum(entries ...*entry) *sum {
 	total := &sum{}
-	for _, b := range p.buckets(e) {
-		total.add(&b.counts, 1)
+	for _, e := range entries {
+		for _, b := range p.buckets(e) {
+			total.add(&b.counts, 1)
+		}
 	}
 	return total
 }

@@ -39,6 +39,8 @@ const (
 // Event is one use of a proxy. Without a Result it only adds bytes.
 type Event struct {
 	Key
+	// Token is the API token with which a gateway reports the event.
+	Token  string
 	At     time.Time
 	Result Result
 	// Reported is true if the event comes from a client's report on a lease, rather than from the gateway.
@@ -64,9 +66,10 @@ type Batch struct {
 	Samples []Sample `json:"samples"`
 }
 
-// Sample sums the events of one Key.
+// Sample sums the events of one Key and Token.
 type Sample struct {
 	Key
+	Token string `json:"-"`
 	counts
 	streak
 }

@@ -151,11 +151,11 @@ func TestBroadCrawlRetainsTheBusySitesAndTheTotal(t *testing.T) {
 	if diff := cmp.Diff(map[Key]time.Time{{"late.example", "ns/b"}: noon}, failing); diff != "" {
 		t.Errorf("failing (-want +got):\n%s", diff)
 	}
-	if len(list.Sites) > 1000 || len(store.pairs.entries) > 1000 {
-		t.Errorf("%d sites and %d pairs are tracked", len(list.Sites), len(store.pairs.entries))
+	if len(list.Sites) > 1000 || len(store.shards["ns"].pairs.entries) > 1000 {
+		t.Errorf("%d sites and %d pairs are tracked", len(list.Sites), len(store.shards["ns"].pairs.entries))
 	}
 	store.Add(&Event{Key: shop, At: noon.Add(26 * time.Hour), Result: OK})
-	if n := len(store.sites.entries) + len(store.pairs.entries) + len(store.proxies.entries); n != 3 {
+	if n := len(store.shards["ns"].sites.entries) + len(store.shards["ns"].pairs.entries) + len(store.shards["ns"].proxies.entries); n != 3 {
 		t.Errorf("%d entries remain after a day, want those of the latest event", n)
 	}
 }

@@ -115,8 +115,12 @@ volumes:
 {{- range $flag, $value := $flags }}{{ if $value }}
 - {{ printf "--oidc-%s=%s" $flag $value | quote }}
 {{- end }}{{ end }}
-{{- range $group, $scope := $oidc.groups }}
-- {{ printf "--oidc-group=%s=%s" $group $scope | quote }}
+{{- range $group, $access := $oidc.groups }}
+{{- if kindIs "string" $access }}
+- {{ printf "--oidc-group=%s=%s" $group $access | quote }}
+{{- else }}{{ range $access.scopes }}
+- {{ printf "--oidc-group=%s=%s:%s" $group . (join "," $access.namespaces) | quote }}
+{{- end }}{{ end }}
 {{- end }}
 {{- end }}
 

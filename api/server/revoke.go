@@ -1,0 +1,90 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"example.com/fairlead/api/lease"
+)
+
+// blankGrace is how long the tokens file must stay blank before leases are revoked. A file that is rewritten in
+// place is blank for a moment. Its tokens are refused meanwhile, but their leases must survive.
+const blankGrace = 10 * time.Second
+
+// errRevoked is the response to a request whose token was removed or limited while it waited for a lease.
+var errRevoked = &httpError{http.StatusUnauthorized, "unauthorized", "the token was removed or no longer has access to this proxy"}
+
+// revocation records the version of the tokens file that was last applied to a lease engine.
+type revocation struct {
+	mu     sync.Mutex
+	engine *lease.Engine
+	tokens *tokenSet
+}
+
+// RevokeLeases ends the leases of removed tokens until ctx is canceled. Every lease request does that too, so this
+// loop matters while none arrives, as when the other clients are all waiting for a proxy.
+func (a *API) RevokeLeases(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		if e, err := a.server.Desk.Engine(); err == nil {
+			a.server.revoke(ctx, e)
+		}
+	}, recheckAfter)
+}
+
+// revoke ends the leases and sessions that the tokens file no longer allows. It does nothing unless the file or the
+// engine changed. A new engine may hold the leases of tokens that were removed while the API was down.
+func (s *server) revoke(ctx context.Context, e *lease.Engine) {
+	if s.Tokens == nil {
+		return
+	}
+	done := &s.revocation
+	done.mu.Lock()
+	defer done.mu.Unlock()
+	set := s.Tokens.current()
+	if done.engine == e && done.tokens == set || s.Clock.Now().Before(set.settled) {
+		return
+	}
+	ended, err := e.Revoke(ctx, func(client, proxy string) bool { return s.Tokens.mayHold(set, client, proxy) })
+	if err != nil {
+		return // the engine has stopped, and its successor is checked again
+	}
+	done.engine, done.tokens = e, set
+	for _, l := range ended {
+		l.ExpiresAt = s.Clock.Now()
+		s.logLeaseFrom("", "release", l, "revoked")
+	}
+	if len(ended) > 0 {
+		s.Log.InfoContext(ctx, "ended the leases of removed or limited tokens", "leases", len(ended))
+	}
+}
+
+// checkGrant returns errRevoked if the tokens file no longer allows a lease. The file may have changed while the
+// request waited, or since the request whose result an Idempotency-Key replays.
+func (s *server) checkGrant(leases []lease.Lease) error {
+	if s.Tokens == nil {
+		return nil
+	}
+	set := s.Tokens.current()
+	for _, l := range leases {
+		if !s.Tokens.mayHold(set, l.Client, l.Proxy.Key) {
+			return errRevoked
+		}
+	}
+	return nil
+}
+
+// mayHold reports whether a client may have a lease on the proxy with the key namespace/name.
+func (t *Tokens) mayHold(set *tokenSet, client, proxy string) bool {
+	if who := set.byName[client]; who != nil {
+		return who.namespaces(ScopeCrawler).HasKey(proxy)
+	}
+	if strings.HasPrefix(client, personPrefix) {
+		return t.sessions != nil
+	}
+	return t.discovery != nil && client == t.discovery.client || t.isFormerPerson(client)
+}
