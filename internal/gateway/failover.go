@@ -45,8 +45,10 @@ type failover struct {
 	attempts int
 	latest   attempt
 	tried    []string
-	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit also makes that attempt ask for a
-	// different exit address (see attempt.nextExit).
+	// preferred, if set, is the UID of the proxy for the first attempt.
+	preferred string
+	// sameProxy makes the next attempt reuse the session's proxy, or the same rotating proxy. tryExit also makes
+	// that attempt ask for a different exit address (see attempt.nextExit).
 	sameProxy, tryExit bool
 	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
 	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
@@ -75,7 +77,7 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	// If no other proxy is available, retry a rotating proxy: a new connection to it can get a new exit address.
 	if f.attempts == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
 		a = attempt{nextExit: f.tryExit}
-		a.Use, err = f.slots.Get(ctx, r)
+		a.Use, err = f.getPreferred(ctx, r)
 	}
 	if err != nil {
 		return a, err
@@ -86,6 +88,17 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	f.attempts++
 	f.latest, f.sameProxy, f.tryExit = a, false, false
 	return a, nil
+}
+
+// getPreferred gets a slot on f.preferred if that proxy can serve the request, and otherwise on any proxy.
+func (f *failover) getPreferred(ctx context.Context, r slots.Request) (slots.Use, error) {
+	if f.preferred != "" && f.attempts == 0 {
+		use, err := f.slots.Get(ctx, r.On(f.preferred))
+		if !errors.Is(err, slots.ErrNoOther) {
+			return use, err
+		}
+	}
+	return f.slots.Get(ctx, r)
 }
 
 func (f *failover) slotRequest() slots.Request {
@@ -104,8 +117,14 @@ func (f *failover) markTried(a attempt, cause string) {
 func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
 	f.metrics.of(a.Slot).failures.Inc()
 	f.markTried(a, client.MovedUnhealthy)
-	f.err = &proxyError{a.Proxy.Name, err}
-	if _, ok := errors.AsType[upstream.CertificateError](err); ok || ctx.Err() != nil {
+	// An invalid certificate may come from a proxy that intercepts TLS. If a second proxy gets one too, it is the
+	// target's. Later failures of other kinds do not replace that error, because it names its remedy.
+	_, invalid := errors.AsType[upstream.CertificateError](err)
+	_, invalidBefore := errors.AsType[upstream.CertificateError](f.err)
+	if !invalidBefore {
+		f.err = &proxyError{a.Proxy.Name, err}
+	}
+	if invalid && invalidBefore || ctx.Err() != nil {
 		return false
 	}
 	if _, ok := errors.AsType[upstream.UnreachableError](err); ok && !a.Proxy.Rotating {

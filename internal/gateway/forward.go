@@ -42,9 +42,13 @@ type exchange struct {
 	body    []byte
 	stream  *http1.Body
 	upgrade bool
+	// pinned is true if the upstream connection is authenticated, and so may serve only this client connection.
+	pinned bool
 	// upload receives the result of the goroutine that sends a streamed body. It is nil unless an upload is
 	// pending.
 	upload chan error
+	// badBody is set if the upload stopped because the client's body is malformed or incomplete.
+	badBody atomic.Pointer[error]
 	// lastProgress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
 	lastProgress atomic.Int64
 
@@ -61,6 +65,7 @@ type exchange struct {
 func (p *peer) forward(ctx context.Context, t target) bool {
 	x := &exchange{failover: failover{peer: p, target: t}, needsAttempt: true}
 	x.upgrade = p.request.Lists("upgrade") && strings.EqualFold(p.request.Get("Upgrade"), "websocket")
+	x.findPin()
 	defer x.cleanUp()
 	err := x.readBody(ctx)
 	if err == nil {
@@ -90,16 +95,23 @@ func (x *exchange) readBody(ctx context.Context) error {
 	body := x.conn.Body(&x.request)
 	if x.request.Length == http1.Chunked || x.request.Length > maxReplay {
 		x.stream = &body
-		return nil
+		return bodyError(body.CheckBuffered())
 	}
 	x.body = make([]byte, x.request.Length)
-	if _, err := io.ReadFull(&body, x.body); errors.Is(err, os.ErrDeadlineExceeded) {
+	_, err := io.ReadFull(&body, x.body)
+	x.unread = err != nil
+	return bodyError(err)
+}
+
+// bodyError converts an error from reading the client's body to the error to report.
+func bodyError(err error) error {
+	switch {
+	case err == nil || errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge):
+		return err
+	case errors.Is(err, os.ErrDeadlineExceeded):
 		return errIdle
-	} else if err != nil {
-		return context.Canceled
 	}
-	x.unread = false
-	return nil
+	return context.Canceled
 }
 
 // repeatable reports whether the request may be sent again after the target may have received it.
@@ -146,7 +158,7 @@ func (x *exchange) await(ctx context.Context) error {
 				hung.result = traffic.Failed
 			}
 			return errIdle
-		case x.repeatable() && x.attempts < maxAttempts && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
+		case x.attempts < maxAttempts && x.movable() && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
 			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
 			x.needsAttempt = true
 			return nil
@@ -179,11 +191,15 @@ func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
 // connectionFailed handles a connection that failed after the request may have been sent.
 func (x *exchange) connectionFailed(ctx context.Context, r *response, err error) {
 	x.closeUpstream(r)
-	if r.reused && x.repeatable() { // the other side closed an idle pooled connection; retry without blaming the proxy
+	switch bad := x.badBody.Load(); {
+	case bad != nil: // the client's fault, not the proxy's
+		x.err = bodyError(*bad)
+	case r.reused && x.repeatable(): // the other side closed an idle pooled connection; retry without blaming the proxy
 		x.send(ctx, r, false)
 		return
+	default:
+		x.needsAttempt = x.failRequest(ctx, r, err) && x.movable()
 	}
-	x.needsAttempt = x.failRequest(ctx, r, err) && x.repeatable()
 	x.finish(r)
 }
 

@@ -39,10 +39,8 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	r.latency = time.Since(r.started)
 	r.rule = matchBan(r)
 	switch r.result = resultOf(r); {
-	case status == http.StatusProxyAuthRequired:
-		// Never pass on a 407: the client would take it as a rejection of its own token.
-		x.needsAttempt = x.failRequest(ctx, r, errProxyLogin) && (x.repeatable() || !r.tunneled && x.stream == nil)
-		x.finish(r)
+	case status == http.StatusProxyAuthRequired && (x.intercepted == nil || !r.tunneled):
+		x.handleProxyLogin(ctx, r)
 	case r.rule > 0:
 		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
 		x.handleRejection(ctx, r, client.Report{Result: client.Banned}, true)
@@ -55,6 +53,14 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	default:
 		x.accept(ctx, r)
 	}
+}
+
+// handleProxyLogin handles a 407 that is not the target's own response inside a tunnel. It is never passed on,
+// because the client would take it as a rejection of its own token.
+func (x *exchange) handleProxyLogin(ctx context.Context, r *response) {
+	unsent := !r.tunneled && x.stream == nil
+	x.needsAttempt = x.failRequest(ctx, r, errProxyLogin) && (unsent || x.movable())
+	x.finish(r)
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {
@@ -102,10 +108,10 @@ func (x *exchange) handleForbidden(r *response) {
 	x.setAside(r, !r.nextExit)
 }
 
-// setAside schedules another attempt if retry is true and the request is repeatable. It stores r as the
+// setAside schedules another attempt if retry is true and the request is movable. It stores r as the
 // fallback response, unless there already is a fallback that came from the target.
 func (x *exchange) setAside(r *response, retry bool) {
-	x.needsAttempt = retry && x.repeatable()
+	x.needsAttempt = retry && x.movable()
 	if x.fallback != nil && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
 		x.finish(r)
 		return

@@ -40,6 +40,8 @@ type peer struct {
 	authorization string
 	// intercepted is the target of all requests inside an intercepted tunnel.
 	intercepted *target
+	// pins holds, by host, the upstream connections that are authenticated for this client connection.
+	pins map[string]pin
 
 	// request, response and scratch are reused from one request to the next.
 	request  http1.Head
@@ -151,6 +153,9 @@ func (p *peer) abort() {
 }
 
 func (p *peer) close() {
+	for _, pinned := range p.pins {
+		p.pool.CloseOwned(pinned.uid, p.tcp)
+	}
 	p.conn.Detach()
 	if p.unread && p.tcp.CloseWrite() == nil {
 		_ = p.tcp.SetReadDeadline(time.Now().Add(lingerTimeout))

@@ -45,6 +45,7 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	route, err := x.connectFor(ctx, r, mayReuse)
 	if err != nil {
 		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
+		x.retryOwnProxy(err)
 		x.finish(r)
 		return
 	}
@@ -54,7 +55,9 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 		x.startUpload(r, x.scratch)
 		x.scratch = nil
 	} else if _, err := r.conn.Write(append(x.scratch, x.body...)); err != nil && r.reused {
-		x.connectionFailed(ctx, r, err)
+		// The target cannot have the whole request, so it is safe to send again, whatever its method.
+		x.closeUpstream(r)
+		x.send(ctx, r, false)
 		return
 	}
 	// A failed write on a new connection is ignored here. The next read returns either an early response or the
@@ -68,28 +71,39 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 // it uses.
 func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (route upstream.Route, err error) {
 	route = x.route(r.attempt)
+	if x.pinned {
+		x.pinRoute(r.Proxy.UID, &route)
+	}
 	proxyOnly, mustTunnel := route, x.target.secure || route.Scheme == "socks5"
-	if r.tunneled = mustTunnel || x.upgrade; r.tunneled { // tunnel an upgrade, because most proxies drop the Upgrade header
+	// Outside a tunnel, a proxy may drop the Upgrade header, share an authenticated connection, or replace the Host
+	// header of a request that the client sent through a tunnel.
+	r.tunneled = mustTunnel || x.upgrade || x.pinned || x.intercepted != nil
+	if r.tunneled {
 		route.Target, route.Header = x.target.address(), x.target.header
 	}
 	if x.target.secure {
 		route.ServerName = x.target.host
 	}
-	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
-	// session, which is meant to keep one address.
-	r.poolable = !x.upgrade && (!r.Proxy.Rotating || route.Session != "")
-	if r.poolable && mayReuse {
-		r.conn = x.pool.Reuse(r.Proxy.UID, &route, !x.repeatable())
-	}
-	if r.reused = r.conn != nil; r.reused {
-		return route, nil
-	}
-	r.conn, err = x.pool.Dial(ctx, &r.Proxy, route)
+	err = x.open(ctx, r, &route, mayReuse)
 	if _, refused := errors.AsType[*upstream.RefusedError](err); refused && !mustTunnel {
 		route, r.tunneled = proxyOnly, false // the proxy may allow CONNECT only to port 443, so try a plain request
-		r.conn, err = x.pool.Dial(ctx, &r.Proxy, route)
+		err = x.open(ctx, r, &route, mayReuse)
 	}
 	return route, err
+}
+
+func (x *exchange) open(ctx context.Context, r *response, route *upstream.Route, mayReuse bool) (err error) {
+	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
+	// client that is meant to keep one address.
+	r.poolable = !x.upgrade && (!r.Proxy.Rotating || route.Session != "" || x.pinned)
+	if r.poolable && mayReuse {
+		r.conn = x.pool.Reuse(r.Proxy.UID, route, !x.repeatable())
+	}
+	r.reused = r.conn != nil
+	if !r.reused {
+		r.conn, err = x.pool.Dial(ctx, &r.Proxy, *route)
+	}
+	return err
 }
 
 // appendRequest appends the request's head, with its fields in their original order and spelling.
@@ -171,6 +185,7 @@ func (x *exchange) startUpload(r *response, head []byte) {
 			x.lastProgress.Store(time.Now().UnixNano())
 		})
 		if err != nil && !w.failed { // the client's body broke off, so no response will come
+			x.badBody.Store(new(err))
 			_ = tcp.Close()
 		}
 		result <- err

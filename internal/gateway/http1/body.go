@@ -1,6 +1,7 @@
 package http1
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ type Body struct {
 	// left is what remains of the body, or of the current chunk.
 	left    int64
 	inChunk bool
+	// strict is true for a request, whose chunks must follow RFC 9112 exactly.
+	strict bool
 	// peeked holds the bytes that Peek has read and Read has not.
 	peeked []byte
 	err    error
@@ -40,7 +43,7 @@ type Body struct {
 
 // Body returns the body that follows h on c.
 func (c *Conn) Body(h *Head) Body {
-	b := Body{conn: c, length: h.Length, left: max(h.Length, 0)}
+	b := Body{conn: c, length: h.Length, left: max(h.Length, 0), strict: h.Method != ""}
 	switch h.Length {
 	case 0:
 		b.err = io.EOF
@@ -52,6 +55,18 @@ func (c *Conn) Body(h *Head) Body {
 
 // Complete reports whether the whole body has been read from the connection.
 func (b *Body) Complete() bool { return errors.Is(b.err, io.EOF) }
+
+// CheckBuffered returns the error in the chunks that arrived together with the head, if there is one. It consumes
+// nothing.
+func (b *Body) CheckBuffered() error {
+	if b.length == Chunked && b.conn.Buffered() {
+		b.Peek(bufferSize, 0)
+	}
+	if b.Complete() {
+		return nil
+	}
+	return b.err
+}
 
 // Peek returns up to limit bytes of the body without consuming them. It stops waiting for more data after the
 // given duration.
@@ -110,11 +125,29 @@ func (b *Body) read(p []byte) (n int) {
 // for more data.
 func (b *Body) endChunk() error {
 	b.inChunk = false
-	end, err := b.conn.reader.ReadSlice('\n')
-	if err == nil && len(bytes.TrimSpace(end)) > 0 {
+	end, err := b.chunkLine()
+	if err == nil && len(end) > 0 {
 		return fmt.Errorf("%w: a chunk exceeds its size", ErrMalformed)
 	}
-	return unexpected(err)
+	return err
+}
+
+// chunkLine reads a line of the chunk framing, and returns it without its end.
+func (b *Body) chunkLine() ([]byte, error) {
+	line, err := b.conn.reader.ReadSlice('\n')
+	switch {
+	case errors.Is(err, bufio.ErrBufferFull):
+		return nil, fmt.Errorf("%w: a line between chunks is too long", ErrMalformed)
+	case err != nil:
+		return nil, unexpected(err)
+	case !b.strict:
+		return bytes.TrimSpace(line), nil
+	}
+	line, ok := bytes.CutSuffix(line, []byte("\r\n"))
+	if !ok || bytes.IndexByte(line, '\r') >= 0 {
+		return nil, fmt.Errorf("%w: a line between chunks must end with CRLF", ErrMalformed)
+	}
+	return line, nil
 }
 
 // ready reports whether reading can continue without waiting.
@@ -133,24 +166,26 @@ func (b *Body) nextChunk() error {
 			return err
 		}
 	}
-	line, err := b.conn.reader.ReadSlice('\n')
+	line, err := b.chunkLine()
 	if err != nil {
-		return unexpected(err)
+		return err
 	}
 	digits, _, _ := bytes.Cut(line, []byte(";"))
-	size, err := strconv.ParseUint(string(bytes.TrimSpace(digits)), 16, 63)
+	size, err := strconv.ParseUint(string(bytes.TrimRight(digits, " \t")), 16, 63)
 	if err != nil {
 		return fmt.Errorf("%w: invalid chunk size", ErrMalformed)
 	}
 	if b.left, b.inChunk = int64(size), true; size > 0 { // #nosec G115 -- size was parsed as 63 bits, so it fits
 		return nil
 	}
-	text, err := b.conn.readLines(false)
+	text, err := b.conn.readLines(MaxHead, false)
 	if err != nil {
 		return err
 	}
 	var trailer Head
-	_ = trailer.parseFields(text, false) // cannot fail when strict is false
+	if err := trailer.parseFields(text, b.strict); err != nil {
+		return err
+	}
 	b.Trailer = trailer.Fields
 	return io.EOF
 }

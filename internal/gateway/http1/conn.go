@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -108,7 +109,7 @@ func (c *prefixed) Read(p []byte) (int, error) {
 
 // ReadRequest reads the head of a request into h, reusing its Fields.
 func (c *Conn) ReadRequest(h *Head) error {
-	text, err := c.readLines(true)
+	text, err := c.readLines(MaxHead, true)
 	if err != nil {
 		return err
 	}
@@ -118,21 +119,21 @@ func (c *Conn) ReadRequest(h *Head) error {
 // ReadResponse reads the head of a response into h, reusing h.Fields. The parameter method is the request's
 // method.
 func (c *Conn) ReadResponse(h *Head, method string) error {
-	text, err := c.readLines(true)
+	text, err := c.readLines(maxResponseHead, true)
 	if err != nil {
 		return err
 	}
 	return h.parseResponse(text, method)
 }
 
-// readLines reads up to an empty line. If skipEmpty is true, it ignores leading empty lines.
-func (c *Conn) readLines(skipEmpty bool) (string, error) {
+// readLines reads up to an empty line, and at most limit bytes. If skipEmpty is true, it ignores leading empty lines.
+func (c *Conn) readLines(limit int, skipEmpty bool) (string, error) {
 	var stackBuffer [2048]byte
 	text, start := stackBuffer[:0], 0
 	for total := 0; ; {
 		part, err := c.reader.ReadSlice('\n')
-		if total += len(part); total > MaxHead {
-			return "", ErrTooLarge
+		if total += len(part); total > limit {
+			return "", fmt.Errorf("%w: the limit is %d KiB", ErrTooLarge, limit>>10)
 		}
 		text = append(text, part...)
 		switch line := text[start:]; {

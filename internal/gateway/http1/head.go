@@ -15,8 +15,12 @@ import (
 	"golang.org/x/net/http/httpguts"
 )
 
-// MaxHead is the limit on a start line with its header fields.
-const MaxHead = 64 << 10
+const (
+	// MaxHead is the limit on a request's start line with its header fields, and on a trailer.
+	MaxHead = 64 << 10
+	// maxResponseHead is that limit for a response. It is curl's; Chromium accepts 256 KiB.
+	maxResponseHead = 300 << 10
+)
 
 // Values of Head.Length other than a byte count.
 const (
@@ -26,7 +30,7 @@ const (
 
 // Parse errors.
 var (
-	ErrTooLarge  = errors.New("the headers exceed 64 KiB")
+	ErrTooLarge  = errors.New("the headers are too large")
 	ErrMalformed = errors.New("malformed HTTP message")
 )
 
@@ -50,9 +54,13 @@ type Head struct {
 	Length int64
 	// Close is true if the connection ends after this message.
 	Close bool
+	// Coding is a response's transfer coding other than chunked, such as gzip. Body does not decode it.
+	Coding string
 
 	// connection joins the values of the Connection and Proxy-Connection fields.
 	connection string
+	// listed holds the tokens of connection in lower case, if that is too long to search for every field.
+	listed map[string]bool
 }
 
 // Get returns the value of the first field with the given name, or "".
@@ -67,6 +75,9 @@ func (h *Head) Get(name string) string {
 
 // Lists reports whether a Connection or Proxy-Connection field contains token.
 func (h *Head) Lists(token string) bool {
+	if h.listed != nil {
+		return h.listed[strings.ToLower(token)]
+	}
 	return h.connection != "" && httpguts.HeaderValuesContainsToken([]string{h.connection}, token)
 }
 
@@ -97,7 +108,7 @@ func (h *Head) parseRequest(text string) error {
 	line, rest := cutLine(text)
 	method, target, _ := strings.Cut(line, " ")
 	end := strings.LastIndexByte(target, ' ')
-	if end <= 0 || !httpguts.ValidHeaderFieldName(method) || !strings.HasPrefix(target[end+1:], "HTTP/1.") ||
+	if end <= 0 || !httpguts.ValidHeaderFieldName(method) || !isHTTP1(target[end+1:]) ||
 		strings.ContainsFunc(target, func(r rune) bool { return r < ' ' }) {
 		return fmt.Errorf("%w: the request line is not HTTP/1", ErrMalformed)
 	}
@@ -105,26 +116,50 @@ func (h *Head) parseRequest(text string) error {
 	if err := h.parseFields(rest, true); err != nil {
 		return err
 	}
-	return h.frame(0)
+	if err := h.checkHost(); err != nil {
+		return err
+	}
+	return h.frameRequest()
 }
 
+func isHTTP1(version string) bool {
+	minor, ok := strings.CutPrefix(version, "HTTP/1.")
+	return ok && len(minor) == 1 && leadingDigits(minor) == minor
+}
+
+// checkHost applies RFC 9112 section 3.2. It allows a CONNECT without Host, which many clients send.
+func (h *Head) checkHost() error {
+	hosts := 0
+	for _, f := range h.Fields {
+		if !f.Is("Host") {
+			continue
+		}
+		hosts++
+		if strings.ContainsAny(f.Value, " \t,/") {
+			return fmt.Errorf("%w: invalid Host header", ErrMalformed)
+		}
+	}
+	if hosts > 1 || hosts == 0 && !h.Old && h.Method != http.MethodConnect {
+		return fmt.Errorf("%w: a request must have one Host header", ErrMalformed)
+	}
+	return nil
+}
+
+// parseResponse accepts what curl or Chromium accepts, such as the status lines "http/1.1 200OK" and "HTTP/2 200".
 func (h *Head) parseResponse(text, method string) error {
 	line, rest := cutLine(text)
-	version, status, _ := strings.Cut(line, " ")
-	status, reason, _ := strings.Cut(strings.TrimLeft(status, " "), " ")
-	code, err := strconv.Atoi(status)
-	if err != nil || code < 100 || code > 999 || !strings.HasPrefix(version, "HTTP/1.") {
+	version, status, _ := strings.Cut(strings.TrimLeft(line, " "), " ")
+	status = strings.TrimLeft(status, " ")
+	digits := leadingDigits(status)
+	code, err := strconv.Atoi(digits)
+	if err != nil || code < 100 || code > 999 || len(version) < len("HTTP") || !strings.EqualFold(version[:len("HTTP")], "HTTP") {
 		return fmt.Errorf("%w: the status line is not HTTP/1", ErrMalformed)
 	}
-	*h = Head{Status: code, Reason: clean(reason), Old: version == "HTTP/1.0", Fields: h.Fields[:0]}
+	*h = Head{Status: code, Reason: clean(status[len(digits):]), Old: !strings.HasSuffix(version, "/1.1"), Fields: h.Fields[:0]}
 	if err := h.parseFields(rest, false); err != nil {
 		return err
 	}
-	if err = h.frame(UntilClose); h.Bodyless(method) {
-		h.Length, err = 0, nil
-	}
-	h.Close = h.Close || h.Length == UntilClose
-	return err
+	return h.frameResponse(method)
 }
 
 // Bodyless reports whether the response h has no body, whatever its fields announce. method is the request's
@@ -138,9 +173,8 @@ func (h *Head) Bodyless(method string) bool {
 // true, and is skipped otherwise.
 func (h *Head) parseFields(text string, strict bool) error {
 	for line, rest := cutLine(text); line != ""; line, rest = cutLine(rest) {
-		if last := len(h.Fields) - 1; last >= 0 && (line[0] == ' ' || line[0] == '\t') { // obsolete line folding
-			h.Fields[last].Value += " " + clean(line)
-			continue
+		if isFolded(rest) {
+			line, rest = unfold(line, rest)
 		}
 		name, value, found := strings.Cut(line, ":")
 		if !strict {
@@ -155,52 +189,24 @@ func (h *Head) parseFields(text string, strict bool) error {
 	return nil
 }
 
-// frame sets Length and Close as RFC 9112 section 6.3 specifies. Length is defaultLength if the message has
-// neither Content-Length nor Transfer-Encoding.
-func (h *Head) frame(defaultLength int64) (err error) {
-	var lengths, encodings string
-	for _, f := range h.Fields {
-		switch {
-		case f.Is("Content-Length"):
-			lengths = join(lengths, f.Value)
-		case f.Is("Transfer-Encoding") && !strings.EqualFold(f.Value, "identity"):
-			encodings = join(encodings, f.Value)
-		case f.Is("Connection"), f.Is("Proxy-Connection"):
-			h.connection = join(h.connection, f.Value)
-		}
+func isFolded(text string) bool { return text != "" && (text[0] == ' ' || text[0] == '\t') }
+
+// unfold appends to a header line the continuation lines at the start of text (obsolete line folding).
+func unfold(line, text string) (unfolded, rest string) {
+	joined := []byte(strings.TrimRight(line, " \t"))
+	for isFolded(text) {
+		line, text = cutLine(text)
+		joined = append(append(joined, ' '), clean(line)...)
 	}
-	// Close after a message with both Content-Length and Transfer-Encoding, which may be a request smuggling
-	// attempt.
-	h.Close = h.Lists("close") || h.Old && !h.Lists("keep-alive") || lengths != "" && encodings != ""
-	h.Length, err = bodyLength(lengths, encodings, defaultLength)
-	return err
+	return string(joined), text
 }
 
-func bodyLength(lengths, encodings string, defaultLength int64) (int64, error) {
-	switch {
-	case strings.EqualFold(encodings, "chunked"):
-		return Chunked, nil
-	case encodings != "":
-		return 0, fmt.Errorf("%w: unsupported Transfer-Encoding", ErrMalformed)
-	case lengths == "":
-		return defaultLength, nil
+func leadingDigits(text string) string {
+	end := 0
+	for end < len(text) && text[end] >= '0' && text[end] <= '9' {
+		end++
 	}
-	length := int64(-1)
-	for text := range strings.SplitSeq(lengths, ",") {
-		n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 63)
-		if err != nil || length >= 0 && int64(n) != length { // #nosec G115 -- ParseUint limited n to 63 bits
-			return 0, fmt.Errorf("%w: invalid Content-Length", ErrMalformed)
-		}
-		length = int64(n) // #nosec G115 -- ParseUint limited n to 63 bits
-	}
-	return length, nil
-}
-
-func join(list, item string) string {
-	if list == "" {
-		return item
-	}
-	return list + "," + item
+	return text[:end]
 }
 
 func cutLine(text string) (line, rest string) {

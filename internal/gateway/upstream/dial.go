@@ -40,6 +40,8 @@ type Route struct {
 	// Session identifies the client's session if the proxy is a rotating one, whose exit address can differ for
 	// each connection. It makes the routes of different sessions unequal, so that they never share a connection.
 	Session string
+	// Owner, if set, is the only client connection that may use the connection.
+	Owner *net.TCPConn
 }
 
 // Authorization returns the value of the Proxy-Authorization header, or an empty string.

@@ -109,7 +109,7 @@ func (p *Pool) takeSurplus(proxy *reservation.Proxy) *Conn {
 // sent again.
 func (p *Pool) Reuse(uid string, r *Route, check bool) *Conn {
 	for {
-		c := p.takeIdle(uid, r)
+		c := p.takeIdle(uid, func(c *Conn) bool { return c.route == *r })
 		if c == nil || !check && time.Since(c.idleSince) < time.Second || c.silent() {
 			return c
 		}
@@ -117,12 +117,20 @@ func (p *Pool) Reuse(uid string, r *Route, check bool) *Conn {
 	}
 }
 
-func (p *Pool) takeIdle(uid string, r *Route) *Conn {
+// CloseOwned closes the idle connections to the proxy with this UID that have the given Route.Owner.
+func (p *Pool) CloseOwned(uid string, owner *net.TCPConn) {
+	owned := func(c *Conn) bool { return c.route.Owner == owner }
+	for c := p.takeIdle(uid, owned); c != nil; c = p.takeIdle(uid, owned) {
+		p.Discard(c)
+	}
+}
+
+func (p *Pool) takeIdle(uid string, matches func(*Conn) bool) *Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if all := p.proxies[uid]; all != nil {
 		for i, c := range slices.Backward(all.idle) {
-			if c.route == *r {
+			if matches(c) {
 				return p.take(all, i)
 			}
 		}
