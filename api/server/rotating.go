@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"example.com/fairlead/api/crawl/secrets"
@@ -33,7 +32,7 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	// The error is ignored, because a proxy with unreadable credentials cannot be leased anyway. Fixing the
 	// Secret changes the Proxy's status, which causes another call to this function.
 	if login, err := secrets.ForProxy(ctx, s.Secrets, p); err == nil && login != nil {
-		c.Placeholders = slices.DeleteFunc(placeholder.Names(login.Username, login.Password), func(name string) bool { return name == placeholder.Session })
+		c.Placeholders = placeholder.Selectable(login.Username, login.Password)
 	}
 	return c
 }
@@ -44,7 +43,7 @@ func (s *server) fillLogins(g granted, terms selector.Terms) {
 		// Read Rotating from the Proxy object. The lease journal does not store l.Proxy.Rotating, so that field is
 		// unset in a lease that was restored from the journal.
 		if p, c := s.fleet.get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
-			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit))
+			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit), c.Username, c.Password)
 			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}
 		}
 	}

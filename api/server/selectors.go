@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/placeholder"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
 )
@@ -79,8 +80,8 @@ func (v *attributeValues) add(attributes map[string]string, placeholders []strin
 	for name, value := range attributes {
 		v.addValue(name, value)
 	}
-	for _, name := range placeholders {
-		v.addValue(name, "(any alphanumeric value; cannot be excluded)")
+	for name, accepted := range placeholder.Describe(placeholders) {
+		v.addValue(name, "("+accepted+"; cannot be excluded)")
 	}
 }
 

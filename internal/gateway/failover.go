@@ -184,7 +184,7 @@ func (f *failover) route(a attempt) upstream.Route {
 		id = reservation.SessionID(a.ID, a.Client, f.login.session, exit)
 		r.Session = a.Client + " " + f.login.session + " " + id
 	}
-	values := f.login.selection.Values(a.Proxy.Attributes, id)
+	values := f.login.selection.Values(a.Proxy.Attributes, id, r.Username, r.Password)
 	r.Username, r.Password = placeholder.Fill(r.Username, values), placeholder.Fill(r.Password, values)
 	return r
 }

@@ -38,6 +38,25 @@ func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
 	equal(t, "cooldowns", w.cooldowns("vendor"), nil)
 }
 
+func TestPlaceholdersAcceptUnderscoresUnlessTheySeparate(t *testing.T) {
+	for user, wanted := range map[string][]string{
+		"bob_1-city-{city}": {"bob_1-city-los_angeles", "bob_1-city-new_york"},
+		"bob_city-{city}":   {"503 no_match", "503 no_match"},
+	} {
+		t.Run(user, func(t *testing.T) {
+			w := newTestEnv(t)
+			w.addRotating(user, func(r rawRequest) string { return page(200, r.login()) })
+			got := "503 no_match"
+			if lease, err := w.api.Acquire(t.Context(), client.Request{Selector: map[string]string{"city": "new_york"}}); err == nil {
+				got = lease.Proxy().URL().User.Username()
+				check(lease.Close(t.Context()))
+			}
+			equal(t, "the lease's user name", got, wanted[1])
+			w.expect("city=los_angeles:crawler-token", shop, wanted[0])
+		})
+	}
+}
+
 func TestPlaceholdersAreFilledFromOptions(t *testing.T) {
 	w := newTestEnv(t)
 	w.addRotating("bob-country-{country}-session-{session}", func(r rawRequest) string { return page(200, r.login()) })

@@ -21,12 +21,15 @@ const (
 	// accept.
 	sessionBytes = 4
 	maxValue     = 64
+	// underscoreMark starts an entry of Selectable that is not a name. No selector can refer to that entry, because
+	// attribute names have no control characters.
+	underscoreMark = "\x1f"
 )
 
 var (
 	// pattern matches {name} or {name=default}, with the label before it, such as "-country-".
 	pattern = regexp.MustCompile(`((?:[-_;,]+[A-Za-z]+)?[-_.=;,]?)\{([A-Za-z][A-Za-z0-9_]*)(?:=([^{}]*))?\}`)
-	value   = regexp.MustCompile(`^[A-Za-z0-9]+$`)
+	value   = regexp.MustCompile(`^[A-Za-z0-9]+(?:_[A-Za-z0-9]+)*$`)
 )
 
 // Names returns the sorted names of the placeholders in the texts.
@@ -41,9 +44,39 @@ func Names(texts ...string) []string {
 	return slices.Compact(names)
 }
 
-// Valid reports whether v may fill a placeholder. Vendors separate the parameters of a login
-// with all kinds of punctuation, so only letters and digits are safe.
-func Valid(v string) bool { return len(v) <= maxValue && value.MatchString(v) }
+// Selectable returns what a selector needs to know about a login, without the login itself. The result has the
+// name of each placeholder except {session}, and a second, marked entry for each that accepts underscores.
+func Selectable(texts ...string) []string {
+	var entries []string
+	for _, name := range Names(texts...) {
+		if name == Session {
+			continue
+		}
+		entries = append(entries, name)
+		if !slices.ContainsFunc(texts, func(text string) bool { return separatesWithUnderscores(text) && slices.Contains(Names(text), name) }) {
+			entries = append(entries, underscoreMark+name)
+		}
+	}
+	return entries
+}
+
+// Accepts reports whether v may fill the placeholder with the given name. selectable is a result of Selectable.
+func Accepts(selectable []string, name, v string) bool {
+	return slices.Contains(selectable, name) && valid(v) && (!strings.Contains(v, "_") || slices.Contains(selectable, underscoreMark+name))
+}
+
+// Describe returns the values that each placeholder in a result of Selectable accepts, by name.
+func Describe(selectable []string) map[string]string {
+	descriptions := map[string]string{}
+	for _, entry := range selectable {
+		if name, marked := strings.CutPrefix(entry, underscoreMark); marked {
+			descriptions[name] = "any letters, digits and underscores"
+		} else {
+			descriptions[name] = "any alphanumeric value"
+		}
+	}
+	return descriptions
+}
 
 // Fill replaces the placeholders in text. A placeholder without a valid value takes its default. If it has no
 // default either, it is removed along with its label, such as "-country-", so the vendor chooses the value.
@@ -54,7 +87,7 @@ func Fill(text string, values map[string]string) string {
 	return pattern.ReplaceAllStringFunc(text, func(found string) string {
 		match := pattern.FindStringSubmatch(found)
 		v := values[match[2]]
-		if !Valid(v) {
+		if !valid(v) || strings.Contains(v, "_") && separatesWithUnderscores(text) {
 			v = ""
 		}
 		if v = cmp.Or(v, match[3]); v == "" {
@@ -62,6 +95,22 @@ func Fill(text string, values map[string]string) string {
 		}
 		return match[1] + v
 	})
+}
+
+// valid reports whether v consists of letters and digits, with single underscores between them. Vendors separate
+// the parameters of a login with all kinds of punctuation, so nothing else is safe.
+func valid(v string) bool { return len(v) <= maxValue && value.MatchString(v) }
+
+// separatesWithUnderscores reports whether an underscore in a value could add a parameter to text, as in
+// "secret_country-{country}". An underscore elsewhere, as in "hl_1a2b-city-{city}", is part of a name.
+func separatesWithUnderscores(text string) bool {
+	for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
+		label, after := text[at[2]:at[3]], text[at[1]:]
+		if strings.Contains(label, "_") || strings.HasPrefix(after, "_") {
+			return true
+		}
+	}
+	return false
 }
 
 // SessionID derives the value of {session} from the parts that identify a session.

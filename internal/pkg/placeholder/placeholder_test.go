@@ -18,6 +18,11 @@ func TestFill(t *testing.T) {
 		{"bob__cr.{country};sessid.{session}", "de", "bob__cr.de;sessid.s1"},
 		{"bob-{country}", "", "bob"},
 		{"bob-country-{country}", "de-zone-premium", "bob"},
+		{"bob-st-{country}-sessid-{session}", "us_california", "bob-st-us_california-sessid-s1"},
+		{"hl_1a2b-zone-res_1-st-{country}", "us_california", "hl_1a2b-zone-res_1-st-us_california"},
+		{"secret_country-{country}", "de_streaming", "secret"},
+		{"bob-cc-{country}_session-{session}", "de_streaming", "bob_session-s1"},
+		{"bob-country-{country}", "de__x", "bob"},
 		{"pa{ss}{", "", "pa{"},
 		{"plain", "de", "plain"},
 	} {

@@ -48,7 +48,7 @@ func (t Terms) Selector() Selector {
 // term.
 func Exact(name string) bool { return name == "" || name[0] >= ' ' }
 
-// Matches reports whether a proxy satisfies s. The parameter `placeholders` lists the variables in the proxy's
+// Matches reports whether a proxy satisfies s. The parameter `placeholders` is placeholder.Selectable of the proxy's
 // credentials. For example, it contains "country" if the user name is "bob-country-{country}".
 func Matches(s Selector, attributes map[string]string, placeholders []string) bool {
 	return MatchesIn("", s, attributes, placeholders)
@@ -67,7 +67,7 @@ func MatchesIn(namespace string, s Selector, attributes map[string]string, place
 // MatchesEntry is MatchesIn for one entry of a selector.
 //
 // If the proxy has a placeholder for the attribute, its vendor can be asked for any value. Two rules then apply:
-//   - An exact or AnyOf term matches if one of its values passes placeholder.Valid.
+//   - An exact or AnyOf term matches if one of its values passes placeholder.Accepts.
 //   - A NoneOf term matches only if the proxy also has the attribute, with a value that is not excluded. Without
 //     that value, the vendor might choose an excluded one.
 func MatchesEntry(namespace, name, value string, attributes map[string]string, placeholders []string) bool {
@@ -79,7 +79,7 @@ func MatchesEntry(namespace, name, value string, attributes map[string]string, p
 		if in, pool := Split(name, value); in != "" {
 			return ok && in == namespace && have == pool
 		}
-		return ok && have == value || slices.Contains(placeholders, name) && placeholder.Valid(value)
+		return ok && have == value || placeholder.Accepts(placeholders, name, value)
 	}
 	return matchesList(namespace, name, value, attributes, placeholders)
 }
@@ -90,7 +90,7 @@ func matchesList(namespace, name, value string, attributes map[string]string, pl
 	listed, fillable := false, false
 	for v := range strings.SplitSeq(value, separator) {
 		listed = listed || ok && refersTo(name[1:], v, namespace, have)
-		fillable = fillable || hasPlaceholder && placeholder.Valid(v)
+		fillable = fillable || placeholder.Accepts(placeholders, name[1:], v)
 	}
 	if name[:1] == noneOfPrefix {
 		return !listed && (ok || !hasPlaceholder)
@@ -99,15 +99,20 @@ func matchesList(namespace, name, value string, attributes map[string]string, pl
 }
 
 // Values returns the values for the placeholders of a proxy that t selected. If AnyOf allows several values, a
-// hash of the session ID picks one, so that a session always gets the same value.
-func (t Terms) Values(attributes map[string]string, sessionID string) map[string]string {
+// hash of the session ID picks one, so that a session always gets the same value. login holds the proxy's user
+// name and password, which decide whether a value may have underscores.
+func (t Terms) Values(attributes map[string]string, sessionID string, login ...string) map[string]string {
 	values := map[string]string{}
 	maps.Copy(values, attributes)
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(sessionID)) // a hash cannot fail
+	var selectable []string
+	if len(t.AnyOf) > 0 {
+		selectable = placeholder.Selectable(login...)
+	}
 	for name, choices := range t.AnyOf {
 		choices = slices.DeleteFunc(slices.Clone(choices), func(v string) bool {
-			return !placeholder.Valid(v) || slices.ContainsFunc(t.NoneOf[name], func(no string) bool { return strings.EqualFold(no, v) })
+			return !placeholder.Accepts(selectable, name, v) || slices.ContainsFunc(t.NoneOf[name], func(no string) bool { return strings.EqualFold(no, v) })
 		})
 		if len(choices) > 0 {
 			values[name] = choices[int(hash.Sum32()>>8)%len(choices)]
