@@ -33,16 +33,16 @@ const (
 
 // matchBan returns the 1-based number of the first ban rule that a response matches, or 0 if none matches.
 func matchBan(r *response) int {
-	var text []byte
+	var body searchedBody
 	read := false
 	return 1 + slices.IndexFunc(r.Bans, func(rule reservation.BanRule) bool {
 		if len(rule.Status) > 0 && !slices.Contains(rule.Status, r.head.Status) || rule.Header != "" && !hasHeader(&r.head, rule) {
 			return false
 		}
 		if rule.Body != "" && !read {
-			text, read = decodedStart(r), true
+			body, read = searchedBody{contentType: r.head.Get("Content-Type"), raw: decodedStart(r)}, true
 		}
-		return bytes.Contains(text, []byte(rule.Body))
+		return body.contains(rule.Body)
 	})
 }
 

@@ -21,10 +21,11 @@ const (
 // connect serves a CONNECT request, and reports whether the connection can carry another request.
 func (p *peer) connect(ctx context.Context, t target) bool {
 	p.unread = false // the request is complete: any further bytes are tunnel data, not a request body
-	if p.login.intercept {
-		if err := p.checkInterception(ctx); err != nil {
-			return p.refuse(err, nil)
-		}
+	intercepts, err := p.intercepts(ctx, t.host)
+	if err != nil {
+		return p.refuse(err, nil)
+	}
+	if intercepts {
 		// Upstream connections are shared only if their CONNECT headers are equal. Leave out User-Agent as well as
 		// Host, so that clients with different user agents can share a connection.
 		t.header = string(appendFields(nil, &p.request, "Host", "User-Agent"))

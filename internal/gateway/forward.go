@@ -34,6 +34,11 @@ const (
 // idempotent lists the methods that RFC 9110 allows a client to repeat.
 var idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete}
 
+// responseError means that a request was sent, and no valid response arrived.
+type responseError struct{ error }
+
+func (e responseError) Unwrap() error { return e.error }
+
 // exchange is one HTTP request, with all attempts to obtain its response.
 type exchange struct {
 	failover
@@ -64,7 +69,7 @@ type exchange struct {
 // forward serves a request other than CONNECT, and reports whether the connection can carry another.
 func (p *peer) forward(ctx context.Context, t target) bool {
 	x := &exchange{failover: failover{peer: p, target: t}, needsAttempt: true}
-	x.upgrade = p.request.Lists("upgrade") && strings.EqualFold(p.request.Get("Upgrade"), "websocket")
+	x.upgrade = p.wantsUpgrade()
 	x.findPin()
 	defer x.cleanUp()
 	err := x.readBody(ctx)
@@ -79,7 +84,21 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 		return p.refuse(err, &x.failover)
 	}
 	x.finish(x.fallback)
+	if err := withholdProxyPage(x.final); err != nil {
+		x.latest = x.final.attempt
+		return p.refuse(err, &x.failover)
+	}
 	return x.respond(ctx, x.final)
+}
+
+// wantsUpgrade reports whether the request asks for a protocol switch that the gateway passes on. Inside a tunnel,
+// the client addresses the target itself, so any protocol is passed on.
+func (p *peer) wantsUpgrade() bool {
+	if !p.request.Lists("upgrade") {
+		return false
+	}
+	protocol := p.request.Get("Upgrade")
+	return strings.EqualFold(protocol, "websocket") || protocol != "" && p.intercepted != nil
 }
 
 func (x *exchange) readBody(ctx context.Context) error {
@@ -198,7 +217,7 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 		x.send(ctx, r, false)
 		return
 	default:
-		x.needsAttempt = x.failRequest(ctx, r, err) && x.movable()
+		x.needsAttempt = x.failRequest(ctx, r, responseError{err}) && x.movable()
 	}
 	x.finish(r)
 }

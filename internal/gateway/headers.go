@@ -40,6 +40,15 @@ func endToEnd(h *http1.Head, f http1.Field) bool {
 	return !h.Lists(f.Name)
 }
 
+// forwards is endToEnd for a request or response that is forwarded through a tunnel if tunneled is true. Inside an
+// intercepted tunnel, the client and the target talk to each other, so the fields about proxies are their own.
+func (p *peer) forwards(h *http1.Head, f http1.Field, tunneled bool) bool {
+	if endToEnd(h, f) {
+		return true
+	}
+	return p.intercepted != nil && tunneled && (f.Is("Via") || f.Is("Forwarded") || f.Is("X-Forwarded-For") || f.Is("X-Real-IP") || f.Is("TE"))
+}
+
 // appendFields appends the end-to-end fields of h, except Content-Length and those in skip.
 func appendFields(b []byte, h *http1.Head, skip ...string) []byte {
 	for _, f := range h.Fields {

@@ -3,21 +3,30 @@ package gateway
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/gateway/upstream"
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// checkInterception verifies that the client's token is valid and that the gateway has a CA. Call it before
-// accepting the client's tunnel, because a client cannot be asked for credentials inside a tunnel.
-func (p *peer) checkInterception(ctx context.Context) error {
+// intercepts reports whether to intercept a tunnel to host. It first verifies the client's token, because a client
+// cannot be asked for credentials inside a tunnel.
+func (p *peer) intercepts(ctx context.Context, host string) (bool, error) {
+	if !p.login.intercept {
+		return false, nil
+	}
 	if err := p.slots.Login(ctx, p.login.token); err != nil {
-		return err
+		return false, err
+	}
+	if p.slots.Rules(host).Tunnel {
+		return false, nil
 	}
 	if p.options.Authority == nil {
-		return errNoCA
+		return false, errNoCA
 	}
-	return nil
+	return true, nil
 }
 
 // intercept accepts a tunnel by sending the client the given reply, and then serves the HTTP requests inside the
@@ -31,7 +40,8 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	if t.secure = first == tlsHandshake; t.secure {
 		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", "http/1.0"}, GetCertificate: p.certificate, SessionTicketsDisabled: true}
 		if err := p.startTLS(ctx, config); err != nil {
-			p.options.Log.InfoContext(ctx, "TLS handshake with an intercepted client failed; check that it trusts the gateway's CA", "target", t.host, "error", err)
+			p.options.Log.InfoContext(ctx, "TLS handshake with an intercepted client failed; check that it trusts the gateway's CA",
+				"target", t.host, "error", err, "otherwise", p.tunnelAdvice())
 			return
 		}
 		_, ok = p.awaitRequest()
@@ -41,14 +51,41 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	}
 }
 
-// certificate returns a certificate for the intercepted target.
+// certificate returns a certificate for the name that the client requests.
 //
 // If the target's host is an IP address, certificate first sets the host to the server name (SNI) from the TLS
 // handshake. Some clients, such as SOCKS clients, request a tunnel to an IP address and send the name only as SNI.
 func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	t := p.intercepted
-	if name, err := hostname.Normalize(hello.ServerName); err == nil && name != "" && net.ParseIP(t.host) != nil {
+	name, err := hostname.Normalize(hello.ServerName)
+	if err != nil || name == "" {
+		name = t.host
+	}
+	t.serverName = name
+	if net.ParseIP(t.host) != nil {
 		t.host = name
 	}
-	return p.options.Authority.Certificate(t.host)
+	return p.options.Authority.Certificate(name)
+}
+
+// tunnelAdvice names the setting that turns interception off for the current tunnel.
+func (p *peer) tunnelAdvice() string {
+	// The setting applies before the TLS handshake, so it must name the tunnel's host and not the server name.
+	host, _ := hostname.Normalize(p.intercepted.authority) // tunnelTarget has validated it
+	return "to tunnel without interception, set `intercept: false` for " + host + " in the targets file"
+}
+
+// advice names the setting that would avoid err, if err is a failure that an opaque tunnel may not have. It returns
+// "" otherwise. f may be nil if no proxy was tried.
+func (p *peer) advice(err error, f *failover) string {
+	if _, invalid := errors.AsType[upstream.CertificateError](err); invalid {
+		return "to accept it, set `insecureSkipVerify: true` for " + f.target.host + " in the targets file, or pass its CA as --gateway-target-ca"
+	}
+	_, handshake := errors.AsType[upstream.HandshakeError](err)
+	_, response := errors.AsType[responseError](err)
+	unreadable := errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) || errors.Is(err, errNestedConnect)
+	if p.intercepted != nil && (handshake || response || unreadable || errors.Is(err, errIdle)) {
+		return p.tunnelAdvice()
+	}
+	return ""
 }

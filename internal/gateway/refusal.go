@@ -50,7 +50,7 @@ func (p *peer) refuse(err error, f *failover) bool {
 	if errors.Is(err, context.Canceled) {
 		return false
 	}
-	reason, body := p.refusalOf(err), "fairlead gateway: "+err.Error()+"\n"
+	reason, body := p.refusalOf(err), p.errorPage(err, f)
 	phrase := http.StatusText(reason.Status)
 	// Put the upstream proxy's status in the reason phrase, because many clients show only the status line of a
 	// failed CONNECT.
@@ -77,4 +77,12 @@ func (p *peer) refuse(err error, f *failover) bool {
 	}
 	_, err = p.conn.Write(b)
 	return err == nil
+}
+
+func (p *peer) errorPage(err error, f *failover) string {
+	text := "fairlead gateway: " + err.Error()
+	if advice := p.advice(err, f); advice != "" {
+		text += "; " + advice
+	}
+	return text + "\n"
 }

@@ -2,17 +2,20 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"strconv"
 
 	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/gateway/upstream"
 )
 
 // respond streams r to the client, and reports whether the connection can carry another request.
 func (x *exchange) respond(ctx context.Context, r *response) bool {
 	counters := x.metrics.of(r.Slot)
 	counters.requests.Inc()
-	b := x.appendOrigin(appendFields(http1.AppendStatus(x.scratch[:0], r.head.Status, r.head.Reason), &r.head), r.attempt)
+	b := x.appendResponseHead(x.scratch[:0], r)
 	if r.head.Status == http.StatusSwitchingProtocols {
 		if x.uploaded() {
 			r.finished = true
@@ -20,9 +23,6 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 			x.relay(ctx, r.Slot, r.conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
 		}
 		return false
-	}
-	if r.rule > 0 {
-		b = http1.AppendField(b, headerWarning, "this response matches ban rule "+strconv.Itoa(r.rule)+" of "+x.target.host)
 	}
 	length := x.lengthFor(&r.head)
 	b = x.appendFraming(b, &r.head, length)
@@ -38,6 +38,35 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		x.abort()
 	}
 	return err == nil && !closing
+}
+
+// appendResponseHead appends r's status line and fields, except those of framing and of the connection.
+func (x *exchange) appendResponseHead(b []byte, r *response) []byte {
+	b = http1.AppendStatus(b, r.head.Status, r.head.Reason)
+	for _, f := range r.head.Fields {
+		if x.forwards(&r.head, f, r.tunneled) && !f.Is("Content-Length") {
+			b = http1.AppendField(b, f.Name, f.Value)
+		}
+	}
+	if r.rule > 0 {
+		b = http1.AppendField(b, headerWarning, "this response matches ban rule "+strconv.Itoa(r.rule)+" of "+x.target.host)
+	}
+	if r.head.Status == http.StatusHTTPVersionNotSupported && x.intercepted != nil {
+		b = http1.AppendField(b, headerWarning, "the gateway sends HTTP/1.1; "+x.tunnelAdvice())
+	}
+	return x.appendOrigin(b, r.attempt)
+}
+
+// withholdProxyPage returns an error to send instead of r, if r is the error page of a proxy that has a login.
+// Such a page may repeat the login.
+func withholdProxyPage(r *response) error {
+	if r.tunneled || r.Endpoint.Username == "" && r.Endpoint.Password == "" || !fromProxy(&r.head) {
+		return nil
+	}
+	return &slots.Refusal{
+		Status: r.head.Status, Code: "upstream_failed",
+		Message: fmt.Sprintf("proxy %s returned HTTP %d: %s", r.Proxy.Name, r.head.Status, upstream.Withheld),
+	}
 }
 
 // appendFraming appends the header field that delimits a response's body: Content-Length or Transfer-Encoding. For

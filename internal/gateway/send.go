@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ type response struct {
 	// tunneled is true if the connection is a CONNECT or SOCKS tunnel. Any response on it comes from the target,
 	// not from the proxy.
 	tunneled bool
-	// reused is true if the connection came from the pool and no byte of the response has arrived yet. A failure
+	// reused is true if the connection came from the pool and no response has begun. A failure
 	// in that state usually means that the other side closed the connection while it was idle.
 	reused   bool
 	poolable bool
@@ -82,7 +83,7 @@ func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (
 		route.Target, route.Header = x.target.address(), x.target.header
 	}
 	if x.target.secure {
-		route.ServerName = x.target.host
+		route.ServerName = cmp.Or(x.target.serverName, x.target.host)
 	}
 	err = x.open(ctx, r, &route, mayReuse)
 	if _, refused := errors.AsType[*upstream.RefusedError](err); refused && !mustTunnel {
@@ -100,9 +101,15 @@ func (x *exchange) open(ctx context.Context, r *response, route *upstream.Route,
 		r.conn = x.pool.Reuse(r.Proxy.UID, route, !x.repeatable())
 	}
 	r.reused = r.conn != nil
-	if !r.reused {
-		r.conn, err = x.pool.Dial(ctx, &r.Proxy, *route)
+	if r.reused {
+		return nil
 	}
+	// A verified connection suits any request, so most requests need not look up the target's rules.
+	if x.target.secure && !route.SkipVerify && x.slots.Rules(x.target.host).SkipVerify {
+		route.SkipVerify = true
+		return x.open(ctx, r, route, mayReuse)
+	}
+	r.conn, err = x.pool.Dial(ctx, &r.Proxy, *route)
 	return err
 }
 
@@ -112,8 +119,8 @@ func (x *exchange) appendRequest(b []byte, route *upstream.Route) []byte {
 	if route.Target == "" {
 		b = append(append(b, "http://"...), x.target.authority...)
 	}
-	b = x.appendRequestFields(append(append(b, x.target.path...), " HTTP/1.1\r\n"...))
-	if x.upgrade {
+	b = x.appendRequestFields(append(append(b, x.target.path...), " HTTP/1.1\r\n"...), route.Target != "")
+	if x.upgrade && (x.intercepted == nil || route.Target == "") {
 		b = appendUpgrade(b, &x.request)
 	}
 	if login := route.Authorization(); login != "" && route.Target == "" {
@@ -122,7 +129,7 @@ func (x *exchange) appendRequest(b []byte, route *upstream.Route) []byte {
 	return append(b, "\r\n"...)
 }
 
-func (x *exchange) appendRequestFields(b []byte) []byte {
+func (x *exchange) appendRequestFields(b []byte, tunneled bool) []byte {
 	h := &x.request
 	wroteHost, framed := h.Get("Host") == "", h.Length == http1.Chunked
 	if wroteHost {
@@ -138,7 +145,7 @@ func (x *exchange) appendRequestFields(b []byte) []byte {
 		case f.Is("Content-Length"):
 			keep, framed, f.Value = !framed, true, strconv.FormatInt(h.Length, 10)
 		default:
-			keep = endToEnd(h, f)
+			keep = x.forwardsRequestField(f, tunneled)
 		}
 		if keep {
 			b = http1.AppendField(b, f.Name, f.Value)
@@ -150,6 +157,18 @@ func (x *exchange) appendRequestFields(b []byte) []byte {
 	return b
 }
 
+// forwardsRequestField reports whether the target gets a field other than Host and Content-Length. Sites
+// recognize browsers by their fields, so an intercepted request retains those about the connection where it can.
+func (x *exchange) forwardsRequestField(f http1.Field, tunneled bool) bool {
+	// "Connection: close" is about the client's connection, and must not close the pooled one.
+	if x.intercepted != nil && tunneled && (x.upgrade || !x.request.Close) && !f.Is("Transfer-Encoding") {
+		if f.Is("Connection") || x.request.Lists(f.Name) {
+			return true
+		}
+	}
+	return x.forwards(&x.request, f, tunneled)
+}
+
 // receive waits up to timeout for the head of the final response, skipping interim ones.
 func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, err error) {
 	for {
@@ -158,10 +177,13 @@ func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, er
 		} else if err != nil {
 			return false, fmt.Errorf("no response: %w", err)
 		}
-		if r.reused = false; r.head.Fields == nil {
+		if r.head.Fields == nil {
 			r.head.Fields, x.response = x.response, nil
 		}
-		switch err := r.conn.ReadResponse(&r.head, x.request.Method); {
+		err := r.conn.ReadResponse(&r.head, x.request.Method)
+		// Bytes that are not a response may be left over from the previous one, such as a body after HEAD.
+		r.reused = r.reused && errors.Is(err, http1.ErrMalformed)
+		switch {
 		case err != nil:
 			return false, err
 		case r.head.Status == http.StatusSwitchingProtocols && !x.upgrade:

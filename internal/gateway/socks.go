@@ -38,11 +38,13 @@ func (p *peer) socksConnect(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	if p.login.intercept {
-		if err = p.checkInterception(ctx); err == nil {
-			p.intercept(ctx, t, socksReply(socks.Succeeded))
-		}
+	intercepts, err := p.intercepts(ctx, t.host)
+	if err != nil {
 		return err
+	}
+	if intercepts {
+		p.intercept(ctx, t, socksReply(socks.Succeeded))
+		return nil
 	}
 	f := &failover{peer: p, target: t}
 	conn, err := f.openTunnel(ctx)

@@ -9,13 +9,18 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-var errNotProxied = invalidRequest("this is a forward proxy: request http://host/path, or CONNECT host:port")
+var (
+	errNotProxied    = invalidRequest("this is a forward proxy: request http://host/path, or CONNECT host:port")
+	errNestedConnect = invalidRequest("CONNECT is not supported inside an intercepted tunnel")
+)
 
 // target is where a request goes.
 type target struct {
 	// authority is the host and optional port, as the client wrote them. The host field holds the normalized
 	// name or IP address, without the port.
 	authority, host string
+	// serverName is the name in an intercepted client's TLS handshake (SNI), if it sent one.
+	serverName string
 	// path includes the query.
 	path   string
 	secure bool
@@ -28,7 +33,7 @@ type target struct {
 func parseTarget(h *http1.Head, tunnel *target) (target, error) {
 	if h.Method == http.MethodConnect {
 		if tunnel != nil {
-			return target{}, invalidRequest("CONNECT is not supported inside an intercepted tunnel")
+			return target{}, errNestedConnect
 		}
 		return tunnelTarget(h.Target)
 	}

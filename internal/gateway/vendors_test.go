@@ -72,7 +72,11 @@ func page(status int, body string) string {
 // tunnelTo starts a proxy that connects every tunnel to address, dialing from the IP address source, and counts
 // them in tunnels. It returns the proxy's URL.
 func tunnelTo(t *testing.T, address, source string, tunnels *atomic.Int32) string {
-	return serveRaw(t, func(r rawRequest) string {
+	return serveRaw(t, tunnelHandler(address, source, tunnels))
+}
+
+func tunnelHandler(address, source string, tunnels *atomic.Int32) func(rawRequest) string {
+	return func(r rawRequest) string {
 		tunnels.Add(1)
 		target := must((&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}).Dial("tcp", address))
 		_, _ = io.WriteString(r.conn, "HTTP/1.1 200 OK\r\n\r\n")
@@ -82,5 +86,5 @@ func tunnelTo(t *testing.T, address, source string, tunnels *atomic.Int32) strin
 		_ = target.Close()
 		back.Wait()
 		return ""
-	})
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"syscall"
 	"time"
 
@@ -22,8 +21,6 @@ const (
 	dialTimeout = 5 * time.Second
 	// handshakeTimeout includes the proxy's own connection to the target.
 	handshakeTimeout = 20 * time.Second
-	// maxExplanation is how much of the body of a proxy's refusal is passed on.
-	maxExplanation = 512
 )
 
 // Route describes a connection. Requests with equal routes can share one.
@@ -35,6 +32,8 @@ type Route struct {
 	Target string
 	// ServerName, if set, starts TLS with the target.
 	ServerName string
+	// SkipVerify accepts any certificate of the target.
+	SkipVerify bool
 	// Header holds the header lines to add to a CONNECT request.
 	Header string
 	// Session identifies the client's session if the proxy is a rotating one, whose exit address can differ for
@@ -46,11 +45,13 @@ type Route struct {
 
 // Authorization returns the value of the Proxy-Authorization header, or an empty string.
 func (r *Route) Authorization() string {
-	if r.Username == "" && r.Password == "" {
+	if !r.hasLogin() {
 		return ""
 	}
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(r.Username+":"+r.Password))
 }
+
+func (r *Route) hasLogin() bool { return r.Username != "" || r.Password != "" }
 
 // UnreachableError is a failure to connect or log in to a proxy, for which the proxy itself is to blame. The
 // target cannot be the cause, because the proxy has not been given the target yet. Failures of the gateway's own
@@ -59,30 +60,15 @@ type UnreachableError struct{ error }
 
 func (e UnreachableError) Unwrap() error { return e.error }
 
-// CertificateError means that the target's certificate is invalid.
-type CertificateError struct{ error }
-
-// RefusedError is a proxy's refusal of a CONNECT request.
-type RefusedError struct {
-	Head *http1.Head
-	// Explanation is the start of the body. It is empty if the body is HTML.
-	Explanation string
-}
-
-func (e *RefusedError) Error() string {
-	text := strings.TrimSpace(fmt.Sprintf("CONNECT returned HTTP %d %s", e.Head.Status, e.Head.Reason))
-	if e.Explanation != "" {
-		text += ": " + e.Explanation
-	}
-	return text
-}
-
 // handshake performs the handshakes that c's route requires on its new TCP connection: TLS with the proxy,
 // CONNECT or SOCKS, and TLS with the target.
 func (p *Pool) handshake(ctx context.Context, c *Conn) error {
 	r, deadline := &c.route, time.Now().Add(min(handshakeTimeout, p.options.IdleTimeout))
+	if limit, ok := ctx.Deadline(); ok && limit.Before(deadline) {
+		deadline = limit
+	}
 	if r.Scheme == "https" {
-		if err := p.startTLS(ctx, c, p.proxyTLS(r), time.Now().Add(dialTimeout)); err != nil {
+		if err := p.startProxyTLS(ctx, c); err != nil {
 			return UnreachableError{fmt.Errorf("TLS handshake with the proxy: %w", err)}
 		}
 	}
@@ -98,16 +84,7 @@ func (p *Pool) handshake(ctx context.Context, c *Conn) error {
 	if c.ReadUntil(time.Time{}); err != nil || r.ServerName == "" {
 		return err
 	}
-	// TLS session resumption is deliberately not enabled. If a TLS session were resumed through another proxy, the
-	// target could tell that both exit addresses belong to the same client.
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: r.ServerName, RootCAs: p.options.TargetRoots, NextProtos: []string{"http/1.1"}}
-	err = p.startTLS(ctx, c, config, deadline)
-	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return CertificateError{fmt.Errorf("the certificate of %s is invalid: %w", r.ServerName, invalid.Err)}
-	} else if err != nil {
-		return fmt.Errorf("TLS handshake with %s: %w", r.ServerName, err)
-	}
-	return nil
+	return p.startTargetTLS(ctx, c, deadline)
 }
 
 // dial opens a TCP connection to a proxy. A failure is an UnreachableError, unless it was caused by DNS,
@@ -130,10 +107,10 @@ func dial(ctx context.Context, address string) (*net.TCPConn, error) {
 	return nil, UnreachableError{err}
 }
 
-func (p *Pool) startTLS(ctx context.Context, c *Conn, config *tls.Config, deadline time.Time) error {
-	secure := tls.Client(c.Unwrap(), config)
+func (p *Pool) startProxyTLS(ctx context.Context, c *Conn) error {
+	secure := tls.Client(c.Unwrap(), p.proxyTLS(&c.route))
 	c.Conn = http1.NewConn(secure, p.options.IdleTimeout)
-	_ = secure.SetDeadline(deadline) // later reads and writes set their own
+	_ = secure.SetDeadline(time.Now().Add(dialTimeout)) // later reads and writes set their own
 	return secure.HandshakeContext(ctx)
 }
 
@@ -165,22 +142,24 @@ func (c *Conn) connect() error {
 	if _, err := c.Write(append(request, "\r\n"...)); err != nil {
 		return err
 	}
-	head := &c.Established
-	for head.Status < http.StatusOK {
-		if err := c.ReadResponse(head, http.MethodConnect); err != nil {
-			return fmt.Errorf("no response to CONNECT: %w", err)
-		}
+	head, err := c.finalResponse(http.MethodConnect)
+	if err != nil {
+		return fmt.Errorf("no response to CONNECT: %w", err)
 	}
-	if head.Status < http.StatusMultipleChoices {
-		return nil
+	c.Established = head
+	if r.hasLogin() {
+		r.withholdText(&c.Established)
 	}
-	refused := &RefusedError{Head: head}
-	if !strings.Contains(head.Get("Content-Type"), "html") {
-		body := c.Body(head)
-		// Wait only briefly for the body. Many proxies send no Content-Length and leave the connection open, so
-		// the end of the body cannot be detected.
-		text := body.Peek(maxExplanation, 100*time.Millisecond)
-		refused.Explanation = strings.Join(strings.Fields(strings.ToValidUTF8(string(text), "")), " ")
+	if head.Status >= http.StatusMultipleChoices {
+		return c.refusal()
 	}
-	return refused
+	return nil
+}
+
+// finalResponse reads the head of a response, skipping interim ones.
+func (c *Conn) finalResponse(method string) (head http1.Head, err error) {
+	for err == nil && head.Status < http.StatusOK {
+		err = c.ReadResponse(&head, method)
+	}
+	return head, err
 }

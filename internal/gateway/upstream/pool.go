@@ -40,6 +40,8 @@ type Pool struct {
 	proxies map[string]*connections
 	idle    int
 	roots   recent.Map[string, *x509.CertPool]
+	// issuers caches downloaded intermediate certificates by issuerKey.
+	issuers recent.Map[string, []*x509.Certificate]
 }
 
 // connections holds the connections to one proxy.
@@ -63,11 +65,22 @@ type Conn struct {
 
 // NewPool returns an empty Pool.
 func NewPool(o Options) *Pool {
-	return &Pool{options: o, proxies: map[string]*connections{}, roots: recent.Map[string, *x509.CertPool]{Limit: maxRoots}}
+	p := &Pool{options: o, proxies: map[string]*connections{}}
+	p.roots.Limit, p.issuers.Limit = maxRoots, maxIssuers
+	return p
 }
 
 // Dial opens a new connection.
 func (p *Pool) Dial(ctx context.Context, proxy *reservation.Proxy, r Route) (*Conn, error) {
+	c, err := p.open(ctx, proxy, r)
+	// The download follows the failed handshake instead of interrupting it, so that it needs no extra connection.
+	if invalid, ok := errors.AsType[CertificateError](err); ok && p.completeChain(ctx, proxy, r, invalid.incomplete) {
+		return p.open(ctx, proxy, r)
+	}
+	return c, err
+}
+
+func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route) (*Conn, error) {
 	for surplus := p.takeSurplus(proxy); surplus != nil; surplus = p.takeSurplus(proxy) {
 		p.Discard(surplus)
 	}
