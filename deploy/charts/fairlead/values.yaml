@@ -43,7 +43,7 @@ auth:
   # operator, a crawler and a read token. Set it when rendering with `helm template` or
   # Argo CD, which would generate new tokens on every render.
   existingSecret: ""
-  # Further entries for the generated tokens file: [{name, sha256, scopes, quota}].
+  # Further entries for the generated tokens file: [{name, sha256, scopes, namespaces, quota}].
   tokens: []
 
 temporal:
@@ -102,7 +102,7 @@ api:
     issuer: ""
     clientID: ""
     secret: "" # a Secret with client-secret and session-key
-    groups: {} # maps a group to operator, read or crawler
+    groups: {} # maps a group to operator, read or crawler, or to {scopes, namespaces}
     redirectURL: "" # default: the console's URL followed by /login/callback
     groupsClaim: ""
     nameClaim: ""
