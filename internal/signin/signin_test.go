@@ -2,6 +2,7 @@ package signin_test
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -30,6 +31,8 @@ func TestSignIn(t *testing.T) {
 		"each step on another replica":          w.acrossReplicas,
 		"groups grant scopes":                   w.groupsGrantScopes,
 		"refusals give no session":              w.refusals,
+		"groups are limited to namespaces":      w.groupsAreLimited,
+		"a refused groups scope is dropped":     w.retriesWithoutGroupsScope,
 		"a state is used once":                  w.replays,
 		"a session ends":                        w.sessionExpiry,
 		"approvals and commits name the person": w.attributesChanges,
@@ -70,6 +73,9 @@ func (w *world) groupsGrantScopes(t *testing.T) {
 		{"many", "ada@example.com", "read", nil},
 		{"in-id-token", "cy@example.com", "read", nil},
 		{"unverified", "mallory ?m??Fairlead-Uninstall: web", "operator", nil},
+		{"in-access-token", "in-access-token", "read", []string{"--oidc-groups-claim=realm_access.roles"}},
+		{"ada", "ada@example.com", "read", []string{"--oidc-groups-claim=email", "--oidc-group=ada@example.com=read"}},
+		{"unverified", "mallory ?m??Fairlead-Uninstall: web", "operator", []string{"--oidc-name-claim=email"}},
 		{"nested", "Zoë Ó", "read", []string{"--oidc-groups-claim=realm_access.roles", "--oidc-name-claim=name", "--oidc-scopes=openid,profile"}},
 	} {
 		r, b := w.replica(t, test.flags...), newBrowser(t)
@@ -85,6 +91,39 @@ func (w *world) groupsGrantScopes(t *testing.T) {
 	}
 }
 
+func (w *world) groupsAreLimited(t *testing.T) {
+	r := w.replica(t, "--oidc-group=staff=crawler:team-a", "--oidc-group=cn=sre,dc=example=read:team-c,team-b")
+	identities := map[string]string{}
+	var clients []string
+	for _, account := range []string{"ada", "namesake"} {
+		b := newBrowser(t)
+		cookies := b.signIn(r, account).Result().Cookies()
+		wantPage(t, b.do(r, "GET /catalog"), 403, "may not view add-ons")
+		session := cookies[len(cookies)-1].Value
+		req, reply := httptest.NewRequest(http.MethodGet, "/v1/whoami", nil), httptest.NewRecorder()
+		req.Header.Set("Authorization", "Bearer "+session)
+		r.ServeHTTP(reply, req)
+		identities[account] = strings.TrimSpace(reply.Body.String())
+		subject, _, _ := r.signIn.Limits(session)
+		clients = append(clients, subject)
+	}
+	want := map[string]string{
+		"ada":      `{"name":"ada@example.com","scopes":["crawler","read"],"namespaces":["team-a","team-b","team-c"],"readNamespaces":["team-b","team-c"]}`,
+		"namesake": `{"name":"ada@example.com","scopes":["crawler"],"namespaces":["team-a"]}`,
+	}
+	if !maps.Equal(identities, want) || !slices.Equal(clients, []string{"ada", "namesake"}) {
+		t.Errorf("identities = %v with the subjects %q, want %v", identities, clients, want)
+	}
+}
+
+func (w *world) retriesWithoutGroupsScope(t *testing.T) {
+	r := w.replica(t, "--oidc-client-id=no-groups-scope", "--oidc-client-secret-file=", "--oidc-groups-claim=realm_access.roles")
+	b := newBrowser(t)
+	retry := b.signIn(r, "nested").Header().Get("Location")
+	wantPage(t, b.do(r, b.authorize(retry+"&login_hint=nested")), http.StatusSeeOther, `"/catalog"`)
+	wantPage(t, b.do(r, "GET /catalog"), 200, "Scope: read")
+}
+
 func (w *world) refusals(t *testing.T) {
 	for name, test := range map[string]struct {
 		account string
@@ -96,16 +135,19 @@ func (w *world) refusals(t *testing.T) {
 		status  int
 		want    string
 	}{
-		"no mapped group":     {account: "eve", status: 403, want: "none of the groups of eve@example.com is mapped"},
-		"no groups":           {account: "guest", status: 403, want: "sent no groups for guest@example.com"},
-		"wrong audience":      {account: "wrong-audience", status: 401, want: "expected audience"},
-		"expired ID token":    {account: "ada", ahead: 6 * time.Minute, status: 401, want: "token is expired"},
-		"expired attempt":     {account: "ada", ahead: 11 * time.Minute, status: 401, want: stale},
-		"another nonce":       {account: "ada", replace: [2]string{`nonce=\w+`, "nonce=other"}, status: 401, want: "nonce belongs to another sign-in"},
-		"another state":       {account: "ada", replace: [2]string{`state=\w+`, "state=other"}, status: 401, want: stale},
-		"another challenge":   {account: "ada", replace: [2]string{`code_challenge=[\w-]+`, "code_challenge=" + strings.Repeat("a", 43)}, status: 401, want: stale},
-		"denied":              {account: "nobody", status: 401, want: "access_denied unknown account"},
-		"wrong client secret": {account: "ada", flags: []string{"--oidc-client-secret-file=" + file(t, "c4nary")}, status: 401, want: "check the client ID, the client secret"},
+		"no mapped group":         {account: "eve", status: 403, want: "none of the groups of eve@example.com is mapped"},
+		"no groups":               {account: "guest", status: 403, want: "sent no groups for guest@example.com"},
+		"too many groups":         {account: "overage", status: 403, want: "too many groups"},
+		"unverified email":        {account: "unverified", flags: []string{"--oidc-groups-claim=email", "--oidc-group=ada@example.com=operator"}, status: 403, want: "has not verified the email"},
+		"roles of another client": {account: "foreign-access-token", flags: []string{"--oidc-groups-claim=realm_access.roles"}, status: 503, want: "UserInfo"},
+		"wrong audience":          {account: "wrong-audience", status: 401, want: "expected audience"},
+		"expired ID token":        {account: "ada", ahead: 6 * time.Minute, status: 401, want: "token is expired"},
+		"expired attempt":         {account: "ada", ahead: 11 * time.Minute, status: 401, want: stale},
+		"another nonce":           {account: "ada", replace: [2]string{`nonce=\w+`, "nonce=other"}, status: 401, want: "nonce belongs to another sign-in"},
+		"another state":           {account: "ada", replace: [2]string{`state=\w+`, "state=other"}, status: 401, want: stale},
+		"another challenge":       {account: "ada", replace: [2]string{`code_challenge=[\w-]+`, "code_challenge=" + strings.Repeat("a", 43)}, status: 401, want: stale},
+		"denied":                  {account: "nobody", status: 401, want: "access_denied unknown account"},
+		"wrong client secret":     {account: "ada", flags: []string{"--oidc-client-secret-file=" + file(t, "c4nary")}, status: 401, want: "check the client ID, the client secret"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, b := w.replica(t, test.flags...), newBrowser(t)
@@ -225,6 +267,7 @@ func TestInvalidFlagsAreNamed(t *testing.T) {
 	}
 	for _, flag := range []string{
 		"--oidc-issuer=", "--oidc-issuer=http://id.example", "--oidc-client-id=", "--oidc-group=sre", "--oidc-group=sre=admin", "--oidc-group==read",
+		"--oidc-group=a=read:", "--oidc-group=a=read:a,", "--oidc-group=a=read:*", "--oidc-group=a=operator:a",
 		"--oidc-redirect-url=" + consoleURL, "--oidc-redirect-url=" + consoleURL + "/fairlead/login/callback", "--oidc-session-ttl=0s",
 		"--oidc-session-key-file=", "--oidc-session-key-file=" + file(t, "short"), "--oidc-client-secret-file=/missing", "--oidc-ca-file=" + file(t, "text"),
 	} {

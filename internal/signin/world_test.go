@@ -74,7 +74,8 @@ func (w *world) flags(t *testing.T) []string {
 type replica struct {
 	http.Handler
 	// ahead is the offset of the replica's clock from real time.
-	ahead time.Duration
+	ahead  time.Duration
+	signIn *signin.Client
 }
 
 func (*replica) Lease(context.Context, wire.ProxyRef) error { return nil }
@@ -99,6 +100,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	}
 	signIn, err := settings.Open(&signin.States{Client: w.client, Namespace: "default"}, func() time.Time { return time.Now().Add(r.ahead) })
 	must(t, err)
+	r.signIn = signIn
 	tokens, err := server.OpenTokens(*tokensFile, log, clock.RealClock{})
 	must(t, err)
 	commits := &editor.Editor{Client: w.client, Source: &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}}, Log: log}

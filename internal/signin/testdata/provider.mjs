@@ -20,12 +20,20 @@ const accounts = {
   nested: { name: 'Zoë Ó', realm_access: { roles: ['developers'] } },
   'wrong-audience': operator,
   'in-id-token': {},
+  // Entra ID replaces the groups with this marker if there are more than 200.
+  overage: { email: 'dee@example.com', _claim_names: { groups: 'src1' }, _claim_sources: { src1: { endpoint: 'https://graph.example/getMemberObjects' } } },
+  'in-access-token': { email: 'kc@example.com' },
+  'foreign-access-token': { email: 'kc@example.com' },
+  namesake: { ...operator, groups: ['staff'] },
 };
 // The token endpoint replaces the ID token of these accounts with one that has these properties.
 const replaced = {
   'wrong-audience': { client: 'other', claims: {} },
   'in-id-token': { client: 'fairlead', claims: { email: 'cy@example.com', groups: ['developers'] } },
+  overage: { client: 'fairlead', claims: accounts.overage },
 };
+// Like Keycloak, the token endpoint gives these accounts a signed access token with their roles. The value is its client.
+const rolesIssuedTo = { 'in-access-token': 'fairlead', 'foreign-access-token': 'other' };
 
 const server = createServer().listen(0, '127.0.0.1');
 await once(server, 'listening');
@@ -34,7 +42,9 @@ const provider = new Provider(issuer, {
   clients: [
     { client_id: 'fairlead', client_secret: 'c4nary+/=', redirect_uris: [redirect] },
     { client_id: 'other', token_endpoint_auth_method: 'none', redirect_uris: [redirect] },
+    { client_id: 'no-groups-scope', token_endpoint_auth_method: 'none', redirect_uris: [redirect], scope: 'openid profile email' },
   ],
+  scopes: ['openid', 'profile', 'email', 'groups'],
   claims: { openid: ['sub'], email: ['email', 'email_verified'], profile: ['name', 'preferred_username', 'realm_access'], groups: ['groups'] },
   jwks: { keys: [generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ format: 'jwk' })] },
   cookies: { keys: ['test'] },
@@ -54,11 +64,19 @@ provider.use(async (ctx, next) => {
   const code = ctx.body?.id_token && ctx.oidc.entities.AuthorizationCode;
   const replacement = replaced[code?.accountId];
   if (replacement) {
-    const token = new provider.IdToken({}, { client: await provider.Client.find(replacement.client) });
-    Object.entries({ sub: code.accountId, nonce: code.nonce, ...replacement.claims }).forEach(([name, value]) => token.set(name, value));
-    ctx.body.id_token = await token.issue({ use: 'idtoken', expiresAt: Math.floor(Date.now() / 1000) + 300 });
+    ctx.body.id_token = await sign(replacement.client, { sub: code.accountId, nonce: code.nonce, ...replacement.claims });
+  }
+  const azp = rolesIssuedTo[code?.accountId];
+  if (azp) {
+    ctx.body.access_token = await sign('other', { sub: code.accountId, azp, realm_access: { roles: ['developers'] } });
   }
 });
+
+async function sign(client, claims) {
+  const token = new provider.IdToken({}, { client: await provider.Client.find(client) });
+  Object.entries(claims).forEach(([name, value]) => token.set(name, value));
+  return token.issue({ use: 'idtoken', expiresAt: Math.floor(Date.now() / 1000) + 300 });
+}
 
 async function decide(ctx) {
   const { params } = await provider.interactionDetails(ctx.req, ctx.res);
