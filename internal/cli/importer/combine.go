@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // generatedName matches the hash that a kustomize generator appends.
@@ -52,12 +53,13 @@ func sameRepository(chart, folder *addons.GitSource) bool {
 }
 
 // canMerge reports whether one add-on can hold both the chart of HelmRelease a and its parent's folder. An
-// add-on's patches, pruning, suspension and substitution apply to all of its objects, so the chart and the
-// folder must agree on them.
+// add-on's patches, pruning, suspension, substitution and ServiceAccount apply to all of its objects, so the chart
+// and the folder must agree on them.
 func canMerge(a *app, d, folder *addon) bool {
 	parent := a.parent
 	return len(parent.children) == 1 && len(parent.addons) == 1 && parent.selected == a.selected &&
 		len(d.Spec.Patches)+len(d.Spec.Images) == 0 && folder.Spec.Prune && folder.Spec.Suspend == d.Spec.Suspend &&
+		account.Name(folder.Spec.ServiceAccountRef) == account.Name(d.Spec.ServiceAccountRef) &&
 		(parent.variables == nil || parent.variables.appliesTo(a.raw))
 }
 

@@ -121,7 +121,8 @@ func (a *app) applyCommon(d *addon, spec fluxCommon) {
 		a.note("it is suspended, and so is the add-on")
 	}
 	if spec.ServiceAccountName != "" {
-		a.note("it is applied with Fairlead's service account instead of %s", spec.ServiceAccountName)
+		// Flux takes the account from the namespace of the Kustomization or HelmRelease, not from targetNamespace.
+		d.Spec.ServiceAccountRef = &addons.ServiceAccountRef{Namespace: a.namespace, Name: spec.ServiceAccountName}
 	}
 	for _, dependency := range spec.DependsOn {
 		dependency.Kind = a.kind
