@@ -145,7 +145,7 @@ func (c *ControlPlane) IdentityFile(who Identity) (string, error) {
 func (c *ControlPlane) AuthorityFile() string { return certFile(c.pkiDir, authorityCluster) }
 
 // EssentialControllers returns the controllers that a cluster without nodes needs to complete the deletion of
-// namespaces and owned objects.
+// namespaces and owned objects, and to fill in the ClusterRoles admin, edit and view.
 func EssentialControllers() []string {
-	return []string{"namespace-controller", "garbage-collector-controller"}
+	return []string{"namespace-controller", "garbage-collector-controller", "clusterrole-aggregation-controller"}
 }
