@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -34,6 +35,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	if err != nil {
 		return wire.AddonApplied{}, err
 	}
+	ctx = account.With(ctx, p.addon)
 	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report}
 	done, err := applier.Apply(ctx, p.request, &p.Plan.Plan, objects)

@@ -2,6 +2,7 @@ package addon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -28,13 +30,16 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		claim.Gone = true
 		return claim, nil
 	}
+	ctx = account.With(ctx, o)
 	claim.Deleting = !o.DeletionTimestamp.IsZero()
 	if !claim.Deleting {
 		if err := a.addFinalizer(ctx, o); err != nil {
 			return wire.AddonClaim{}, err
 		}
 	}
-	if err := a.resumeHistory(ctx, o); err != nil {
+	err = a.resumeHistory(ctx, o)
+	foreign := errors.Is(err, account.ErrForeignHistory)
+	if err != nil && !foreign {
 		return wire.AddonClaim{}, err
 	}
 	claim.Generation = o.Generation
@@ -58,6 +63,9 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		return wire.AddonClaim{}, err
 	}
 	claim.Inputs, claim.Waits, claim.Problem = o.Inputs(graph.ready()), graph.waitMessage(), graph.cycle()
+	if foreign { // a sync would overwrite that history
+		claim.Problem = fmt.Sprintf("%s: choose another name, or have an administrator delete Secret %s/addon-history-%s", account.ErrForeignHistory, a.System, o.Name)
+	}
 	return claim, nil
 }
 
@@ -73,7 +81,10 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	}
 	var names []string
 	for _, d := range dependents {
-		names = append(names, d.Name)
+		// One team cannot hold up the uninstall of another team's add-on.
+		if mine, theirs := o.Spec.ServiceAccountRef, d.Spec.ServiceAccountRef; mine == nil || account.Covers(theirs, mine) {
+			names = append(names, d.Name)
+		}
 	}
 	slices.Sort(names)
 	claim.Dependents = text.Head(strings.Join(names, ", "), maxSummaryBytes, "…")

@@ -23,6 +23,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -60,6 +61,7 @@ type DriftWatcher struct {
 
 // Run watches until ctx ends.
 func (w *DriftWatcher) Run(ctx context.Context) {
+	ctx = account.Unconfined(ctx) // the watches serve all add-ons and read only metadata; a check is confined
 	w.mu.Lock()
 	w.queue = workqueue.NewTypedDelayingQueue[string]()
 	w.retries = workqueue.NewTypedItemExponentialFailureRateLimiter[string](time.Second, 5*time.Minute)
@@ -208,6 +210,7 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	if !look.Settled(a) {
 		return nil
 	}
+	ctx = account.With(ctx, a)
 	if err := w.reportRotation(ctx, a, delayed); err != nil || len(objects) == 0 {
 		return err
 	}

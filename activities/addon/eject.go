@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -32,7 +33,8 @@ func (a *Activities) EjectToHelm(ctx context.Context, ref wire.AddonRef) error {
 	if !found || !o.Ejects() {
 		return fmt.Errorf("%w: Addon %s is not being ejected", outcome.ErrSuperseded, ref)
 	}
-	if err := a.eject(ctx, o); err != nil {
+	if err := a.eject(account.With(ctx, o), o); err != nil {
+		err = permanentIfRefusal(o, err)
 		return classify(fmt.Errorf("eject to Helm: %w; to delete the Addon without a Helm record, remove the annotation %s", err, addons.AnnotationEject))
 	}
 	return nil
@@ -58,5 +60,5 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 		FirstDeployed: now, LastDeployed: now, Status: release.StatusDeployed,
 		Description: "Ejected from Fairlead add-on " + o.Name + " (" + string(o.UID) + ")",
 	}
-	return a.Look.Cluster.AddHelmRelease(record)
+	return a.Look.Cluster.AddHelmReleaseContext(ctx, record)
 }

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/outcome"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -44,6 +45,20 @@ func classify(err error) error {
 		errors.Is(err, look.ErrTooManyHooks) || errors.Is(err, setstore.ErrTooLarge) || errors.Is(err, fetch.ErrPermanent) ||
 		errors.As(err, &objectErrs) && !allTransient(objectErrs)
 	if err = safeError(mask.Mask{}, err); isPermanent {
+		return permanent{err}
+	}
+	return err
+}
+
+// isRefusal reports whether err says that the ServiceAccount of a confined add-on lacks a permission or does not
+// exist. Retrying the activity would only delay the message that names the cause.
+func isRefusal(o *addons.Addon, err error) bool {
+	return o.Spec.ServiceAccountRef != nil && apierrors.IsForbidden(err)
+}
+
+// permanentIfRefusal marks err as permanent if isRefusal is true for it.
+func permanentIfRefusal(o *addons.Addon, err error) error {
+	if isRefusal(o, err) {
 		return permanent{err}
 	}
 	return err

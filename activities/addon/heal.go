@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -34,6 +35,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	if err != nil {
 		return wire.AddonHealed{}, err
 	}
+	ctx = account.With(ctx, o)
 	if !healsAutomatically(o) {
 		return wire.AddonHealed{Reconcile: true}, nil
 	}

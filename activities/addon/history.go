@@ -2,6 +2,7 @@ package addon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -25,7 +27,11 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 	if !ok || err != nil {
 		return err
 	}
-	if current, err := a.stillInstalled(ctx, o, &status); !current || err != nil {
+	current, err := a.stillInstalled(ctx, o, &status)
+	if isRefusal(o, err) {
+		current, err = true, nil // the plan that follows reports the missing permission
+	}
+	if !current || err != nil {
 		return err // an outdated history is ignored, and the first sync overwrites it
 	}
 	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, "resuming the release history"
@@ -94,7 +100,13 @@ func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now 
 		return out
 	}
 	if old.Phase != addons.PhaseSyncing && equality.Semantic.DeepEqual(releaseFields(old), releaseFields(now)) {
-		return nil
+		if old.ObservedGeneration == now.ObservedGeneration {
+			return nil
+		}
+		// The history also records spec.serviceAccountRef, which the edit may have changed.
+		if _, _, err := a.Store.Status(ctx, o); !errors.Is(err, account.ErrForeignHistory) {
+			return err
+		}
 	}
 	return a.Store.PutStatus(ctx, o, now)
 }

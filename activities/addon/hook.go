@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -41,6 +42,7 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
+	ctx = account.With(ctx, o)
 	// Run the hook only if its sync is in progress. in.Run identifies this execution of the hook, and has the form
 	// "<sync ID>/...". A workflow that was reset to an earlier step in Temporal may request a hook of a finished
 	// sync.
@@ -63,6 +65,8 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	case errors.As(err, &failed):
 		// The runner has already masked the error and the output.
 		return wire.AddonHookResult{Failed: text.Head(failed.Error(), maxHookText, "… (cut)"), Output: tail(failed.Output)}, nil
+	case isRefusal(o, err):
+		return wire.AddonHookResult{Failed: text.Head(e.secrets.Text(err.Error()), maxHookText, "… (cut)")}, nil
 	case err != nil:
 		return wire.AddonHookResult{}, safeError(e.secrets, err)
 	}
@@ -86,6 +90,7 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 	if err != nil || !found || len(in.Runs) == 0 {
 		return err
 	}
+	ctx = account.With(ctx, o)
 	e, err := a.loadHookEvent(ctx, o, in.Render, in.Event)
 	if err != nil {
 		return err
@@ -103,7 +108,7 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 	} else {
 		err = e.runner.Succeeded(ctx, all)
 	}
-	return safeError(e.secrets, err)
+	return permanentIfRefusal(o, safeError(e.secrets, err))
 }
 
 // hookEvent holds a render's hooks for one event, in execution order.

@@ -32,7 +32,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	}
 	observed, err := a.Look.Look(ctx, o)
 	if err != nil {
-		return wire.AddonPreview{}, classify(err)
+		return wire.AddonPreview{}, permanentIfRefusal(o, classify(err))
 	}
 	out := previewOf(observed)
 	if observed.ToDo() && observed.Lifecycle != look.None && observed.Rollback.Revision == 0 {

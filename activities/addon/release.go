@@ -2,6 +2,7 @@ package addon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -13,6 +14,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -56,14 +58,32 @@ func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 			return err
 		}
 	}
+	return a.dropOwn(ctx, o)
+}
+
+// dropOwn deletes the history and the sets that are stored under o's name, unless they belong to an earlier Addon
+// with another identity.
+func (a *Activities) dropOwn(ctx context.Context, o *addons.Addon) error {
+	if !hasInventory(&o.Status) {
+		if _, _, err := a.Store.Status(ctx, o); err != nil {
+			return ignoreForeign(err)
+		}
+	}
 	return a.Store.Drop(ctx, o.Name)
+}
+
+func ignoreForeign(err error) error {
+	if errors.Is(err, account.ErrForeignHistory) {
+		return nil
+	}
+	return err
 }
 
 // keepHistory saves the release history, which is part of o's status, for the next Addon of this name. If the
 // inventory (the list of the add-on's objects) is missing or corrupt, it deletes the history and the sets instead.
 func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	if !hasInventory(&o.Status) {
-		return a.Store.Drop(ctx, o.Name)
+		return a.dropOwn(ctx, o)
 	}
 	switch _, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory)); {
 	case setstore.IsLost(err):

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -30,6 +31,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err != nil {
 		return wire.AddonRemoved{}, err
 	}
+	ctx = account.With(ctx, o)
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonRemoved{}, classify(err)

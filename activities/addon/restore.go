@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -14,6 +15,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/origin"
 )
 
@@ -90,7 +92,7 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 	if !found {
 		var err error
 		if status, found, err = a.Store.Status(ctx, o); err != nil {
-			return err
+			return ignoreForeign(err) // Claim reports it
 		}
 	}
 	missing := "its release history, Secret addon-history-" + o.Name
@@ -139,7 +141,10 @@ func (a *Activities) missingObject(ctx context.Context, inventory kept.Inventory
 		if owned.New || owned.Retired || owned.Content != "" {
 			continue
 		}
-		if live, err := a.Look.Metadata(ctx, owned.ID); live.UID == "" {
+		switch live, err := a.Look.Metadata(ctx, owned.ID); {
+		case account.From(ctx) != nil && apierrors.IsForbidden(err):
+			return "its ServiceAccount and permissions (" + err.Error() + ")", nil
+		case live.UID == "":
 			return "its objects, such as " + owned.ID.String(), err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // valuesSelector is the label selector of the watches. It excludes Secrets that hold no values and can number in
@@ -40,6 +41,7 @@ type ValuesWatcher struct {
 
 // Run watches until ctx ends.
 func (w *ValuesWatcher) Run(ctx context.Context) {
+	ctx = account.Unconfined(ctx)
 	var running sync.WaitGroup
 	for _, resource := range []string{"secrets", "configmaps"} {
 		gvr := corev1.SchemeGroupVersion.WithResource(resource)

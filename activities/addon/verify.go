@@ -11,6 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -31,6 +32,7 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
+	ctx = account.With(ctx, o)
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)

@@ -57,7 +57,7 @@ func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyn
 	if g == nil {
 		return wire.GitSyncResult{Gone: err == nil}, err
 	}
-	p := a.plan(ctx, g)
+	p := a.confineAndPlan(ctx, g)
 	a.apply(ctx, p)
 	status := p.status(time.Now())
 	result := wire.GitSyncResult{Commit: status.Commit, Reason: p.ready().Reason, PollAfter: p.pollAfter()}

@@ -166,12 +166,13 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 	if first := p.tip.Find(f.Name, from); first != f {
 		return fmt.Errorf("%s: add-on %s is already defined in %s", f.Path, f.Name, first.Path)
 	}
-	return nil
+	return p.admitConfined(f, current)
 }
 
 func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.Addon) error {
 	w := write{file: f.Path, current: current, name: f.Name, spec: f.Definition.Addon().Spec}
 	setDefaults(&w.spec)
+	w.spec.ServiceAccountRef = cmp.Or(p.sync.Spec.ServiceAccountRef, w.spec.ServiceAccountRef)
 	if err := p.completeSource(ctx, &w); err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSy
 	if g == nil {
 		return wire.GitSyncReport{Gone: err == nil}, err
 	}
-	p := a.plan(ctx, g)
+	p := a.confineAndPlan(ctx, g)
 	if !p.hasWork() {
 		return a.finish(ctx, p)
 	}
@@ -60,7 +60,7 @@ func (a *Activities) Apply(ctx context.Context, ref wire.GitSyncRef, commit stri
 	a.plans.Remove(ref)
 	f, ok := cached.(cachedPlan)
 	if !ok || f.plan.tip.Commit != commit || f.plan.sync.ResourceVersion != g.ResourceVersion || time.Since(f.at) > planValidFor {
-		f.plan = a.plan(ctx, g)
+		f.plan = a.confineAndPlan(ctx, g)
 	}
 	a.apply(ctx, f.plan)
 	return a.finish(ctx, f.plan)

@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/rest"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -28,6 +29,7 @@ import (
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -94,7 +96,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	if err := checkSystemNamespace(ctx, r.live, s.system); err != nil {
 		return nil, err
 	}
-	c, err := cluster.Open(r.rest, s.identity())
+	c, err := r.openAddonCluster()
 	if err != nil {
 		return nil, err
 	}
@@ -144,6 +146,13 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 			Parallel: sweepConcurrency, Log: r.log,
 		},
 	}, nil
+}
+
+// openAddonCluster returns the clients that act for add-ons. They refuse a request whose context names no identity.
+func (r *runner) openAddonCluster() (*cluster.Cluster, error) {
+	config := rest.CopyConfig(r.rest)
+	config.Wrap(account.Require)
+	return cluster.Open(config, r.addons.identity())
 }
 
 // setCacheTTL is how long a set (an add-on's render, plan or inventory) is served from memory after this process
@@ -208,7 +217,7 @@ func checkSystemNamespace(ctx context.Context, live client.Reader, name string) 
 // checkIdentity verifies that this process is allowed to impersonate identity, by sending a SelfSubjectReview
 // through the impersonating client.
 func checkIdentity(ctx context.Context, impersonating client.Client, identity string) error {
-	err := impersonating.Create(ctx, &authenticationv1.SelfSubjectReview{})
+	err := impersonating.Create(account.Unconfined(ctx), &authenticationv1.SelfSubjectReview{})
 	switch {
 	case apierrors.IsForbidden(err):
 		return fmt.Errorf("start the add-on controller: this process is not allowed to impersonate %s (--%s): %s: %w", identity, flagSystem, addonSetupAdvice, err)

@@ -26,7 +26,7 @@ func (r *runner) apiInspector(sets *addonSets) server.Inspector {
 		direct := &http.Client{Transport: &http.Transport{}} // ignores HTTP_PROXY, which is meant for git hosts
 		return &inspect.Remote{URL: address, Client: direct, Signer: sets.Signer}
 	}
-	c, err := cluster.Open(r.rest, r.addons.identity())
+	c, err := r.openAddonCluster()
 	if err != nil {
 		r.log.Error("the API cannot show the live objects of add-ons", "error", err) // not fatal: the API can still serve leases
 		return nil

@@ -73,6 +73,10 @@ type Fetcher struct {
 	// parsed caches, by digest, the indexes that could not be streamed and were parsed in memory. See parseWhole.
 	parsed       *lru.Cache
 	parseFlights fetch.Flights[string, wholeIndex]
+
+	// partitions maps each ServiceAccount that confines add-ons to its own Fetcher. See partition.
+	partitions  sync.Map
+	isPartition bool
 }
 
 // Limits bound the resources of a Fetcher. Zero fields default to DefaultLimits.
@@ -122,7 +126,7 @@ var chartName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Z
 // Resolve selects a chart version and finds the digest of its archive. It downloads the archive only if the
 // repository's index lists no digest for it.
 func (f *Fetcher) Resolve(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
-	resolved, err := f.resolve(ctx, src, creds)
+	resolved, err := f.partition(ctx).resolve(ctx, src, creds)
 	if err != nil {
 		return Resolved{}, fmt.Errorf("resolve chart %q: %w", src.Chart, err)
 	}
@@ -130,7 +134,6 @@ func (f *Fetcher) Resolve(ctx context.Context, src Source, creds *Credentials) (
 }
 
 func (f *Fetcher) resolve(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
-	f.once.Do(f.prepare)
 	repo, err := parseURL(src.Repo)
 	if err != nil {
 		return Resolved{}, fmt.Errorf("repository: %w", err)
@@ -149,8 +152,7 @@ func (f *Fetcher) resolve(ctx context.Context, src Source, creds *Credentials) (
 
 // Fetch returns the archive, from the cache if possible. The caller must close it.
 func (f *Fetcher) Fetch(ctx context.Context, r Resolved, creds *Credentials) (*Archive, error) {
-	f.once.Do(f.prepare)
-	archive, err := f.fetch(ctx, r, creds)
+	archive, err := f.partition(ctx).fetch(ctx, r, creds)
 	if err != nil {
 		return nil, fmt.Errorf("fetch chart %s-%s: %w", r.Chart, r.Version, err)
 	}

@@ -18,10 +18,17 @@ import (
 // resolution records which archive an exact version resolved to.
 type resolution struct{ Version, Digest string }
 
-// Cached returns the archive with the given digest if the cache has it. It contacts no repository.
+// Cached returns the archive with the given digest if the cache has it. It contacts no repository. It also
+// searches the caches of confined add-ons, so the digest must come from an earlier fetch and not from a spec.
 func (f *Fetcher) Cached(digest string) ([]byte, bool) {
 	f.once.Do(f.prepare)
 	file, err := f.files.open(digest)
+	for _, own := range f.partitions.Range {
+		if p := own.(*Fetcher); err != nil {
+			p.once.Do(p.prepare)
+			file, err = p.files.open(digest)
+		}
+	}
 	if err != nil {
 		return nil, false
 	}
@@ -32,6 +39,7 @@ func (f *Fetcher) Cached(digest string) ([]byte, bool) {
 // ResolveOrRecall is Resolve, except that an exact version whose archive is cached still resolves
 // when the repository is unavailable or no longer lists it. Rejected credentials remain an error.
 func (f *Fetcher) ResolveOrRecall(ctx context.Context, src Source, creds *Credentials) (Resolved, error) {
+	f = f.partition(ctx)
 	resolved, err := f.Resolve(ctx, src, creds)
 	if err == nil {
 		f.record(resolved)

@@ -36,6 +36,8 @@ type Cluster struct {
 // Open returns clients that impersonate the user `identity`. If that is empty, the clients impersonate nobody. Open
 // does not impersonate groups, because that would require an extra permission. For a service account
 // (system:serviceaccount:NAMESPACE:NAME), the API server adds the account's groups itself.
+//
+// Requests that are made for an Addon with spec.serviceAccountRef impersonate that ServiceAccount instead.
 func Open(config *rest.Config, identity string) (*Cluster, error) {
 	config = rest.CopyConfig(config)
 	config.QPS = -1 // rely on API Priority and Fairness instead
@@ -51,6 +53,8 @@ func Open(config *rest.Config, identity string) (*Cluster, error) {
 }
 
 func open(config *rest.Config) (*Cluster, error) {
+	c := &Cluster{}
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return confiner{next, c} })
 	httpClient, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, err
@@ -60,7 +64,7 @@ func open(config *rest.Config) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{discovery: newDiscoveryCache(discoveryClient, time.Now)}
+	c.discovery = newDiscoveryCache(discoveryClient, time.Now)
 	c.Mapper = mapper{c.discovery}
 	if c.Dynamic, err = dynamic.NewForConfigAndClient(config, httpClient); err != nil {
 		return nil, err

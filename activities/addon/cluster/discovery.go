@@ -17,6 +17,7 @@ import (
 	"k8s.io/client-go/restmapper"
 
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -83,6 +84,7 @@ func (c *discoveryCache) cached(ctx context.Context) (*apiSnapshot, error) {
 }
 
 func (c *discoveryCache) discover(ctx context.Context) (*apiSnapshot, error) {
+	ctx = account.Unconfined(ctx) // all add-ons share the result, and every account may read it
 	version, err := c.client.ServerVersionWithContext(ctx)
 	if err != nil {
 		return nil, err

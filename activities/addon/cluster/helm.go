@@ -16,6 +16,8 @@ import (
 	"helm.sh/helm/v3/pkg/storage"
 	"helm.sh/helm/v3/pkg/storage/driver"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	typed "k8s.io/client-go/kubernetes/typed/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -68,7 +70,12 @@ func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*
 // necessary. It marks the previously deployed revision as superseded. To make retries safe, it does nothing if a
 // stored record has the same Info.Description.
 func (c *Cluster) AddHelmRelease(record *release.Release) error {
-	store := storage.Init(driver.NewSecrets(c.core.Secrets(record.Namespace)))
+	return c.AddHelmReleaseContext(context.Background(), record)
+}
+
+// AddHelmReleaseContext is like AddHelmRelease, but sends its requests with ctx.
+func (c *Cluster) AddHelmReleaseContext(ctx context.Context, record *release.Release) error {
+	store := storage.Init(driver.NewSecrets(boundSecrets{c.core.Secrets(record.Namespace), ctx}))
 	existing, err := store.History(record.Name)
 	if err != nil && !errors.Is(err, driver.ErrReleaseNotFound) {
 		return fmt.Errorf("read the records of Helm release %s: %w", record.Name, err)
@@ -91,4 +98,23 @@ func (c *Cluster) AddHelmRelease(record *release.Release) error {
 		return fmt.Errorf("write the record of Helm release %s: %w", record.Name, err)
 	}
 	return nil
+}
+
+// boundSecrets replaces the context.Background() of Helm's storage driver, which would lose the add-on's identity.
+type boundSecrets struct {
+	typed.SecretInterface
+
+	ctx context.Context
+}
+
+func (b boundSecrets) List(_ context.Context, o metav1.ListOptions) (*corev1.SecretList, error) {
+	return b.SecretInterface.List(b.ctx, o)
+}
+
+func (b boundSecrets) Create(_ context.Context, s *corev1.Secret, o metav1.CreateOptions) (*corev1.Secret, error) {
+	return b.SecretInterface.Create(b.ctx, s, o)
+}
+
+func (b boundSecrets) Update(_ context.Context, s *corev1.Secret, o metav1.UpdateOptions) (*corev1.Secret, error) {
+	return b.SecretInterface.Update(b.ctx, s, o)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // history is the stored form of a release history.
@@ -13,6 +14,8 @@ type history struct {
 	// Release is the release name with its namespace.
 	Release string             `json:"release"`
 	Status  addons.AddonStatus `json:"status"`
+	// Account is the ServiceAccount that confined the add-on, if any.
+	Account *addons.ServiceAccountRef `json:"account,omitempty"`
 }
 
 // PutStatus stores the part of a status that describes the release, so that a later Addon with the same name
@@ -31,7 +34,7 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 	} else if status.Sets != nil {
 		status.Sets.Plan = ""
 	}
-	data, err := json.Marshal(history{releaseOf(a), status})
+	data, err := json.Marshal(history{releaseOf(a), status, a.Spec.ServiceAccountRef})
 	if err != nil {
 		return fmt.Errorf("encode the release history of add-on %s: %w", a.Name, err)
 	}
@@ -41,6 +44,9 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 // Status returns the status that PutStatus stored. ok is false if there is none, or if it has no inventory (the
 // list of the add-on's objects). It is also false if the status belongs to another namespace or release name,
 // because resuming that history would prune the other release.
+//
+// It is an error if the history was stored with another spec.serviceAccountRef. A team must not get the renders of
+// another, and an unconfined Addon must not run the hooks that a team left in its renders.
 func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.AddonStatus, ok bool, err error) {
 	data, err := s.History(ctx, a.Name)
 	if err != nil {
@@ -49,7 +55,11 @@ func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.Addon
 	// A history that cannot be decoded counts as absent. That is safe: the add-on then has to adopt its existing
 	// objects, and by default the sync is blocked if it would change them.
 	var h history
-	ok = json.Unmarshal(data, &h) == nil && h.Release == releaseOf(a) && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
+	decoded := json.Unmarshal(data, &h) == nil
+	if decoded && account.Name(a.Spec.ServiceAccountRef) != account.Name(h.Account) {
+		return status, false, account.ErrForeignHistory
+	}
+	ok = decoded && h.Release == releaseOf(a) && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
 	return h.Status, ok, nil
 }
 

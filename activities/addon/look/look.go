@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // Sources renders add-ons.
@@ -89,6 +90,7 @@ func (l *Look) ToDo() bool {
 // Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision
 // instead of rendering the source.
 func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
+	ctx = account.With(ctx, a)
 	before, err := l.stored(ctx, a)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none of the planned
@@ -19,7 +20,7 @@ func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Pla
 	if a.Status.LastSynced == nil || !emptied(namespace, p, inventory) {
 		return false, nil
 	}
-	live, err := l.Metadata(ctx, namespace)
+	live, err := l.Metadata(account.Unconfined(ctx), namespace) // a confined add-on need not be able to read Namespaces
 	if err != nil {
 		return false, err
 	}

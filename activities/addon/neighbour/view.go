@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -132,17 +133,30 @@ func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 		if b.Name == v.a.Name || !b.DeletionTimestamp.IsZero() {
 			continue
 		}
-		planned, trusted, err := v.trustedPlan(ctx, b)
+		readPlan := v.trustedPlan
+		mayClaim := v.mayClaim(b, id)
+		if !mayClaim {
+			readPlan = v.d.planned
+		}
+		planned, trusted, err := readPlan(ctx, b)
 		switch {
 		case err != nil:
 			return plan.Taking{}, err
-		case !trusted:
+		case !trusted && mayClaim:
 			toRender = append(toRender, b)
 		case planned.owns[id]:
 			return takenBy(b), nil
 		}
 	}
 	return v.findTaker(ctx, toRender, id)
+}
+
+// mayClaim reports whether b's source alone can stop the deletion of an object. A confined add-on must not hold up
+// the pruning of others by naming their objects, or by failing to render. Outside the namespace of its
+// ServiceAccount it therefore needs a plan, whose dry run has proved that it may write the object.
+func (v *view) mayClaim(b *addons.Addon, id manifest.ID) bool {
+	ref := b.Spec.ServiceAccountRef
+	return account.Covers(ref, v.a.Spec.ServiceAccountRef) || id.Namespace == ref.Namespace
 }
 
 func takenBy(b *addons.Addon) plan.Taking {
@@ -246,7 +260,7 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	r, renderErr := v.d.Sources.Render(bounded, b.DeepCopy()) // b may belong to the cache
+	r, renderErr := v.d.Sources.Render(account.With(bounded, b), b.DeepCopy()) // b may belong to the cache
 	switch {
 	case ctx.Err() != nil:
 		return desiredObjects{}, ctx.Err()

@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // autoscalers is the HorizontalPodAutoscaler resource, in the version that every supported cluster serves.
@@ -94,6 +95,8 @@ func (t *target) rescales() bool {
 }
 
 func (p Planner) listAutoscalers(ctx context.Context, namespace string, out map[manifest.ID]bool) error {
+	// A confined add-on need not be able to list autoscalers: it learns only which of its own objects they scale.
+	ctx = account.Unconfined(ctx)
 	page := metav1.ListOptions{Limit: pageSize}
 	for {
 		list, err := p.Client.Resource(autoscalers).Namespace(namespace).List(ctx, page)

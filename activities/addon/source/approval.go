@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // Approvals returns the reasons why the plan p, which applies the render r, must wait for approval. Secrets in the
@@ -47,7 +48,8 @@ func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error
 	if in.partial == "" {
 		return nil, nil
 	}
-	list, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: "apiregistration.k8s.io/v1", Kind: "APIService"})
+	// This is part of API discovery, and must not require a cluster-wide permission of a confined add-on.
+	list, err := s.Cluster.Lookup(account.Unconfined(ctx), render.Question{APIVersion: "apiregistration.k8s.io/v1", Kind: "APIService"})
 	if err != nil {
 		return nil, fmt.Errorf("list APIServices: %w", err)
 	}

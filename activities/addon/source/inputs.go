@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 const (
@@ -76,9 +77,20 @@ func (t valuesText) secrets() [][]byte {
 // content: an invalid variable name, age key or login.
 type missingError struct{ what, remedy string }
 
+// refusedError reports an object that the add-on's ServiceAccount may not read. Like a missing object, it fails a
+// render but not drift correction or an uninstall. Unlike a missing object, it is never optional.
+type refusedError struct{ error }
+
+func (e refusedError) Unwrap() error { return e.error }
+
+func isRefused(err error) bool { return errors.As(err, new(refusedError)) }
+
 func (e *missingError) Error() string { return e.what + ": " + e.remedy }
 
-func isMissing(err error) bool {
+// isMissing reports whether an input is unavailable for a reason that the user must fix, as opposed to an outage.
+func isMissing(err error) bool { return isAbsent(err) || isRefused(err) }
+
+func isAbsent(err error) bool {
 	var missing *missingError
 	return errors.As(err, &missing)
 }
@@ -91,6 +103,7 @@ type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remed
 // inputs are never nil and hold every secret that could be read. If several errors occur, it returns one. Any
 // other error takes precedence over a missingError.
 func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
+	ctx = account.With(ctx, a)
 	in := &inputs{}
 	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.readData))
 }
@@ -141,7 +154,7 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 	// If the reference has a namespace, a missing object is not an error yet, because the add-on's own folder of
 	// manifests may define it. pipeline.valuesFrom looks there after the folder is built, and reports the error if
 	// the object is still missing.
-	if tolerated := t.ref.Optional || t.ref.Namespace != "" || in.skip != nil; err != nil && (!tolerated || !isMissing(err)) {
+	if tolerated := t.ref.Optional || t.ref.Namespace != "" || in.skip != nil; err != nil && (!tolerated || !isAbsent(err)) {
 		return err
 	}
 	t.from, t.text, t.missing = fmt.Sprintf("%s, key %s", what, t.ref.Key), content, err
@@ -162,7 +175,7 @@ func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource
 		in.skip("substitute.from", kind, ref.Name)
 		in.incomplete = true
 		return nil
-	case isMissing(err) && from.Optional:
+	case isAbsent(err) && from.Optional:
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(data)) {
@@ -209,22 +222,25 @@ func (in *inputs) addKeys(texts ...[]byte) error {
 	return err
 }
 
-// readData implements dataReader. If ref names a namespace, the object is read with the permissions that
-// add-ons are applied with, not with Fairlead's own.
+// readData implements dataReader. If ref names a namespace or the add-on is confined, the object is read with the
+// permissions that the add-on is applied with, not with Fairlead's own.
 func (s *Sources) readData(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error) {
 	key := client.ObjectKey{Namespace: cmp.Or(ref.Namespace, s.Namespace), Name: ref.Name}
 	what = kind + " " + key.String()
 	object := &unstructured.Unstructured{}
-	if ref.Namespace != "" && s.Cluster != nil {
+	confined := account.From(ctx) != nil
+	if (ref.Namespace != "" || confined) && s.Cluster != nil {
 		object.Object, err = s.Cluster.Lookup(ctx, render.Question{APIVersion: "v1", Kind: kind, Namespace: key.Namespace, Name: key.Name})
 	} else {
 		object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(kind))
 		err = s.Client.Get(ctx, key, object)
 	}
-	if apierrors.IsNotFound(err) || err == nil && object.Object == nil {
+	switch {
+	case apierrors.IsNotFound(err) || err == nil && object.Object == nil:
 		return what, nil, &missingError{what + " does not exist", remedy}
-	}
-	if err != nil {
+	case confined && apierrors.IsForbidden(err):
+		return what, nil, refusedError{fmt.Errorf("read %s: %w", what, err)}
+	case err != nil:
 		return what, nil, fmt.Errorf("read %s: %w", what, err)
 	}
 	return what, dataOf(manifest.Object{Unstructured: object}), nil
@@ -253,7 +269,7 @@ func (s *Sources) readLogin(ctx context.Context, ref *addons.SecretRef, parse fu
 	if ref == nil {
 		return nil
 	}
-	what, data, err := s.readData(ctx, kindSecret, addons.DataRef{Name: ref.Name}, "create it with the keys username and password, or token")
+	what, data, err := s.findLogin(ctx, ref.Name)
 	if err != nil {
 		return fmt.Errorf("credentialsSecretRef: %w", err)
 	}
@@ -261,4 +277,23 @@ func (s *Sources) readLogin(ctx context.Context, ref *addons.SecretRef, parse fu
 		return fmt.Errorf("credentialsSecretRef: %w", &missingError{what + " has no credentials", err.Error()})
 	}
 	return nil
+}
+
+// findLogin reads the Secret of a credentialsSecretRef, which has no namespace field. For a confined add-on it
+// tries the ServiceAccount's namespace first, so that a team needs no access to Fairlead's.
+func (s *Sources) findLogin(ctx context.Context, name string) (what string, data map[string][]byte, err error) {
+	const remedy = "create it with the keys username and password, or token"
+	as := account.From(ctx)
+	if as == nil {
+		return s.readData(ctx, kindSecret, addons.DataRef{Name: name}, remedy)
+	}
+	what, data, ownErr := s.readData(ctx, kindSecret, addons.DataRef{Namespace: as.Namespace, Name: name}, remedy)
+	if !isMissing(ownErr) {
+		return what, data, ownErr
+	}
+	what, data, err = s.readData(ctx, kindSecret, addons.DataRef{Name: name}, remedy)
+	if isMissing(err) {
+		err = fmt.Errorf("%w; %w", ownErr, err)
+	}
+	return what, data, err
 }

@@ -87,7 +87,7 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 // Patch implements gitops.Editor.
 func (e *Editor) Patch(ctx context.Context, r gitops.Request, flags gitops.Flags) (gitops.Commit, error) {
 	return e.commit(ctx, r, func(t *target) (edit, error) {
-		if err := cmp.Or(t.mustExist(), t.validate(t.text)); err != nil {
+		if err := cmp.Or(t.mustExist(), e.validate(t, t.text)); err != nil {
 			return edit{}, err
 		}
 		return setFlags(t.text, flags)
@@ -163,7 +163,7 @@ func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, chang
 		return done, err
 	}
 	next, err := change(t)
-	if err = cmp.Or(err, t.validate(next.text)); err != nil {
+	if err = cmp.Or(err, e.validate(t, next.text)); err != nil {
 		return done, err
 	}
 	done.Definition = t.definitionWith(next.text)
@@ -177,7 +177,7 @@ func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, chang
 	return done, err
 }
 
-func (t *target) validate(text []byte) error {
+func (e *Editor) validate(t *target, text []byte) error {
 	if text == nil {
 		return nil
 	}
@@ -187,6 +187,9 @@ func (t *target) validate(text []byte) error {
 		return fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
 	case d.Name != t.name:
 		return fmt.Errorf("%w: name is %q but must be %q", gitops.ErrInvalid, d.Name, t.name)
+	}
+	if err := e.Source.CheckConfinement(t.sync, &d.Spec); err != nil {
+		return fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
 	}
 	return nil
 }

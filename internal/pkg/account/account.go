@@ -14,8 +14,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ErrForeignHistory means that a confined Addon has the name of a release history that was not saved under its
-// ServiceAccount.
+// ErrForeignHistory means that an Addon has the name of a release history that was saved with another
+// spec.serviceAccountRef.
 var ErrForeignHistory = errors.New("a removed add-on of this name left a release history under another identity")
 
 // Account is the ServiceAccount that confines one operation, such as an activity. It is safe for concurrent use.

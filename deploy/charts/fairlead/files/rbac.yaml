@@ -48,6 +48,8 @@ worker:
     - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, patch]}
     - {apiGroups: [rendimiento.ai], resources: [addons/status, gitsyncs/status], verbs: [get, update, patch]}
     - {apiGroups: [rendimiento.ai], resources: [addons/finalizers], verbs: [update]}
+    # For serviceAccountRef. This adds no power: the worker may already act as rendimiento-addons, a cluster-admin.
+    - {apiGroups: [""], resources: [serviceaccounts], verbs: [impersonate]}
   addonsRelease:
     - {apiGroups: [""], resources: [serviceaccounts], resourceNames: [rendimiento-addons], verbs: [impersonate]}
     - {apiGroups: [""], resources: [secrets], verbs: [get, list, create, patch, delete]}
