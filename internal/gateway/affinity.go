@@ -45,7 +45,9 @@ func isCredential(f http1.Field) bool {
 // Otherwise one dropped connection would move the session, and sign the crawler out.
 func (x *exchange) retryOwnProxy(err error) {
 	_, unreachable := errors.AsType[upstream.UnreachableError](err)
-	x.sameProxy = x.attempts == 1 && x.login.session != "" && !unreachable && !errors.Is(err, os.ErrDeadlineExceeded) && x.tiedToAddress()
+	_, badCertificate := errors.AsType[upstream.CertificateError](err)
+	lasting := unreachable || badCertificate || errors.Is(err, os.ErrDeadlineExceeded)
+	x.sameProxy = x.attempts == 1 && x.login.session != "" && !lasting && x.tiedToAddress()
 }
 
 // findPin sets x.pinned if the request authenticates its connection, or follows a request that did.

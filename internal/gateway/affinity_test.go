@@ -122,3 +122,21 @@ func TestProxyThatFailsBeforeTheRequestCostsNoPage(t *testing.T) {
 		})
 	}
 }
+
+func TestPlainRequestInATunnelAvoidsAProxyThatRefusesIt(t *testing.T) {
+	for refusal, want := range map[int]string{http.StatusForbidden: "plain", http.StatusServiceUnavailable: "tunneled"} {
+		t.Run(want, func(t *testing.T) {
+			s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
+			s.add("0", serveRaw(t, func(r rawRequest) string {
+				if strings.HasPrefix(r.head, "CONNECT") {
+					return page(refusal, "")
+				}
+				return page(200, "plain")
+			}), 10)
+			target := strings.TrimPrefix(serveRaw(t, always(page(200, "tunneled"))), "http://")
+			s.add("1", tunnelTo(t, target, "127.0.0.1", new(atomic.Int32)), 10)
+			resp := must(s.client("socks5", "intercept,name=0|1").Post(shop, "", nil))
+			equal(t, "body", string(must(io.ReadAll(resp.Body))), want)
+		})
+	}
+}

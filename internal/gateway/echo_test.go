@@ -21,6 +21,8 @@ func TestVendorsEchoOfItsLoginIsWithheld(t *testing.T) {
 		status := "402 "
 		if strings.Contains(r.head, "open.test") {
 			status = "200 "
+		} else if strings.Contains(r.head, "/unmarked") {
+			status = "401 "
 		}
 		_, _ = io.WriteString(r.conn, "HTTP/1.1 "+status+echo+"\r\nX-Login: "+echo+"\r\nX-Hex: "+spellings[2]+"\r\nX-Exit: 192.0.2.1\r\n\r\n")
 		if status != "200 " {
@@ -30,7 +32,8 @@ func TestVendorsEchoOfItsLoginIsWithheld(t *testing.T) {
 		return ""
 	}), "//", "//bob:hunter2@", 1), 10)
 	var seen []byte
-	for _, request := range [][3]string{{"CONNECT", "shop.example:443", "(proxy: 402 Payment Required)"}, {"GET", shop, "HTTP/1.1 402"}, {"GET", secureShop, "HTTP 402"}, {"CONNECT", "open.test:443", "X-Exit: 192.0.2.1"}} {
+	for _, request := range [][3]string{{"CONNECT", "shop.example:443", "(proxy: 402 Payment Required)"}, {"GET", shop, "HTTP/1.1 402"}, {"GET", secureShop, "HTTP 402"},
+		{"GET", shop + "unmarked", "HTTP/1.1 401"}, {"CONNECT", "open.test:443", "X-Exit: 192.0.2.1"}} {
 		response := must(io.ReadAll(w.write(anyProxy, request[0], request[1], "Connection: close\r\n\r\n")))
 		if !strings.Contains(string(response), request[2]) {
 			t.Errorf("%q lacks %q", response, request[2])

@@ -2,13 +2,10 @@ package gateway
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"strconv"
 
 	"example.com/fairlead/internal/gateway/http1"
-	"example.com/fairlead/internal/gateway/slots"
-	"example.com/fairlead/internal/gateway/upstream"
 )
 
 // respond streams r to the client, and reports whether the connection can carry another request.
@@ -55,18 +52,6 @@ func (x *exchange) appendResponseHead(b []byte, r *response) []byte {
 		b = http1.AppendField(b, headerWarning, "the gateway sends HTTP/1.1; "+x.tunnelAdvice())
 	}
 	return x.appendOrigin(b, r.attempt)
-}
-
-// withholdProxyPage returns an error to send instead of r, if r is the error page of a proxy that has a login.
-// Such a page may repeat the login.
-func withholdProxyPage(r *response) error {
-	if r.tunneled || r.Endpoint.Username == "" && r.Endpoint.Password == "" || !fromProxy(&r.head) {
-		return nil
-	}
-	return &slots.Refusal{
-		Status: r.head.Status, Code: "upstream_failed",
-		Message: fmt.Sprintf("proxy %s returned HTTP %d: %s", r.Proxy.Name, r.head.Status, upstream.Withheld),
-	}
 }
 
 // appendFraming appends the header field that delimits a response's body: Content-Length or Transfer-Encoding. For

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,9 +25,11 @@ const uploadGrace = 100 * time.Millisecond
 type response struct {
 	attempt
 	usage
-	conn *upstream.Conn
-	head http1.Head
-	body http1.Body
+	// username and password are the proxy's login, with its placeholders filled in.
+	username, password string
+	conn               *upstream.Conn
+	head               http1.Head
+	body               http1.Body
 	// tunneled is true if the connection is a CONNECT or SOCKS tunnel. Any response on it comes from the target,
 	// not from the proxy.
 	tunneled bool
@@ -75,6 +78,7 @@ func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (
 	if x.pinned {
 		x.pinRoute(r.Proxy.UID, &route)
 	}
+	r.username, r.password = route.Username, route.Password
 	proxyOnly, mustTunnel := route, x.target.secure || route.Scheme == "socks5"
 	// Outside a tunnel, a proxy may drop the Upgrade header, share an authenticated connection, or replace the Host
 	// header of a request that the client sent through a tunnel.
@@ -86,11 +90,18 @@ func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (
 		route.ServerName = cmp.Or(x.target.serverName, x.target.host)
 	}
 	err = x.open(ctx, r, &route, mayReuse)
-	if _, refused := errors.AsType[*upstream.RefusedError](err); refused && !mustTunnel {
+	if !mustTunnel && forbidsTunnel(err) {
 		route, r.tunneled = proxyOnly, false // the proxy may allow CONNECT only to port 443, so try a plain request
 		err = x.open(ctx, r, &route, mayReuse)
 	}
 	return route, err
+}
+
+// forbidsTunnel reports whether a proxy refused a CONNECT by policy. After any other failure, another proxy is the
+// better choice, because a plain request that fails cannot always be repeated.
+func forbidsTunnel(err error) bool {
+	refused, ok := errors.AsType[*upstream.RefusedError](err)
+	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}, refused.Head.Status)
 }
 
 func (x *exchange) open(ctx context.Context, r *response, route *upstream.Route, mayReuse bool) (err error) {
