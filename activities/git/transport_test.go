@@ -81,6 +81,10 @@ func serveSSH(t *testing.T, r *gittest.Repo) (string, secret) {
 	if os.Geteuid() == 0 {
 		must(t, os.MkdirAll("/run/sshd", 0o755))
 	}
+	program, err := exec.LookPath("sshd")
+	if err != nil {
+		program = "/usr/sbin/sshd" // an ordinary user's PATH lacks the directory
+	}
 	hostKey, _, hostPublic := keyPair(t, "ed25519")
 	otherKey, _, _ := keyPair(t, "ecdsa")
 	clientKey, identity, _ := keyPair(t, "ed25519")
@@ -92,7 +96,7 @@ func serveSSH(t *testing.T, r *gittest.Repo) (string, secret) {
 	running.Go(func() {
 		for conn, err := l.AcceptTCP(); err == nil; conn, err = l.AcceptTCP() {
 			socket, _ := conn.File()
-			sshd := exec.Command("/usr/sbin/sshd", "-i", "-f", "/dev/null", "-h", hostKey, "-h", otherKey,
+			sshd := exec.Command(program, "-i", "-f", "/dev/null", "-h", hostKey, "-h", otherKey,
 				"-o", "AuthorizedKeysFile="+clientKey+".pub", "-o", "StrictModes=no", "-o", "SetEnv=HOME="+home)
 			sshd.Stdin, sshd.Stdout = socket, socket
 			if err := errors.Join(sshd.Start(), socket.Close(), conn.Close()); err != nil {

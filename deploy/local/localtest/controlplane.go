@@ -2,44 +2,36 @@ package localtest
 
 import (
 	"context"
+	"os"
 	"testing"
 
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/deploy"
-	"example.com/fairlead/deploy/local/controlplane"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/deploy/local/internal/testcluster"
 )
 
-// ControlPlane returns administrator credentials for a shared API server with Fairlead's CRDs. The cluster has
-// no node and no controllers, so namespace deletion never completes.
+// ControlPlane returns administrator credentials for an API server with Fairlead's CRDs. The tests of a package
+// share it, and in `make test` so do the sharing_packages of deploy/tools/test.sh. The cluster has no node and no
+// controllers, so namespace deletion never completes.
 func ControlPlane(t testing.TB) *rest.Config {
 	t.Helper()
-	return rest.CopyConfig(shared.startControlPlane(t).Config)
+	bin := Dir(t)
+	return rest.CopyConfig(shared.controlPlane.get(t, func() (*rest.Config, error) { return shared.startControlPlane(bin) }))
 }
 
-func (e *environment) startControlPlane(t testing.TB) *controlplane.ControlPlane {
-	t.Helper()
-	bin := Dir(t)
-	return e.controlPlane.get(t, func() (*controlplane.ControlPlane, error) {
-		if err := controlplane.CheckPrograms(bin, controlplane.Programs()...); err != nil {
-			return nil, err
-		}
-		free, err := ports.Reserve(2)
-		if err != nil {
-			return nil, err
-		}
-		group, dir, err := e.newGroup("control-plane")
-		if err != nil {
-			return nil, err
-		}
-		ctx := context.Background() // the server outlives the test that starts it
-		c, err := controlplane.Start(ctx, group, controlplane.Options{
-			Dir: dir, BinDir: bin, Port: free.Ports[0], EtcdPort: free.Ports[1],
-		})
-		if err != nil {
-			return nil, err
-		}
-		return c, controlplane.Apply(ctx, c.Config, deploy.Files, "crds/*.yaml")
-	})
+func (e *environment) startControlPlane(bin string) (*rest.Config, error) {
+	if kubeconfig := os.Getenv(testcluster.KubeconfigEnv); kubeconfig != "" {
+		return kube.Load(kubeconfig)
+	}
+	group, dir, err := e.newGroup("control-plane")
+	if err != nil {
+		return nil, err
+	}
+	ctx := context.Background() // the server outlives the test that starts it
+	c, err := testcluster.Start(ctx, group, dir, bin)
+	if err != nil {
+		return nil, err
+	}
+	return c.Config, nil
 }

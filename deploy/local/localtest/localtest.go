@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/log"
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
-	"example.com/fairlead/deploy/local/controlplane"
 )
 
 const (
@@ -35,7 +35,7 @@ type environment struct {
 	dir   string // set by Main; empty if TestMain does not call it
 	stops []func(context.Context) error
 
-	controlPlane lazy[*controlplane.ControlPlane]
+	controlPlane lazy[*rest.Config]
 	temporal     lazy[*temporalServer]
 	node         lazy[*local.Cluster]
 	fairlead     lazy[string]

@@ -2,7 +2,11 @@ package localtest
 
 import (
 	"context"
+	"flag"
 	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -14,9 +18,19 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// namespaceCount is how many namespaces a package's tests may use. They are created before the server starts,
-// because one created later takes seconds to become usable.
-const namespaceCount = 96
+// namespaceCount returns how many namespaces this package's tests may use. They are created before the server
+// starts, because one created later takes seconds to become usable. Each has an internal worker, even if unused.
+func namespaceCount() int {
+	count := 16
+	switch filepath.Base(os.Args[0]) {
+	case "e2e.test", "starter.test":
+		count = 32
+	case "worker.test", "bench.test":
+		count = 96
+	}
+	runs, _ := strconv.Atoi(flag.Lookup("test.count").Value.String())
+	return count * max(runs, 1)
+}
 
 // temporalServer is the shared server and its unassigned namespaces.
 type temporalServer struct {
@@ -34,7 +48,7 @@ func Temporal(t testing.TB) (address, namespace string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.free) == 0 {
-		t.Fatalf("all %d Temporal namespaces of the package's tests are used: raise namespaceCount of localtest", namespaceCount)
+		t.Fatalf("all %d Temporal namespaces of the package's tests are used: raise namespaceCount of localtest", namespaceCount())
 	}
 	namespace, s.free = s.free[0], s.free[1:]
 	t.Cleanup(func() { deleteSchedules(s.Address, namespace) })
@@ -73,7 +87,7 @@ func (e *environment) startTemporal(bin string) (*temporalServer, error) {
 		return nil, err
 	}
 	s := &temporalServer{}
-	for i := range namespaceCount {
+	for i := range namespaceCount() {
 		s.free = append(s.free, fmt.Sprintf("test-%02d", i+1))
 	}
 	s.Server, err = temporal.Start(context.Background(), group, temporal.Options{

@@ -21,7 +21,7 @@ const serverGlob = "/usr/lib/postgresql/*/bin/postgres"
 // connect.
 const hbaConfig = "host all all all scram-sha-256\n"
 
-// findBinDir returns the bin directory of the newest installed version.
+// findBinDir returns the bin directory of Debian's newest installed version, or else that of initdb on PATH.
 func findBinDir() (string, error) {
 	found, err := filepath.Glob(serverGlob)
 	if err != nil {
@@ -35,10 +35,14 @@ func findBinDir() (string, error) {
 			newest, dir = version, bin
 		}
 	}
-	if dir == "" {
-		return "", fmt.Errorf("PostgreSQL is not installed (nothing matches %s): install Debian's package %s", serverGlob, debianPackage)
+	if dir != "" {
+		return dir, nil
 	}
-	return dir, nil
+	initdb, err := exec.LookPath("initdb")
+	if err != nil {
+		return "", fmt.Errorf("PostgreSQL is not installed (nothing matches %s, and initdb is not on PATH): install Debian's package %s", serverGlob, debianPackage)
+	}
+	return filepath.Dir(initdb), nil
 }
 
 // ensureData creates the data directory if it does not exist. It initializes the directory under a temporary

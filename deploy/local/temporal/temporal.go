@@ -118,6 +118,13 @@ func (o Options) flags() []string {
 	for _, n := range o.Namespaces {
 		line = append(line, "--namespace="+n)
 	}
+	// One partition saves forwarding each task between four. In an existing database it would strand tasks.
+	if o.Disposable {
+		line = append(line,
+			"--dynamic-config-value=matching.numTaskqueueReadPartitions=1",
+			"--dynamic-config-value=matching.numTaskqueueWritePartitions=1",
+		)
+	}
 	return line
 }
 
