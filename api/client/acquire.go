@@ -54,6 +54,9 @@ type Request struct {
 	// AnyOf and NoneOf map attribute names to lists of values. Each attribute in AnyOf must have one of its listed
 	// values, and each attribute in NoneOf must have none of them. Both ignore letter case.
 	AnyOf, NoneOf map[string][]string
+	// Pools lists pools in order of preference. The next one is used if a pool has no proxy for Target, or is still
+	// at capacity after half of Wait. Selector and AnyOf must not name a pool as well.
+	Pools []string
 }
 
 // Strategy selects among matching proxies. The zero value prefers the fewest leases, then the
@@ -79,6 +82,7 @@ type wireRequest struct {
 	Schemes     []string            `json:"schemes,omitempty"`
 	AnyOf       map[string][]string `json:"anyOf,omitempty"`
 	NoneOf      map[string][]string `json:"noneOf,omitempty"`
+	Pools       []string            `json:"pools,omitempty"`
 }
 
 // Acquire leases a proxy. The lease renews itself until it is closed or lost; see Lease.Done. If
@@ -113,7 +117,7 @@ func (r Request) wire() wireRequest {
 	return wireRequest{
 		Selector: r.Selector, Target: r.Target, TTLSeconds: seconds(r.TTL), Exclusive: r.Exclusive,
 		Session: r.Session, WaitSeconds: seconds(r.Wait / parts), Priority: r.Priority,
-		Strategy: r.Strategy, Schemes: r.Schemes, AnyOf: r.AnyOf, NoneOf: r.NoneOf,
+		Strategy: r.Strategy, Schemes: r.Schemes, AnyOf: r.AnyOf, NoneOf: r.NoneOf, Pools: r.Pools,
 	}
 }
 

@@ -142,6 +142,9 @@ type SiteDetails struct {
 	// Other sums the site's traffic through untracked proxies, which appear on no page. The API tracks only a
 	// limited number of combinations of site and proxy.
 	Other TrafficCounts `json:"other"`
+	// Limits is nil unless the targets file limits the site.
+	Limits    *SiteLimits    `json:"limits,omitempty"`
+	Slowdowns []SiteSlowdown `json:"slowdowns,omitempty"`
 }
 
 // SiteQuery selects a page of sites, or of one site's proxies.

@@ -10,7 +10,7 @@ import (
 
 // Acquire leases matching proxies in the order of req.Strategy. If too few are free, it waits up to req.Wait and
 // then returns a *NoMatchError. It returns a *QuotaError if the client has reached one of its limits, and a
-// *BudgetError if the target has reached its limit of leases per minute. If ctx is canceled, the request's grant
+// *BudgetError if the target's limits allow no grant within req.Wait. If ctx is canceled, the request's grant
 // is undone, unless another request with the same idempotency key received that grant too.
 func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	if err := ctx.Err(); err != nil {
@@ -23,13 +23,13 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	}
 	w := newWaiter(&req, now)
 	e.try(w, now)
-	if !w.done && e.mayWait(w) {
+	if !w.done && e.mayWait(w) && !e.waitIsTooShort(w, now) {
 		e.enqueue(w, now)
 	}
 	switch {
 	case w.done:
 	case w.queue == nil:
-		e.refuse(w, e.noMatchFor(w, now))
+		e.refuse(w, e.refusalFor(w, now))
 	default:
 		e.await(ctx, w)
 	}
@@ -79,8 +79,12 @@ func (e *Engine) try(w *waiter, now instant) {
 		return
 	}
 	w.count = min(w.count, remaining)
-	if err := e.checkBudget(req.Target, w.minCount, now); err != nil {
-		e.refuse(w, err)
+	w.joinSite(e.siteOf(req.Target))
+	if w.site != nil {
+		w.count = min(w.count, w.site.limits.maxBatch())
+	}
+	if w.count < w.minCount {
+		e.refuse(w, &BudgetError{Target: req.Target, RetryAfter: budgetWindow, MaxBatch: w.count})
 		return
 	}
 	w.class = e.class(req.Selector, false, "")
@@ -119,6 +123,9 @@ func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 	w.grant.Leases = make([]Lease, len(proxies))
 	for i, p := range proxies {
 		r := e.createLease(p, w.req, now)
+		if w.site != nil {
+			w.site.spend(r, p, w.client, now)
+		}
 		w.moved = cmp.Or(e.bind(p, r), w.moved)
 		w.grant.Leases[i] = r.lease(r.ttl, r.grantedAt.Add(r.ttl))
 		if w.req.Key != "" {
@@ -131,7 +138,15 @@ func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 	e.finishWaiter(w)
 }
 
-// noMatchFor explains why w cannot be granted.
+// refusalFor explains why w cannot be granted.
+func (e *Engine) refusalFor(w *waiter, now instant) error {
+	if err := e.limitError(w, now); err != nil {
+		return err
+	}
+	return e.noMatchFor(w, now)
+}
+
+// noMatchFor explains why no proxy is available for w.
 func (e *Engine) noMatchFor(w *waiter, now instant) *NoMatchError {
 	if w.bound == nil {
 		return e.noMatch(w, now)

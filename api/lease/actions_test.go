@@ -46,8 +46,10 @@ var actions = []struct {
 		}
 	}},
 	{1, "crash", (*simulation).crashAndRecover},
-	{1, "budgets", func(sim *simulation) {
-		sim.SetBudgets(oneOf(sim, nil, []lease.Budget{{Target: "shop", PerProxyPerMinute: oneOf(sim, 0.3, 2.5)}}))
+	{2, "budgets", func(sim *simulation) {
+		sim.SetBudgets(oneOf(sim, nil, []lease.Budget{{
+			Target: oneOf(sim, "shop", "*"), PerProxyPerMinute: oneOf(sim, 0.3, 2.5, 100), PerMinute: oneOf[float64](sim, 0, 6, 600), MaxConcurrent: oneOf(sim, 0, 3),
+		}}))
 	}},
 }
 

@@ -4,8 +4,6 @@ import "slices"
 
 // tryBatch tries to finish the batch w at once, and reports whether it did. A batch is a request for several
 // leases. If too few slots are free, tryBatch releases the slots that it reserved for w and returns false.
-// Otherwise w is finished: it is granted its leases, or is refused because its target's budget (rate limit) is
-// exhausted.
 func (e *Engine) tryBatch(w *waiter, now instant) bool {
 	e.fill(w)
 	if len(w.reserved) < w.minCount {
@@ -59,23 +57,8 @@ func (e *Engine) releaseSlots(w *waiter) []*proxy {
 	return free
 }
 
-// grantReserved turns the reserved slots of w into leases, as far as the target's budget allows. It refuses w
-// if the budget allows fewer than w.minCount.
-func (e *Engine) grantReserved(w *waiter, now instant) {
-	proxies := e.releaseSlots(w)
-	n := len(proxies)
-	err := e.checkBudget(w.req.Target, n, now)
-	for ; err != nil && n > w.minCount; err = e.checkBudget(w.req.Target, n, now) {
-		n--
-	}
-	if err != nil {
-		n = 0
-		e.refuse(w, err)
-	} else {
-		e.grant(w, proxies[:n], now)
-	}
-	e.serveWaitersOf(proxies[n:], now)
-}
+// grantReserved turns the reserved slots of w into leases.
+func (e *Engine) grantReserved(w *waiter, now instant) { e.grant(w, e.releaseSlots(w), now) }
 
 // unreserveProxy cancels the slots that batches have reserved on p, because p may have become unavailable. The
 // affected batches then try to reserve other slots.
@@ -119,15 +102,15 @@ func (e *Engine) overtake(p *proxy, now instant) bool {
 func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
 	l.fronts.Scan(func(w *waiter) bool {
 		switch {
-		case w == w.class.waiting.reserving || p.coolingDown(w.req.Target):
+		case w == w.class.waiting.reserving || w.blockedOn(p):
 			return true
 		case w.fits(p) && e.hasCapacity(w):
 			next = w
 			return false
 		}
-		// w cannot finish. The other batches in l would fail too, unless the cause is a cooldown for w's target.
-		// So continue only if that target may have cooldowns: every target that has one is in e.targets.
-		return e.targets[w.req.Target] != nil
+		// w cannot finish. The other batches in l would fail too, unless the cause is a cooldown or a limit of w's
+		// target. Every target that has a cooldown is in e.targets.
+		return e.targets[w.req.Target] != nil || w.site != nil
 	})
 	return next
 }
@@ -137,6 +120,9 @@ func (e *Engine) hasCapacity(w *waiter) bool {
 	c, n := w.class, w.minCount
 	if t := e.targets[w.req.Target]; t != nil && len(t.cooling) > maxSkips {
 		c = e.class(c.selector, true, t.name)
+	}
+	if w.site != nil && !w.site.open(n-1) {
+		return false
 	}
 	c.free.Scan(func(s slot) bool {
 		if w.req.Exclusive && s.load > 0 {
@@ -151,10 +137,12 @@ func (e *Engine) hasCapacity(w *waiter) bool {
 // slotsOf returns how many slots w may take on p, which must be available.
 func (w *waiter) slotsOf(p *proxy) int {
 	switch c := p.cooldowns[w.req.Target]; {
-	case c != nil && c.blocking, w.client.avoids(p):
+	case w.blockedOn(p), w.client.avoids(p):
 		return 0
 	case w.req.Exclusive || c != nil && c.strikes > 0:
 		return 1
+	case w.site != nil:
+		return min(p.MaxLeases-p.load(), w.site.remaining(p))
 	}
 	return p.MaxLeases - p.load()
 }

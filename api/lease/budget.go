@@ -2,169 +2,171 @@ package lease
 
 import (
 	"math"
+	"slices"
+	"strconv"
 	"time"
 )
 
 const (
 	budgetWindow = time.Minute
-	// budgetBuckets is the number of one-second buckets. There is one more than the window has seconds, because
-	// the oldest bucket lies only partly within the window.
-	budgetBuckets = int(budgetWindow/time.Second) + 1
+	// budgetMargin is the least time that a grant is counted beyond budgetWindow. A request reaches the target
+	// some time after its grant, so the target's minute is not exactly the engine's.
+	budgetMargin = time.Second / 2
+	// legacyBuckets is the number of counters in a kindBudget record.
+	legacyBuckets = 61
+	// unknownProxy is the UID under which the grants of a kindBudget record are counted.
+	unknownProxy = ""
 )
 
-// budget limits the rate of lease grants for one target (a site that is crawled). It counts the grants in a
-// sliding window of one minute.
-type budget struct {
-	// perProxyPerMinute is not journaled. In a budget restored from the journal, it is infinite until SetBudgets
-	// is called.
-	perProxyPerMinute float64
-	// buckets is a ring buffer of grant counts, one per second. `second` is the time of the newest bucket, in
-	// seconds on the engine's clock. `total` is the sum of the buckets, and `last` is the time of the latest
-	// grant.
-	buckets [budgetBuckets]int
-	second  int64
+// proxyUsage holds the grants on one proxy that count against a site's Budget.PerProxyPerMinute, oldest first.
+type proxyUsage struct {
 	total   int
-	last    instant
+	entries []*usage
 }
 
-// SetBudgets replaces all budgets. A target that still has a budget retains its usage. Each call resets the feed
-// of updates to the gateways (see Engine.Feed), so that they receive a full snapshot. Only a full snapshot lists
-// the targets that have budgets.
-func (e *Engine) SetBudgets(budgets []Budget) {
-	e.mu.Lock()
-	defer e.unlock()
-	if e.err != nil {
-		return
-	}
-	now := e.fireDueAlarms()
-	e.feed.reset()
-	listed := map[string]bool{}
-	for _, b := range budgets {
-		listed[b.Target] = true
-		t := e.target(b.Target)
-		if t.budget == nil {
-			t.budget = &budget{second: int64(now / time.Second), last: never}
-		}
-		t.budget.perProxyPerMinute = b.PerProxyPerMinute
-	}
-	for name, t := range e.targets {
-		if t.budget != nil && !listed[name] {
-			t.budget = nil
-			e.stageChange(Change{Kind: kindBudget, Key: name})
-			e.dropIfUnused(t)
-		}
-	}
+// usage counts the grants on one proxy that stop counting at the same time.
+type usage struct {
+	site   *site
+	uid    string
+	grants int
+	alarm  alarm
 }
 
-// checkBudget returns a *BudgetError if n more grants would exceed the target's budget. The budget shrinks with
-// each proxy in cooldown, so that a ban does not shift load to the other proxies. If no proxy is usable,
-// checkBudget returns nil. The request then fails with a NoMatchError, which explains more than a budget of zero.
-func (e *Engine) checkBudget(name string, n int, now instant) error {
-	t := e.targets[name]
-	if t == nil || t.budget == nil || e.usable(t) == 0 {
-		return nil
-	}
-	after := t.budget.delay(n, float64(e.usable(t)), now)
-	if after <= 0 {
-		return nil
-	}
-	err := &BudgetError{Target: name, RetryAfter: max(after, time.Second)}
-	if limit := t.budget.perProxyPerMinute * float64(e.usable(t)); n > 1 && limit > 0 && float64(n) > limit {
-		err.MaxBatch = max(int(limit), 1)
-	}
-	return err
-}
-
-// delay returns the time until n more grants fit the budget, given the number of usable proxies. If the budget
-// is too small to ever allow n grants at once, it returns budgetWindow.
-func (b *budget) delay(n int, proxies float64, now instant) time.Duration {
-	b.advance(now)
-	limit := b.perProxyPerMinute * proxies
-	switch {
-	case float64(b.total+n) <= limit:
+// perProxy returns how many grants each proxy may have within the window.
+func (s *site) perProxy() int {
+	if s.limits.perProxy <= 0 {
 		return 0
-	case limit >= 1:
-		return b.timeToFree(b.total+n-int(limit), now)
-	case limit > 0 && n == 1: // the limit is below one grant per minute, so space the grants evenly
-		return time.Duration(min(float64(budgetWindow)/limit, -float64(never))) - (now - b.last)
 	}
-	return budgetWindow
+	return int(min(max(1, s.limits.perProxy), math.MaxInt32))
 }
 
-// advance drops the buckets that have left the window.
-func (b *budget) advance(now instant) {
-	second := int64(now / time.Second)
-	for ; b.second < second; b.second++ {
-		if b.total == 0 {
-			b.second = second
-			break
-		}
-		next := &b.buckets[(b.second+1)%int64(budgetBuckets)]
-		b.total -= *next
-		*next = 0
+// remaining returns how many more grants the limit per proxy allows on p.
+func (s *site) remaining(p *proxy) int {
+	n := s.perProxy()
+	if u := s.usage[p.UID]; u != nil {
+		n -= u.total
 	}
-}
-
-// timeToFree returns the time until n grants have left the window.
-func (b *budget) timeToFree(n int, now instant) time.Duration {
-	for age := int64(budgetBuckets) - 1; age >= 0; age-- {
-		if second := b.second - age; second >= 0 {
-			n -= b.buckets[second%int64(budgetBuckets)]
-		}
-		if n <= 0 {
-			return time.Duration(b.second-age+int64(budgetBuckets))*time.Second - now
+	if u := s.usage[unknownProxy]; u != nil {
+		n -= u.total / max(1, s.engine.fleet.available)
+	}
+	for _, w := range p.reserved {
+		if w.site == s {
+			n--
 		}
 	}
-	return budgetWindow
+	return n
 }
 
-// spend counts a grant against the target's budget and returns the time of the previous grant.
-func (e *Engine) spend(name string, now instant) (before instant) {
-	t := e.targets[name]
-	if t == nil || t.budget == nil {
-		return never
+// appendDelays appends the time until each of the next n grants fits the limit on p. It appends fewer if the limit
+// never allows n at once.
+func (s *site) appendDelays(delays []time.Duration, p *proxy, n int, now instant) []time.Duration {
+	var entries []*usage
+	if u := s.usage[p.UID]; u != nil {
+		entries = u.entries
 	}
-	b := t.budget
-	b.advance(now)
-	b.buckets[b.second%int64(budgetBuckets)]++
-	b.total++
-	before, b.last = b.last, now
-	e.stageChange(b.change(name))
-	return before
+	free, delay := s.remaining(p), time.Duration(0)
+	for range min(n, s.perProxy()) {
+		for ; free <= 0 && len(entries) > 0; entries = entries[1:] {
+			free, delay = free+entries[0].grants, entries[0].alarm.at-now
+		}
+		if free <= 0 {
+			delay = max(delay, time.Second)
+		}
+		delays, free = append(delays, delay), free-1
+	}
+	return delays
 }
 
-// refund reverts Engine.spend for the lease r, so that its grant no longer counts against the target's budget.
-func (e *Engine) refund(r *record, now instant) {
-	t := e.targets[r.target]
-	if t == nil || t.budget == nil {
+// countUsage counts a grant on p, and returns its entry. It returns nil if there is no limit per proxy.
+func (s *site) countUsage(p *proxy, now instant) *usage {
+	// Between a restart and SetBudgets, the journaled usage is the only sign of a limit.
+	if math.IsInf(s.limits.perProxy, 1) && len(s.usage) == 0 {
+		return nil
+	}
+	// Rounding up to a second lets grants share an entry.
+	until := (now + budgetWindow + budgetMargin + time.Second - 1).Truncate(time.Second)
+	if s.limits.perProxy < 1 {
+		until = now + interval(s.limits.perProxy)
+	}
+	u := s.addUsage(p.UID, until, 1)
+	s.engine.stageChange(u.change())
+	return u
+}
+
+func (s *site) addUsage(uid string, until instant, grants int) *usage {
+	all := s.usage[uid]
+	if all == nil {
+		all = &proxyUsage{}
+		s.usage[uid] = all
+	}
+	i, found := slices.BinarySearchFunc(all.entries, until, func(u *usage, at instant) int { return int(u.alarm.at - at) })
+	if !found {
+		u := &usage{site: s, uid: uid}
+		u.alarm.handler = u
+		s.engine.schedule(&u.alarm, until)
+		all.entries = slices.Insert(all.entries, i, u)
+	}
+	all.entries[i].grants += grants
+	all.total += grants
+	return all.entries[i]
+}
+
+// refund reverts countUsage. It does nothing if u is nil or has expired.
+func (u *usage) refund() {
+	if u == nil || u.alarm.index == 0 {
 		return
 	}
-	b := t.budget
-	b.advance(now)
-	second := int64(r.granted / time.Second)
-	if bucket := &b.buckets[second%int64(budgetBuckets)]; b.second-second < int64(budgetBuckets) && *bucket > 0 {
-		*bucket--
-		b.total--
-	}
-	if b.last == r.granted {
-		b.last = r.undo.lastGrant
-	}
-	e.stageChange(b.change(r.target))
+	u.grants--
+	u.site.usage[u.uid].total--
+	u.site.engine.stageChange(u.change())
 }
 
-func (b *budget) change(name string) Change {
-	v := appendNumber(appendNumber(newValue(), b.second), int64(b.last))
-	for _, n := range b.buckets {
-		v = appendNumber(v, int64(n))
-	}
-	return Change{Kind: kindBudget, Key: name, Value: v}
+func (u *usage) fire(_ *Engine, now instant) {
+	u.forget()
+	u.site.wake(now)
 }
 
-func readBudget(d *decoder) *budget {
-	b := &budget{perProxyPerMinute: math.Inf(1), second: int64(d.counter()), last: d.instant()}
-	for i := range b.buckets {
-		b.buckets[i] = d.counter()
-		b.total += b.buckets[i]
+func (u *usage) forget() {
+	s := u.site
+	s.engine.unschedule(&u.alarm)
+	all := s.usage[u.uid]
+	all.total -= u.grants
+	all.entries = slices.DeleteFunc(all.entries, func(o *usage) bool { return o == u })
+	if len(all.entries) == 0 {
+		delete(s.usage, u.uid)
 	}
-	return b
+	deletion := u.change()
+	deletion.Value = nil
+	s.engine.stageChange(deletion)
+}
+
+func (s *site) forgetUsage() {
+	for _, all := range s.usage {
+		for _, u := range slices.Clone(all.entries) {
+			u.forget()
+		}
+	}
+}
+
+func (u *usage) change() Change {
+	if u.uid == unknownProxy {
+		return Change{Kind: kindBudget, Key: u.site.name}
+	}
+	v := appendText(appendText(newValue(), u.site.name), u.uid)
+	v = appendNumber(appendNumber(v, int64(u.alarm.at)), int64(u.grants))
+	return Change{Kind: kindUsage, Key: u.site.name + " " + u.uid + " " + strconv.FormatInt(int64(u.alarm.at), 10), Value: v}
+}
+
+func (e *Engine) readUsage(d *decoder) {
+	e.site(d.text(), noLimits()).addUsage(d.text(), d.instant(), d.counter())
+}
+
+// readLegacyBudget loads a kindBudget record, in which releases up to 0.3.0 counted a target's grants without their
+// proxies. Each proxy is charged an equal share, until a minute after the latest grant.
+func (e *Engine) readLegacyBudget(target string, d *decoder) {
+	_, last, grants := d.counter(), d.instant(), 0
+	for range legacyBuckets {
+		grants += d.counter()
+	}
+	e.site(target, noLimits()).addUsage(unknownProxy, last+budgetWindow+budgetMargin, grants)
 }

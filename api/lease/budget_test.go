@@ -26,7 +26,7 @@ func TestBudget(t *testing.T) {
 		w.SetBudgets(perMinute(n))
 		return w
 	}
-	t.Run("limits the grants per minute and usable proxy", func(t *testing.T) {
+	t.Run("limits the grants per minute on each proxy", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a"), candidate("b"), candidate("c", unhealthy), candidate("d", draining))
 		w.advance(500 * time.Millisecond)
 		for range 4 {
@@ -39,12 +39,26 @@ func TestBudget(t *testing.T) {
 		w.advance(500 * time.Millisecond)
 		w.acquire(target("shop"))
 	})
-	t.Run("shrinks when a proxy is banned", func(t *testing.T) {
+	t.Run("does not shift a banned proxy's share to another", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"), candidate("b"))
 		w.reportBan(w.acquire(target("shop")))
-		w.acquire(target("shop"))
-		w.acquire(target("shop"))
+		for range 3 {
+			w.acquire(target("shop"))
+		}
 		w.assertBudgetExhausted(61 * time.Second)
+	})
+	t.Run("does not grow with proxies that the request cannot use", func(t *testing.T) {
+		w := newWithBudget(t, 1, candidate("a"), candidate("b", region("us")), candidate("c", region("us")))
+		w.acquire(target("shop"), inRegion("eu"))
+		w.assertBudgetExhausted(61*time.Second, inRegion("eu"))
+	})
+	t.Run("makes a session wait instead of moving it", func(t *testing.T) {
+		w := newWithBudget(t, 1, candidate("a"), candidate("b"))
+		w.acquire(target("shop"), session("s"))
+		w.assertBudgetExhausted(61*time.Second, session("s"))
+		next := w.wait(target("shop"), session("s"), waiting(2*time.Minute))
+		w.advance(61 * time.Second)
+		w.assertEqual("proxy", []string{"a"}, proxyNames(next.granted()))
 	})
 	t.Run("yields to NoMatchError if no proxy is usable", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
@@ -52,7 +66,7 @@ func TestBudget(t *testing.T) {
 		w.assertEqual("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 10 * time.Minute}, w.refused(target("shop")))
 	})
 	t.Run("below one per minute spaces the grants out", func(t *testing.T) {
-		w := newWithBudget(t, 0.25, candidate("a"), candidate("b"))
+		w := newWithBudget(t, 0.5, candidate("a"))
 		w.acquire(target("shop"))
 		w.assertBudgetExhausted(2 * time.Minute)
 		w.advance(119 * time.Second)
@@ -91,7 +105,7 @@ func TestBudget(t *testing.T) {
 		w.SetBudgets(perMinute(2))
 		w.assertBudgetExhausted(41 * time.Second)
 	})
-	t.Run("refuses a waiting request once exhausted", func(t *testing.T) {
+	t.Run("refuses a waiting request at the end of its wait", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a", maxLeases(2)))
 		l := w.acquire(ttl(time.Hour))
 		w.acquire(ttl(time.Hour))
@@ -99,6 +113,8 @@ func TestBudget(t *testing.T) {
 		w.release(l.ID)
 		w.release(first.granted().Leases[0].ID)
 		w.release(second.granted().Leases[0].ID)
+		third.assertWaiting()
+		w.advance(time.Minute)
 		third.awaitResult()
 		var spent *lease.BudgetError
 		if !asError(third.err, &spent) {
@@ -116,6 +132,15 @@ func TestBudget(t *testing.T) {
 		w.SetBudgets(perMinute(1))
 		w.acquire(target("shop"))
 	})
+	t.Run("of an earlier release is shared among the proxies", func(t *testing.T) {
+		w := newFixture(t, candidate("a"), candidate("b"))
+		w.must(w.journal.Commit(t.Context(), []lease.Change{lease.ReleasedBudget("shop", 4)}))
+		w.restart(0)
+		w.SetBudgets(perMinute(3))
+		w.assertEqual("proxies", []string{"a", "b"}, proxyNames(w.grant(target("shop"), count(5, 1))))
+		w.advance(61 * time.Second)
+		w.assertEqual("granted", 6, len(w.grant(target("shop"), count(9, 1)).Leases))
+	})
 	t.Run("survives a restart, and is enforced after SetBudgets", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a"))
 		w.acquire(target("shop"))
@@ -130,7 +155,7 @@ func TestBudget(t *testing.T) {
 func TestBudgetHoldsInEachMinute(t *testing.T) {
 	w := newFixture(t, candidate("a"), candidate("b"))
 	w.SetBudgets(perMinute(2.6))
-	const limit = 5
+	const limit = 4                  // two on each proxy
 	r := rand.New(rand.NewPCG(1, 1)) // #nosec G404 -- a test that can be repeated
 	var granted []time.Time
 	for range 3000 {

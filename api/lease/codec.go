@@ -17,7 +17,9 @@ const (
 	kindCooldown Kind = 'c'
 	kindBans     Kind = 'b'
 	kindKey      Kind = 'k'
-	kindBudget   Kind = 'g'
+	kindUsage    Kind = 'u'
+	// kindBudget is only read and deleted. kindUsage has replaced it.
+	kindBudget Kind = 'g'
 )
 
 const formatVersion = 1

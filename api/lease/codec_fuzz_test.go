@@ -34,13 +34,13 @@ func samples() []Change {
 	}
 	ended := *r
 	ended.id, ended.ended = "over", ErrProxyGone
-	b := &budget{second: 3, last: 3 * time.Second}
+	u := &usage{site: &site{name: "shop"}, uid: "uid-a", grants: 2, alarm: alarm{at: time.Minute}}
 	return []Change{
 		r.change(), ended.change(), p.bansChange(),
 		(&session{id: sessionID{"c", "s"}, proxy: p.currentSnapshot()}).change(),
 		(&cooldown{proxy: p, target: "shop", result: ResultBanned, until: time.Hour, strikes: 2, trial: "l"}).change(),
 		(&keyedGrant{client: "c", key: "k", fingerprint: "f", records: []*record{r}}).change(),
-		b.change("shop"),
+		u.change(), ReleasedBudget("shop", 3),
 		{Kind: kindTime, Value: make([]byte, 8)},
 	}
 }
@@ -51,7 +51,7 @@ func TestEveryRecordKindLoads(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close() }()
-	if n := len(e.JournalState()); n != len(samples())-2 { // all but the time and the budget
+	if n := len(e.JournalState()); n != len(samples())-2 { // all but the time and the released budget
 		t.Errorf("%d of %d records were loaded", n, len(samples()))
 	}
 }

@@ -27,8 +27,7 @@ func (c *checker) cooldowns() {
 	for name, t := range c.targets {
 		c.equal("proxies in cooldown for "+name, cooling[name], len(t.cooling))
 		c.equal("ends of "+name, ends[name], t.deadlines.Len())
-		c.usable(t)
-		if known[name] == 0 && t.budget == nil {
+		if known[name] == 0 {
 			c.errorf("target %q is unused but not deleted", name)
 		}
 	}
@@ -37,16 +36,6 @@ func (c *checker) cooldowns() {
 			c.errorf("target %q is deleted but has %d cooldowns", name, n)
 		}
 	}
-}
-
-func (c *checker) usable(t *target) {
-	n := 0
-	for _, p := range c.fleet.proxies {
-		if p.available() && !p.coolingDown(t.name) {
-			n++
-		}
-	}
-	c.equal("usable for "+t.name, n, c.Engine.usable(t))
 }
 
 func (c *checker) end(what string, cd *cooldown) {

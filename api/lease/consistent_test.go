@@ -23,6 +23,7 @@ func (e *Engine) Inconsistencies() []string {
 	c.cooldowns()
 	c.sessionsAndKeys()
 	c.waiters()
+	c.limits()
 	c.clients()
 	c.alarmsComplete()
 	return c.found

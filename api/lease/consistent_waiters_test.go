@@ -100,8 +100,14 @@ func (c *checker) cannotBeServed(what string, w *waiter, l *waitQueue) {
 			if cd := p.cooldowns[w.req.Target]; w.req.Exclusive || cd != nil && cd.strikes > 0 {
 				n = 1
 			}
+			if w.site != nil {
+				n = min(n, w.site.remaining(p))
+			}
 			slots += n
 		}
+	}
+	if s := w.site; s != nil {
+		slots = int(min(float64(slots), s.limits.concurrent-float64(s.active)))
 	}
 	switch {
 	case w.count == 1 || l.reserving == w:
@@ -124,6 +130,40 @@ func (c *checker) reserves(what string, w *waiter) {
 		}
 		if p.load() > p.MaxLeases {
 			c.errorf("%s reserves a slot of %s, which may have %d leases, not %d", what, p.Key, p.MaxLeases, p.load())
+		}
+	}
+}
+
+// limits checks that each site counts exactly its leases and requests, and that an unused site is deleted.
+func (c *checker) limits() {
+	active, requests := map[*site]int{}, map[*site]int{}
+	for _, r := range c.Engine.leases {
+		if name, l := c.limitsFor(r.target); r.ended == nil && l.any() && (r.site == nil || r.site != c.sites[name]) {
+			c.errorf("%s does not count against the limits of %s", r.id, name)
+		}
+		active[r.site]++
+	}
+	for w := range c.allWaiters() {
+		if name, l := c.limitsFor(w.req.Target); l.any() && (w.site == nil || w.site != c.sites[name]) {
+			c.errorf("waiter %d is not subject to the limits of %s", w.number, name)
+		}
+		requests[w.site]++
+	}
+	for name, s := range c.sites {
+		c.equal("leases of "+name, active[s], s.active)
+		c.equal("requests of "+name, requests[s], len(s.requests))
+		if s.turn.pending() {
+			c.wantAlarms++
+		} else if s.active+len(s.requests)+len(s.usage) == 0 {
+			c.errorf("site %q is unused but not deleted", name)
+		}
+		for uid, all := range s.usage {
+			total := 0
+			for _, u := range all.entries {
+				total += u.grants
+				c.wantAlarms++
+			}
+			c.equal("usage of "+uid, total, all.total)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -83,7 +84,8 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	return err
 }
 
-// ClearTarget ends the cooldowns of all proxies for a target, and returns how many it ended.
+// ClearTarget ends the cooldowns of all proxies for a target, and returns how many it ended. It also ends the
+// target's slowdowns.
 func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err error) {
 	now, err := e.begin()
 	if err != nil {
@@ -95,6 +97,9 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 			e.serveWaiters(p, now)
 			cleared++
 		}
+	}
+	for _, s := range slices.Clone(e.slowdowns[target]) {
+		e.endSlowdown(s, now)
 	}
 	return cleared, e.finish()
 }

@@ -99,6 +99,10 @@ type Engine struct {
 	clients  map[string]*client
 	sessions map[sessionID]*session
 	targets  map[string]*target
+	// budgets is indexed by host pattern, sites by name, and slowdowns by host.
+	budgets   map[string]limits
+	sites     map[string]*site
+	slowdowns map[string][]*slowdown
 
 	queue   queueCounters
 	notices notices
@@ -119,6 +123,7 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		stopped: make(chan struct{}), wake: make(chan struct{}, 1), commitSignal: make(chan struct{}, 1),
 		open: newGroup(), fleet: newFleet(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
+		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, gatewayLeases: map[*proxy]int{},
 	}
 	e.savedCooldowns.Limit = maxSavedCooldowns

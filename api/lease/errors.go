@@ -91,7 +91,14 @@ func (e *QuotaError) Error() string {
 	return fmt.Sprintf("the client has reached its limit of %d %s", e.Limit, e.What)
 }
 
-// BudgetError means that a target's budget (its limit of leases per minute) is exhausted.
+// The values of BudgetError.Limit.
+const (
+	limitPerMinute  = "perMinute"
+	limitConcurrent = "maxConcurrent"
+	limitSlowdown   = "slowDown"
+)
+
+// BudgetError means that a limit of the target allows no grant now.
 type BudgetError struct {
 	Target string
 	// RetryAfter is the time until the budget allows the request, and at least a second. It is a minute if the
@@ -100,11 +107,18 @@ type BudgetError struct {
 	// MaxBatch is set if the request is a batch that is larger than the whole budget. It is the size of the largest
 	// batch that can be granted.
 	MaxBatch int
+	// Limit is "perMinute", "maxConcurrent" or "slowDown". It is empty for the limit per proxy, and for MaxBatch.
+	Limit string
 }
 
 func (e *BudgetError) Error() string {
-	if e.MaxBatch > 0 {
+	switch {
+	case e.MaxBatch > 0:
 		return fmt.Sprintf("the batch exceeds the budget of target %s: request at most %d at once", e.Target, e.MaxBatch)
+	case e.Limit == limitSlowdown:
+		return fmt.Sprintf("target %s refused several addresses, so requests to it are slowed down", e.Target)
+	case e.Limit != "":
+		return fmt.Sprintf("target %s is at its %s limit", e.Target, e.Limit)
 	}
 	return fmt.Sprintf("the budget of target %s is exhausted for the next %s", e.Target, e.RetryAfter.Round(time.Second))
 }

@@ -19,11 +19,3 @@ func (e *Engine) expire(id string, mayAccess Holder, now instant) {
 		r.fire(e, now)
 	}
 }
-
-// Budgeted reports whether grants for target count against a budget.
-func (e *Engine) Budgeted(target string) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	t := e.targets[target]
-	return t != nil && t.budget != nil
-}

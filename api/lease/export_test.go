@@ -28,6 +28,13 @@ func (e *Engine) JournalState() map[string]string {
 			add(c.change())
 		}
 	}
+	for _, s := range e.sites {
+		for _, all := range s.usage {
+			for _, u := range all.entries {
+				add(u.change())
+			}
+		}
+	}
 	for _, c := range e.clients {
 		for key, k := range c.keys {
 			if k.waiting == 0 {
@@ -62,4 +69,10 @@ func (e *Engine) Replayed(client, key string) bool {
 	defer e.mu.Unlock()
 	k := e.client(client).keys[key]
 	return k != nil && k.replayed
+}
+
+// ReleasedBudget returns the record with which releases up to 0.3.0 stored fewer than 64 grants at engine time 0.
+func ReleasedBudget(target string, grants byte) Change {
+	value := append([]byte{2, 0, 0, 2 * grants}, make([]byte, 60)...)
+	return Change{Kind: 'g', Key: target, Value: value}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -31,9 +30,9 @@ const (
 // random ID, the epoch. A reader that polls with a different epoch gets a full snapshot.
 type feed struct {
 	epoch string
-	// log holds the UID of the proxy for each change. start is the feed position of log[0].
+	// log holds the subject of each change. start is the feed position of log[0].
 	start int
-	log   []string
+	log   []feedEntry
 	// pulse counts the events that wake the readers. Every proxy change in the log is such an event. So is a change
 	// to the queue of waiting lease requests, although it is not logged.
 	pulse int
@@ -44,6 +43,9 @@ type feed struct {
 	readers map[string]reader
 	polled  chan struct{}
 }
+
+// feedEntry names a proxy that changed, or else the slowdown of a host.
+type feedEntry struct{ uid, host, namespace string }
 
 type reader struct {
 	position int
@@ -135,25 +137,51 @@ func (f *feed) acknowledge(poll reservation.Poll, now instant) {
 func (e *Engine) update(since reservation.Cursor) reservation.Update {
 	f := &e.feed
 	u := reservation.Update{Cursor: f.cursor(), Wanted: e.wanted()}
-	var uids []string
-	if u.Snapshot = since.Epoch != f.epoch || since.Position < f.start || since.Position > u.Cursor.Position; u.Snapshot {
-		uids = slices.Collect(maps.Keys(e.fleet.proxies))
-		for name, t := range e.targets {
-			if t.budget != nil {
-				u.Budgeted = append(u.Budgeted, name)
-			}
-		}
-	} else {
-		uids = slices.Compact(slices.Sorted(slices.Values(f.log[since.Position-f.start:])))
+	u.Snapshot = since.Epoch != f.epoch || since.Position < f.start || since.Position > u.Cursor.Position
+	if u.Snapshot {
+		e.addSnapshot(&u)
+		return u
 	}
-	for _, uid := range uids {
-		if p := e.fleet.proxies[uid]; p != nil {
+	seen := map[feedEntry]bool{}
+	for _, change := range f.log[since.Position-f.start:] {
+		switch p := e.fleet.proxies[change.uid]; {
+		case seen[change]:
+		case change.host != "":
+			u.Paces = append(u.Paces, e.paceOf(change.host, change.namespace))
+		case p != nil:
 			u.Proxies = append(u.Proxies, p.state())
-		} else {
-			u.Removed = append(u.Removed, uid)
+		default:
+			u.Removed = append(u.Removed, change.uid)
 		}
+		seen[change] = true
 	}
 	return u
+}
+
+func (e *Engine) addSnapshot(u *reservation.Update) {
+	for _, p := range e.fleet.proxies {
+		u.Proxies = append(u.Proxies, p.state())
+	}
+	for pattern, l := range e.budgets {
+		if l.any() {
+			u.Budgeted = append(u.Budgeted, pattern)
+		}
+	}
+	for host, slowdowns := range e.slowdowns {
+		for _, s := range slowdowns {
+			u.Paces = append(u.Paces, e.paceOf(host, s.namespace))
+		}
+	}
+}
+
+func (e *Engine) paceOf(host, namespace string) reservation.TargetPace {
+	current := reservation.TargetPace{Host: host, Namespace: namespace}
+	for _, s := range e.slowdowns[host] {
+		if s.namespace == namespace {
+			current.Pace = s.pace
+		}
+	}
+	return current
 }
 
 // State converts c to the form that gateways receive. The result is marked as available and has no cooldowns.
@@ -186,11 +214,15 @@ func (f *feed) cursor() reservation.Cursor {
 }
 
 // recordChange records that the state of p changed.
-func (f *feed) recordChange(p *proxy) {
+func (f *feed) recordChange(p *proxy) { f.record(feedEntry{uid: p.UID}) }
+
+func (f *feed) recordSlowdown(s *slowdown) { f.record(feedEntry{host: s.host, namespace: s.namespace}) }
+
+func (f *feed) record(change feedEntry) {
 	if len(f.log) >= 2*feedLength {
 		f.start, f.log = f.start+feedLength, slices.Delete(f.log, 0, feedLength)
 	}
-	f.log = append(f.log, p.UID)
+	f.log = append(f.log, change)
 	f.wake()
 }
 

@@ -3,6 +3,7 @@ package lease
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/tidwall/btree"
 )
@@ -15,6 +16,8 @@ type laneKey struct {
 	client    string
 	priority  int
 	exclusive bool
+	// excluded holds Request.Exclude.
+	excluded string
 	// minCount is the fewest leases that a batch request accepts. It is 0 if the request is for a single lease.
 	minCount int
 }
@@ -36,7 +39,7 @@ func newWaiters() *waiters {
 }
 
 func (w *waiter) laneKey() laneKey {
-	k := laneKey{client: w.req.Client, priority: w.req.Priority, exclusive: w.req.Exclusive}
+	k := laneKey{client: w.req.Client, priority: w.req.Priority, exclusive: w.req.Exclusive, excluded: strings.Join(w.req.Exclude, " ")}
 	if w.count > 1 {
 		k.minCount = w.minCount
 	}
@@ -97,9 +100,9 @@ func (l *lane) nextFor(p *proxy) (next *waiter) {
 		if w.fits(p) {
 			next = w
 		}
-		// Try the next waiter only if p is in cooldown for the target of w. Any other reason that w does not fit
-		// applies to the whole lane.
-		return p.coolingDown(w.req.Target)
+		// Try the next waiter only if the target of w rules out p. Any other reason that w does not fit applies to
+		// the whole lane.
+		return w.blockedOn(p)
 	})
 	return next
 }

@@ -9,6 +9,7 @@
 //
 // The package uses these terms:
 //   - A target is a host that clients crawl.
+//   - A site enforces the limits of a target: its budget, and its slowdown after it refused several addresses.
 //   - A slot is a proxy's capacity for one lease.
 //   - A batch is a request for several leases.
 //   - A strike is a ban of a proxy by a target. Only consecutive bans are counted.
@@ -107,8 +108,11 @@ type Request struct {
 	From string
 	// Only, if set, is the UID of the one proxy to consider.
 	Only string
-	// Exclude lists the UIDs of proxies to skip. It is not supported with Session or Wait.
+	// Exclude lists the UIDs of proxies to skip. It is not supported with Session.
 	Exclude []string
+	// Waited is how long the caller waited in earlier calls for the same request. It preserves the request's
+	// place among those of its client that wait for a target's limits.
+	Waited time.Duration
 }
 
 // Strategy selects among matching proxies. The zero value prefers the fewest leases, then the
@@ -234,10 +238,18 @@ type Facts struct {
 	Bans int
 }
 
-// Budget limits the grant rate for a target, in grants per minute per usable proxy.
+// Budget limits the grants for a target. A limit that is 0 or infinite does not apply, except that a Budget whose
+// limits are all 0 grants nothing.
 type Budget struct {
-	Target            string
+	// Target is a host, "*.domain" or "*". Only the most specific Budget applies to a host. The subdomains of a
+	// domain share its limits, whereas "*" gives each host its own.
+	Target string
+	// PerProxyPerMinute limits the grants on each proxy within any minute.
 	PerProxyPerMinute float64
+	// PerMinute spaces the grants on all proxies evenly.
+	PerMinute float64
+	// MaxConcurrent limits the active leases.
+	MaxConcurrent int
 }
 
 // Notice is a lease event that a proxy's workflow should be signaled about.

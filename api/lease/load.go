@@ -57,7 +57,9 @@ func (l *loader) read(c Change) error {
 	case kindKey:
 		l.keys = append(l.keys, readKeyedGrant(d))
 	case kindBudget:
-		e.target(c.Key).budget = readBudget(d)
+		e.readLegacyBudget(c.Key, d)
+	case kindUsage:
+		e.readUsage(d)
 	default:
 		return fmt.Errorf("unknown record kind; it may have been written by a newer version")
 	}

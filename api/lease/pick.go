@@ -46,6 +46,9 @@ func withOnly(selector map[string]string, uid string) map[string]string {
 // selector. If that scan skips maxSkips proxies that are cooling down for the target, pick switches to a
 // per-target index that excludes such proxies.
 func (e *Engine) pick(w *waiter) *proxy {
+	if w.paused() {
+		return nil
+	}
 	perTarget := w.req.Strategy == StrategyRotate && w.req.Target != "" && w.req.From == ""
 	key := rotationKey{w.class.key, w.req.Target}
 	if w.from = w.req.From; perTarget {
@@ -74,7 +77,7 @@ func (c *class) pick(w *waiter, limit int) (best *proxy, skipped int) {
 		case s.proxy.coolingDown(w.req.Target):
 			skipped++
 			return skipped < limit
-		case w.client.avoids(s.proxy), slices.Contains(w.req.Exclude, s.proxy.UID):
+		case w.client.avoids(s.proxy), slices.Contains(w.req.Exclude, s.proxy.UID), w.limited(s.proxy):
 			return true
 		}
 		best = s.proxy

@@ -107,18 +107,23 @@ func (e *Engine) dequeue(w *waiter) {
 
 // refuseAll fails every waiting request.
 func (e *Engine) refuseAll(why error) {
-	for _, c := range e.fleet.classes {
-		if c.waiting != nil {
-			e.refuseQueue(c.waiting, why)
-		}
-	}
-	for _, p := range e.fleet.proxies {
-		e.refuseQueue(&p.waiting, why)
+	for _, w := range e.queued() {
+		e.refuse(w, why)
 	}
 }
 
-func (e *Engine) refuseQueue(q *waitQueue, why error) {
-	for _, w := range append(q.singles.inOrder(anyTarget), q.batches.inOrder(anyTarget)...) {
-		e.refuse(w, why)
+// queued returns every waiting request.
+func (e *Engine) queued() (all []*waiter) {
+	add := func(q *waitQueue) {
+		all = append(append(all, q.singles.inOrder(anyTarget)...), q.batches.inOrder(anyTarget)...)
 	}
+	for _, c := range e.fleet.classes {
+		if c.waiting != nil {
+			add(c.waiting)
+		}
+	}
+	for _, p := range e.fleet.proxies {
+		add(&p.waiting)
+	}
+	return all
 }

@@ -41,6 +41,8 @@ type record struct {
 	reported []string
 	// key is the request's idempotency key, if any.
 	key string
+	// site counts the lease while it is active, if its target has limits.
+	site *site
 	// undo holds the state that Engine.Undo restores. It is not journaled.
 	undo undoState
 	// alarm fires at expiry, and again when the ended record is to be deleted.
@@ -51,9 +53,8 @@ type record struct {
 type undoState struct {
 	// bound is the session's previous proxy, or nil if the session was new.
 	bound *proxySnapshot
-	// lastGrant is the time of the previous grant for the same target. Engine.refund writes it back to the
-	// target's budget (its limit on the rate of grants).
-	lastGrant instant
+	// usage is where the grant counts against the target's limit per proxy, if it has one.
+	usage *usage
 }
 
 func (r *record) older(o *record) int {
@@ -92,7 +93,6 @@ func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 	c := e.client(r.client)
 	c.active++
 	c.countGrant(now)
-	r.undo.lastGrant = e.spend(r.target, now)
 	e.schedule(&r.alarm, r.expires)
 	e.stageChange(r.change())
 	return r
@@ -143,6 +143,7 @@ func (e *Engine) deactivate(r *record, now instant) {
 		}
 		e.noticeIfDrained(p)
 	}
+	r.leaveSite(now)
 	e.sessionLeaseEnded(r, now)
 	e.keyLeaseEnded(r, now)
 }

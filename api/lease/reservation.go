@@ -19,7 +19,7 @@ const (
 )
 
 // SyncReservations renews and releases a gateway's reservations. If sync.Move is set, it also rebinds a session to
-// another proxy for one target. It returns the IDs of the reservations that could not be renewed. A release is
+// another proxy for one target, and it applies sync.Observation. It returns the IDs of the reservations that could not be renewed. A release is
 // handled like Expire rather than Release, so the gateway can still report results for the reservation afterwards.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
 	now, err := e.beginWithoutFleet()
@@ -36,6 +36,11 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 	}
 	if sync.Move != nil {
 		e.move(*sync.Move, own, now)
+	}
+	if o := sync.Observation; o != nil {
+		if r, err := e.authorized(o.ID, own); err == nil {
+			e.observe(r, *o, now)
+		}
 	}
 	for _, id := range sync.Release {
 		e.expire(id, own, now)
@@ -96,11 +101,6 @@ func (e *Engine) reclaimable(w *waiter) bool {
 		}
 	}
 	return false
-}
-
-// wants reports whether w could use p if p had spare capacity.
-func (w *waiter) wants(p *proxy) bool {
-	return p.available() && !p.coolingDown(w.req.Target) && !w.client.avoids(p)
 }
 
 // wanted returns, by proxy UID, the number of requests that wait for a proxy on which gateways hold

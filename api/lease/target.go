@@ -8,14 +8,13 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// target is the state of a host that has cooldowns or a budget.
+// target is the state of a host that has cooldowns.
 type target struct {
 	name string
 	// cooling holds the otherwise available proxies that are in cooldown for the target.
 	cooling map[*proxy]struct{}
 	// deadlines holds the cooldowns that have not elapsed, earliest deadline first.
 	deadlines *btree.BTreeG[*cooldown]
-	budget    *budget
 }
 
 func (e *Engine) target(name string) *target {
@@ -37,7 +36,7 @@ func (t *target) setCooling(p *proxy, cooling bool) {
 }
 
 func (e *Engine) dropIfUnused(t *target) {
-	if len(t.cooling) == 0 && t.deadlines.Len() == 0 && t.budget == nil {
+	if len(t.cooling) == 0 && t.deadlines.Len() == 0 {
 		delete(e.targets, t.name)
 	}
 }
@@ -75,6 +74,3 @@ func (t *target) timeToFirstDeadline(c *class, now instant) time.Duration {
 	})
 	return after
 }
-
-// usable returns the number of available proxies that are not in cooldown for t.
-func (e *Engine) usable(t *target) int { return e.fleet.available - len(t.cooling) }

@@ -49,7 +49,7 @@ func (e *Engine) undo(req *Request, g Grant, now instant) {
 func (e *Engine) undoLease(r *record, now instant) {
 	e.dropLease(r, now)
 	e.unbind(r)
-	e.refund(r, now)
+	r.undo.usage.refund()
 	e.client(r.client).uncountGrant(r.granted)
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
 		e.serveWaiters(p, now)

@@ -88,7 +88,10 @@ func (q *waitQueue) demand() int {
 		for _, l := range all {
 			for _, waiters := range l.byTarget {
 				for _, w := range waiters.Items() {
-					n += w.count
+					// More proxies would not help a request that waits for its target's limits.
+					if w.site == nil || !w.throttled() {
+						n += w.count
+					}
 				}
 			}
 		}

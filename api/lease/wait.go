@@ -1,6 +1,9 @@
 package lease
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// waitMargin is subtracted from the time that a request may wait (Request.Wait), so that a last-moment grant
@@ -19,6 +22,8 @@ type waiter struct {
 	since           instant
 	number          uint64
 
+	// site enforces the limits of the request's target. It is nil if there are none.
+	site  *site
 	class *class
 	// from is the proxy name at which Engine.pick starts its search, in name order. If it is empty, the search
 	// follows the order of Request.Strategy.
@@ -60,13 +65,24 @@ func newWaiter(req *Request, now instant) *waiter {
 
 // fits reports whether w can take a slot of p.
 func (w *waiter) fits(p *proxy) bool {
-	return p.available() && !p.full() && (w.bound == nil || w.bound == p && p.matches(w.req.Selector)) &&
-		!p.coolingDown(w.req.Target) && !w.client.avoids(p) && (!w.req.Exclusive || p.load() == 0)
+	return w.wants(p) && !p.full() && (w.bound == nil || w.bound == p && p.matches(w.req.Selector)) && (!w.req.Exclusive || p.load() == 0)
 }
+
+// wants reports whether w could use p if p had spare capacity.
+func (w *waiter) wants(p *proxy) bool { return w.usable(p) && !w.limited(p) }
+
+// usable is like wants, but disregards the limits of the target.
+func (w *waiter) usable(p *proxy) bool {
+	return p.available() && !p.coolingDown(w.req.Target) && !w.client.avoids(p) && !slices.Contains(w.req.Exclude, p.UID)
+}
+
+// blockedOn reports whether a cooldown or a limit of w's target rules out p. A request for another target may fit.
+func (w *waiter) blockedOn(p *proxy) bool { return p.coolingDown(w.req.Target) || w.limited(p) }
 
 // finishWaiter dequeues and wakes w. The caller must first set w.grant or w.err.
 func (e *Engine) finishWaiter(w *waiter) {
 	e.dequeue(w)
+	w.leaveSite()
 	w.done, w.barrier = true, e.barrier()
 	if w.ready != nil {
 		close(w.ready)
@@ -82,7 +98,7 @@ func (e *Engine) refuse(w *waiter, err error) {
 }
 
 // fire is called by w.alarm when w's wait times out. It refuses the request.
-func (w *waiter) fire(e *Engine, now instant) { e.refuse(w, e.noMatchFor(w, now)) }
+func (w *waiter) fire(e *Engine, now instant) { e.refuse(w, e.refusalFor(w, now)) }
 
 // serveWaiters assigns the free slots of p to waiting requests.
 func (e *Engine) serveWaiters(p *proxy, now instant) {
@@ -161,16 +177,6 @@ func (e *Engine) assign(w *waiter, p *proxy, now instant) {
 			return
 		}
 	}
-	e.grantQueued(w, p, now)
-}
-
-// grantQueued grants the queued request w a slot of p. It refuses w instead if the target site's budget (its rate
-// limit) is exhausted.
-func (e *Engine) grantQueued(w *waiter, p *proxy, now instant) {
-	if err := e.checkBudget(w.req.Target, 1, now); err != nil {
-		e.refuse(w, err)
-		return
-	}
 	e.grant(w, []*proxy{p}, now)
 }
 
@@ -201,6 +207,6 @@ func (e *Engine) requeue(w *waiter, now instant) {
 		return
 	}
 	if p != nil && w.fits(p) {
-		e.grantQueued(w, p, now)
+		e.grant(w, []*proxy{p}, now)
 	}
 }

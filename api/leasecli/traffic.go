@@ -124,6 +124,11 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	if output == cli.JSON {
 		return cli.PrintJSON(w, site)
 	}
+	for _, note := range site.Notes() {
+		if _, err := fmt.Fprintln(w, note); err != nil {
+			return err
+		}
+	}
 	if site.Matches == 0 && site.FailingProxies == 0 && site.TrafficCounts == (client.TrafficCounts{}) {
 		_, err := fmt.Fprintf(w, "No traffic is recorded for %s in the last %s. In a crawl of many hosts, only the busiest are tracked.\n", site.Host, site.Window)
 		return err

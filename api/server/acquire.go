@@ -37,10 +37,11 @@ type acquireRequest struct {
 	Schemes  []string            `json:"schemes,omitempty"`
 	AnyOf    map[string][]string `json:"anyOf,omitempty"`
 	NoneOf   map[string][]string `json:"noneOf,omitempty"`
+	Pools    []string            `json:"pools,omitempty"`
 }
 
 func (b acquireRequest) terms() selector.Terms {
-	return selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf}
+	return selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}
 }
 
 // granted is a grant together with the proxy credentials for each of its leases.
@@ -61,7 +62,7 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	if req.Wait > 0 {
 		extendDeadline(w, req.Wait)
 	}
-	g, err := s.acquireWithCredentials(r.Context(), e, req)
+	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(body.terms(), callerOf(r).namespaces(ScopeCrawler), 0, req.Wait/2))
 	s.metrics.count(err)
 	if err != nil {
 		s.fail(w, r, err)
@@ -155,7 +156,7 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 // unusable, so that one broken Secret does not fail requests that other proxies can serve. To skip a proxy,
 // readCredentials excludes it from leasing, and the loop undoes the grant and acquires again.
 func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
-	s.fleet.noteRequest(req.Selector)
+	s.fleet.noteRequest(req.Selector, req.Target)
 	deadline := s.Clock.Now().Add(req.Wait)
 	var skipped *credentialsError
 	for {

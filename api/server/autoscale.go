@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -37,11 +38,18 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 		if err != nil || len(autoscaled) == 0 {
 			return
 		}
-		usage, now := e.UsageBy(poolAttribute), s.Clock.Now()
+		cooldowns, err := e.ActiveCooldowns(ctx)
+		if err != nil {
+			return
+		}
+		usage, now := map[string]map[string]lease.Usage{}, s.Clock.Now()
 		for _, known := range autoscaled {
 			pool := known.object
-			var size int32
-			history[pool.UID], size = before[pool.UID].observe(pool, desiredSize(pool, usage[pool.Name], known.requested), now)
+			if usage[pool.Namespace] == nil {
+				usage[pool.Namespace] = e.UsageIn(pool.Namespace, poolAttribute)
+			}
+			size := desiredSize(pool, usage[pool.Namespace][pool.Name], len(known.requested) > 0, s.coolingMembers(known, cooldowns))
+			history[pool.UID], size = before[pool.UID].observe(pool, size, now)
 			if r := pool.Spec.Replicas; r != nil && *r == size {
 				continue
 			}
@@ -59,12 +67,38 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 // desiredSize returns the number of proxies that the pool needs for the current demand, up to spec.autoscale.max.
 // `requested` is true if a lease request has matched the pool since the last check. The demand then counts as at
 // least one lease. An empty pool thus scales up even if the request failed at once instead of waiting for a proxy.
-func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
+// `cooling` members do not count as capacity.
+func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool, cooling int) int32 {
 	leases, perMember := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {
 		leases = max(leases, 1)
 	}
-	return int32(min((leases+perMember-1)/perMember, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
+	return int32(min((leases+perMember-1)/perMember+cooling, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
+}
+
+// coolingMembers returns the most members of a pool that cool down for any one of the requested targets.
+func (s *server) coolingMembers(pool knownPool, cooldowns map[string][]lease.Cooldown) (most int) {
+	if len(pool.requested) == 0 {
+		return 0
+	}
+	byTarget := map[string]int{}
+	for uid, all := range cooldowns {
+		p := s.fleet.get(uid)
+		if p == nil || p.Namespace != pool.object.Namespace || p.Spec.Attributes[poolAttribute] != pool.object.Name {
+			continue
+		}
+		if slices.ContainsFunc(all, func(c lease.Cooldown) bool { return c.Target == lease.AllTargets }) {
+			byTarget[lease.AllTargets]++
+			continue
+		}
+		for _, c := range all {
+			byTarget[c.Target]++
+		}
+	}
+	for target := range pool.requested {
+		most = max(most, byTarget[target]+byTarget[lease.AllTargets])
+	}
+	return most
 }
 
 // sizeHistory records when each size was last needed. It is nil for a pool that has not been observed.

@@ -19,11 +19,13 @@ func TestPoolGrowsAtOnceAndShrinksAfterIdleAfter(t *testing.T) {
 		second    int64
 		usage     lease.Usage
 		requested bool
+		cooling   int
 		want      int32
 	}{
 		{second: 0, want: 2}, // the API has just started
 		{second: 60, want: 0},
 		{second: 61, requested: true, want: 1},
+		{second: 61, requested: true, cooling: 1, want: 2},
 		{second: 62, usage: lease.Usage{Active: 10, Used: 10, Waiting: 1}, want: 2},
 		{second: 63, usage: lease.Usage{Active: 2, Used: 20, Waiting: 1}, want: 3}, // exclusive leases
 		{second: 64, usage: lease.Usage{Waiting: 1000}, want: 4},
@@ -32,7 +34,7 @@ func TestPoolGrowsAtOnceAndShrinksAfterIdleAfter(t *testing.T) {
 		{second: 183, want: 0},
 	} {
 		var size int32
-		if n, size = n.observe(pool, desiredSize(pool, step.usage, step.requested), time.Unix(step.second, 0)); size != step.want {
+		if n, size = n.observe(pool, desiredSize(pool, step.usage, step.requested, step.cooling), time.Unix(step.second, 0)); size != step.want {
 			t.Errorf("second %d: %d replicas, want %d", step.second, size, step.want)
 		}
 	}

@@ -59,7 +59,7 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 	var g granted
 	if err == nil {
-		g, err = s.acquireWithCredentials(r.Context(), e, req)
+		g, err = s.acquireInOrder(r.Context(), e, req, orderOfPools(order.Terms, callerOf(r).namespaces(ScopeCrawler), order.SkipBusy, time.Hour))
 	}
 	s.metrics.count(err)
 	if err != nil {
@@ -75,8 +75,8 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	if err := decode(r, &order); err != nil {
 		return order, req, err
 	}
-	if len(order.Exclude) > 0 && (order.Wait || order.Session != "") {
-		return order, req, badRequest("invalid_body", "exclude cannot be combined with wait or session")
+	if len(order.Exclude) > 0 && order.Session != "" {
+		return order, req, badRequest("invalid_body", "exclude cannot be combined with session")
 	}
 	target, targetErr := targetOf(order.Target)
 	ttl, ttlErr := s.ttl(&order.TTLSeconds, 0)
@@ -84,6 +84,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	req = lease.Request{
 		Selector: selector.Confine(order.Selector(), who.namespaces(ScopeCrawler)), Target: target, TTL: ttl, Client: who.client, Quota: who.quota, Session: order.Session,
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
+		Waited: time.Duration(order.WaitedMillis) * time.Millisecond,
 	}
 	if order.Wait {
 		req.Wait = orderWait
@@ -139,6 +140,12 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 			err = badRequest("invalid_body", "move requires a session")
 		}
 	}
+	if o := sync.Observation; err == nil && o != nil {
+		o.Target, err = targetOf(o.Target)
+		if o.Target == "" {
+			err = badRequest("invalid_body", "observation requires a target")
+		}
+	}
 	who := callerOf(r)
 	synced := reservation.Synced{Client: who.client, Quota: who.quota.Leases, Namespaces: who.namespaces(ScopeCrawler)}
 	if err == nil {
@@ -147,6 +154,9 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 	if err != nil {
 		s.fail(w, r, err)
 		return
+	}
+	if sync.Observation != nil {
+		awaitGateways(r, e)
 	}
 	respond(w, r, http.StatusOK, synced)
 }
@@ -181,6 +191,7 @@ func (s *server) confineUpdate(u *reservation.Update, namespaces team.Namespaces
 	}
 	u.Namespaces = namespaces
 	u.Proxies = slices.DeleteFunc(u.Proxies, func(p reservation.Proxy) bool { return !namespaces.HasKey(p.Name) })
+	u.Paces = slices.DeleteFunc(u.Paces, func(t reservation.TargetPace) bool { return !namespaces.Has(t.Namespace) })
 	maps.DeleteFunc(u.Wanted, func(uid string, _ int) bool {
 		p := s.fleet.get(uid)
 		return p == nil || !namespaces.Has(p.Namespace)

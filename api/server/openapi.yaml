@@ -849,6 +849,26 @@ components:
             proxies: {type: array, items: {$ref: "#/components/schemas/SiteProxy"}}
             matches: {type: integer, description: The proxies on all pages.}
             other: {$ref: "#/components/schemas/TrafficCounts"}
+            limits:
+              type: object
+              description: The entry of the targets file that limits the site. An opaque tunnel counts as one request.
+              required: [target]
+              properties:
+                target: {type: string}
+                perMinute: {type: number}
+                perProxyPerMinute: {type: number}
+                maxConcurrent: {type: integer}
+            slowdowns:
+              type: array
+              description: The pace for the proxies of each namespace of which the site refused several.
+              items:
+                type: object
+                required: [namespace, refusing, perMinute, next]
+                properties:
+                  namespace: {type: string}
+                  refusing: {type: boolean, description: False once the site accepts requests again.}
+                  perMinute: {type: number}
+                  next: {type: string, format: date-time, description: The earliest time of the next request.}
     ReplaceRequest:
       type: object
       additionalProperties: false
@@ -867,6 +887,7 @@ components:
         selector: {type: object, additionalProperties: {type: string}, description: Attributes that the proxy must have.}
         anyOf: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Attributes that must have one of the listed values, in any letter case."}
         noneOf: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Attributes that must be missing or have none of the listed values, in any letter case."}
+        pools: {type: array, minItems: 1, maxItems: 8, items: {type: string}, description: "Pools in order of preference. The next one is used if a pool has no proxy for the target, or is still at capacity after half of waitSeconds."}
         ttlSeconds: {type: integer, minimum: 1}
         target: {type: string, maxLength: 253, description: The host name or address to crawl. Cooldowns and budgets apply per target.}
         exclusive: {type: boolean, description: Do not share the proxy with other leases.}

@@ -27,8 +27,8 @@ type pools struct {
 type knownPool struct {
 	object     *crawl.ProxyPool
 	attributes map[string]string
-	// requested means that a lease request has matched the pool since the autoscaler last checked.
-	requested bool
+	// requested holds the targets of the lease requests that have matched the pool since the autoscaler last checked.
+	requested map[string]bool
 }
 
 // WatchPools keeps the API up to date with the ProxyPools in a cache. It also watches the pools' verdicts Secrets.
@@ -94,17 +94,20 @@ func (p *pools) set(pool *crawl.ProxyPool, exists bool) {
 	if p.byUID == nil {
 		p.byUID = map[types.UID]*knownPool{}
 	}
-	before := p.byUID[pool.UID]
-	p.byUID[pool.UID] = &knownPool{object: pool, attributes: pool.MemberAttributes(), requested: before != nil && before.requested}
+	known := &knownPool{object: pool, attributes: pool.MemberAttributes()}
+	if before := p.byUID[pool.UID]; before != nil {
+		known.requested = before.requested
+	}
+	p.byUID[pool.UID] = known
 }
 
-// takeAutoscaled returns a snapshot of the pools that have spec.autoscale, and clears their requested flags.
+// takeAutoscaled returns a snapshot of the pools that have spec.autoscale, and clears their requested targets.
 func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, pool := range p.byUID {
 		if pool.object.Spec.Autoscale != nil {
-			autoscaled, pool.requested = append(autoscaled, *pool), false
+			autoscaled, pool.requested = append(autoscaled, *pool), nil
 		}
 	}
 	return autoscaled
@@ -122,19 +125,24 @@ func (p *pools) in(namespaces team.Namespaces) (all []*crawl.ProxyPool) {
 	return all
 }
 
-// noteRequest sets knownPool.requested on each autoscaled pool that sel matches. The autoscaler needs this flag
-// because the lease engine's usage figures miss three kinds of demand:
+// noteRequest adds target to knownPool.requested of each autoscaled pool that sel matches. The autoscaler needs
+// this to count the members that cool down for the target, and because
+// the lease engine's usage figures miss three kinds of demand:
 //   - A request that is refused without waiting.
 //   - A lease that starts and ends between two autoscaler checks.
 //   - A request for an empty pool, if the selector does not name the pool. The engine then identifies the pool
 //     from the matching proxies, and an empty pool has none.
-func (f *fleet) noteRequest(sel map[string]string) {
+func (f *fleet) noteRequest(sel map[string]string, target string) {
 	f.pools.mu.Lock()
 	defer f.pools.mu.Unlock()
 	for _, pool := range f.pools.byUID {
-		if pool.object.Spec.Autoscale != nil && !pool.requested {
-			pool.requested = selector.MatchesIn(pool.object.Namespace, sel, pool.attributes, nil)
+		if pool.object.Spec.Autoscale == nil || pool.requested[target] || !selector.MatchesIn(pool.object.Namespace, sel, pool.attributes, nil) {
+			continue
 		}
+		if pool.requested == nil {
+			pool.requested = map[string]bool{}
+		}
+		pool.requested[target] = true
 	}
 }
 

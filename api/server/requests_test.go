@@ -37,7 +37,7 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		{"not JSON", "POST", "/v1/leases", `{"target"`, 400, "invalid_body", "not JSON"},
 		{"not an object", "POST", "/v1/leases", `[]`, 400, "invalid_body", "JSON object"},
 		{"null", "POST", "/v1/leases", `null`, 400, "invalid_body", "JSON object"},
-		{"unknown field", "POST", "/v1/leases", `{"ttl":5}`, 400, "invalid_body", `unknown field "ttl": the fields are anyOf, atLeast, count, exclusive, noneOf, priority, schemes, selector, session, strategy, target, ttlSeconds, waitSeconds`},
+		{"unknown field", "POST", "/v1/leases", `{"ttl":5}`, 400, "invalid_body", `unknown field "ttl": the fields are anyOf, atLeast, count, exclusive, noneOf, pools, priority, schemes, selector, session, strategy, target, ttlSeconds, waitSeconds`},
 		{"unknown field of a report", "POST", "/v1/leases/none/report", `{"result":"ok","targett":"a"}`, 400, "invalid_body", `unknown field "targett": the fields are result, retryAfterSeconds, target`},
 		{"field of another case", "POST", "/v1/leases", `{"TTLSeconds":5}`, 400, "invalid_body", `"TTLSeconds"`},
 		{"field given twice", "POST", "/v1/leases", `{"target":"a","target":"b"}`, 400, "invalid_body", `"target"`},

@@ -14,6 +14,8 @@ import (
 const (
 	// maxValues is the limit on the values of one anyOf or noneOf entry.
 	maxValues = 256
+	// maxPools is the limit on an ordered list of pools.
+	maxPools = 8
 	// maxListed is the maximum number of attribute names or values that an error message lists.
 	maxListed = 30
 )
@@ -24,7 +26,23 @@ func checkTerms(t selector.Terms) error {
 			return err
 		}
 	}
+	if err := checkPools(t); err != nil {
+		return err
+	}
 	return firstOf(checkLists("anyOf", t.AnyOf), checkLists("noneOf", t.NoneOf))
+}
+
+func checkPools(t selector.Terms) error {
+	if t.Pools == nil {
+		return nil
+	}
+	if _, exact := t.Exact[poolAttribute]; exact || t.AnyOf[poolAttribute] != nil {
+		return badRequest("invalid_selector", "pools cannot be combined with pool in selector or anyOf")
+	}
+	if len(t.Pools) == 0 || len(t.Pools) > maxPools || slices.Contains(t.Pools, "") {
+		return badRequest("invalid_selector", "pools must list 1 to %d names", maxPools)
+	}
+	return checkLists("pools", map[string][]string{poolAttribute: t.Pools})
 }
 
 func checkLists(field string, lists map[string][]string) error {

@@ -6,16 +6,19 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
 
 	"go.yaml.in/yaml/v3"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/yamldoc"
 )
 
 // targetsFile is the content of a targets file.
@@ -26,6 +29,10 @@ type targetsFile struct {
 type targetEntry struct {
 	Target            string     `yaml:"target"`
 	PerProxyPerMinute *float64   `yaml:"perProxyPerMinute"`
+	PerMinute         *float64   `yaml:"perMinute"`
+	MaxConcurrent     *float64   `yaml:"maxConcurrent"`
+	SlowDown          *bool      `yaml:"slowDown"`
+	RetryAfter        string     `yaml:"retryAfter"`
 	Bans              []banEntry `yaml:"bans"`
 	Intercept         *bool      `yaml:"intercept"`
 	SkipVerify        *bool      `yaml:"insecureSkipVerify"`
@@ -44,12 +51,24 @@ func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
-	return firstOf(onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "bans", "intercept", "insecureSkipVerify"), n.Decode((*plain)(e)))
+	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent", "slowDown", "retryAfter",
+		"bans", "intercept", "insecureSkipVerify")
+	if err != nil {
+		return err
+	}
+	// A template that leaves a limit empty must not lift it silently.
+	for i := 0; i < len(n.Content); i += 2 {
+		key, value := n.Content[i], n.Content[i+1]
+		if value.Tag == "!!null" && (key.Value == "perMinute" || key.Value == "maxConcurrent") {
+			return fmt.Errorf("line %d: %s has no value", key.Line, key.Value)
+		}
+	}
+	return n.Decode((*plain)(e))
 }
 
 // onlyFields returns an error unless n is a mapping whose keys are all among the given fields.
 func onlyFields(n *yaml.Node, what string, fields ...string) error {
-	known := strings.Join(fields, " and ")
+	known := strings.Join(fields, ", ")
 	if n.Kind != yaml.MappingNode {
 		return fmt.Errorf("line %d: %s must be a mapping with the fields %s", n.Line, what, known)
 	}
@@ -61,8 +80,8 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	return nil
 }
 
-// Targets holds the budgets and ban rules of a targets file, which is reloaded when it changes. A budget limits
-// how many leases per minute are granted for a target host.
+// Targets holds the budgets, ban rules and gateway settings of a targets file, which is reloaded when it changes. A
+// budget limits the leases that are granted for a target host.
 type Targets struct {
 	file watched[*targetPolicies]
 }
@@ -108,7 +127,10 @@ func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]r
 func parseTargets(data []byte) (*targetPolicies, error) {
 	var f targetsFile
 	if err := yaml.Unmarshal(data, &f); err != nil {
-		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perProxyPerMinute, bans: [{status, header, body}]}]: %w", err)
+		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perMinute, bans: [{status, header, body}]}], with quotes around a target that starts with *: %w", err)
+	}
+	if err := yamldoc.Single(data); err != nil {
+		return nil, err
 	}
 	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}}
 	seen := map[string]int{}
@@ -121,10 +143,8 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 			return nil, fmt.Errorf("line %d: target %s already has an entry on line %d: remove one", t.line, target, before)
 		}
 		seen[target] = t.line
-		if t.PerProxyPerMinute != nil {
-			policies.budgets = append(policies.budgets, lease.Budget{Target: target, PerProxyPerMinute: *t.PerProxyPerMinute})
-		}
-		policies.rules[target] = reservation.Rules{SkipVerify: t.SkipVerify != nil && *t.SkipVerify, Tunnel: t.Intercept != nil && !*t.Intercept}
+		policies.budgets = append(policies.budgets, t.budget(target))
+		policies.rules[target] = t.rules()
 		for _, rule := range t.Bans {
 			policies.bans[target] = append(policies.bans[target], reservation.BanRule(rule))
 		}
@@ -135,15 +155,43 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 // validate returns the normalized target.
 func (e targetEntry) validate() (string, error) {
 	target, err := hostname.NormalizePattern(e.Target)
-	switch rate := e.PerProxyPerMinute; {
+	switch {
 	case err != nil:
 		return "", fmt.Errorf("target %w", err)
 	case target == "":
 		return "", errors.New("target must be a host, such as shop.example")
-	case rate == nil && len(e.Bans) == 0 && e.Intercept == nil && e.SkipVerify == nil:
-		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0, unless the target has bans", target)
-	case rate != nil && (!(*rate > 0) || math.IsInf(*rate, 1)):
-		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0", target)
+	case reflect.DeepEqual(e, targetEntry{Target: e.Target, line: e.line}):
+		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0, unless the target has another limit or setting", target)
+	case !slices.Contains([]string{"", "proxy", "site"}, e.RetryAfter):
+		return "", fmt.Errorf("retryAfter of %s must be proxy or site", target)
+	case e.MaxConcurrent != nil && *e.MaxConcurrent != math.Trunc(*e.MaxConcurrent):
+		return "", fmt.Errorf("maxConcurrent of %s must be a whole number", target)
 	}
-	return target, nil
+	return target, firstOf(
+		checkLimit("perProxyPerMinute", target, e.PerProxyPerMinute),
+		checkLimit("perMinute", target, e.PerMinute),
+		checkLimit("maxConcurrent", target, e.MaxConcurrent),
+	)
+}
+
+func checkLimit(field, target string, limit *float64) error {
+	if limit != nil && (!(*limit > 0) || math.IsInf(*limit, 1)) {
+		return fmt.Errorf("%s of %s must be a number above 0", field, target)
+	}
+	return nil
+}
+
+// budget returns the entry's limits. An entry without any has a budget too, which overrides a less specific one.
+func (e targetEntry) budget(target string) lease.Budget {
+	return lease.Budget{
+		Target: target, PerProxyPerMinute: ptr.Deref(e.PerProxyPerMinute, math.Inf(1)), PerMinute: ptr.Deref(e.PerMinute, 0),
+		MaxConcurrent: int(min(ptr.Deref(e.MaxConcurrent, 0), math.MaxInt32)),
+	}
+}
+
+func (e targetEntry) rules() reservation.Rules {
+	return reservation.Rules{
+		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
+		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site",
+	}
 }

@@ -211,6 +211,7 @@ func (s *server) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetail
 	}
 	site := s.readableTraffic(r, e).Site(host, window, s.Clock.Now())
 	addCooldowns(&site, cooldowns, s.readableTraffic(r, e))
+	site.Limits, site.Slowdowns = s.Targets.limitsOf(host), slowdownsOf(e, host, callerOf(r).namespaces(ScopeRead))
 	for i := range site.Proxies {
 		row := &site.Proxies[i]
 		if proxy := s.proxyByKey(row.Proxy); proxy == nil {

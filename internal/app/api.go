@@ -105,6 +105,10 @@ func (r *runner) addAPI(context.Context) error {
 		serving = append(serving, r.servePools(api))
 	}
 	if targets != nil {
+		// The first engine must start with the budgets. Without them, it would delete their journaled usage.
+		once, cancel := context.WithCancel(context.Background())
+		cancel()
+		targets.Follow(once, d.SetBudgets)
 		serving = append(serving, func(ctx context.Context) error {
 			targets.Follow(ctx, d.SetBudgets)
 			return nil

@@ -53,6 +53,8 @@ type failover struct {
 	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
 	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
 	suspects, forbidden []*slots.Slot
+	// pace is the target's pace after its latest response.
+	pace reservation.Pace
 	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
 	// cause is the reason that the latest attempt was abandoned.
 	moved, cause string
@@ -154,7 +156,7 @@ func (f *failover) finalError(err error) error {
 func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	f.slots.Served(a.Slot, f.target.host, f.suspects)
 	for _, s := range f.forbidden {
-		f.report(ctx, s, client.Report{Result: client.Banned})
+		f.report(ctx, s, client.Report{Result: f.forbiddenResult()})
 	}
 	if a.detour {
 		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)

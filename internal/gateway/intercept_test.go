@@ -131,7 +131,8 @@ func TestRetriesCountAgainstTheBudget(t *testing.T) {
 		w.WriteHeader(http.StatusForbidden)
 	})
 	c := s.client("http", "intercept")
-	equal(t, "responses", fetch(c, "GET", secureShop, 2), []string{"403 ns/a", "503  budget_exceeded"})
+	equal(t, "responses", fetch(c, "GET", secureShop, 1), []string{"403 ns/a"})
+	s.expectAfterWait(anyProxy, secureShop, "503 budget_exceeded")
 	equal(t, "requests", requests.Load(), 3)
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 const (
@@ -19,9 +21,6 @@ const (
 	// (the right to send one request at a time through a proxy) for other requests.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
-	// lastProxyCooldown replaces the default cooldown when the last available proxy gets a 429 without
-	// Retry-After. It applies only if the gateway retries rate limits for the request.
-	lastProxyCooldown = 2 * time.Second
 )
 
 var (
@@ -38,17 +37,26 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	status := r.head.Status
 	r.latency = time.Since(r.started)
 	r.rule = matchBan(r)
-	switch r.result = resultOf(r); {
-	case status == http.StatusProxyAuthRequired && (x.intercepted == nil || !r.tunneled):
+	r.result = resultOf(r)
+	if status == http.StatusProxyAuthRequired && (x.intercepted == nil || !r.tunneled) {
 		x.handleProxyLogin(ctx, r)
+		return
+	}
+	var retryAfter time.Duration
+	fromTarget := r.tunneled || !fromProxy(&r.head)
+	if fromTarget {
+		retryAfter = x.observe(ctx, r)
+	}
+	switch {
 	case r.rule > 0:
 		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
 		x.handleRejection(ctx, r, client.Report{Result: client.Banned}, true)
-	case status == http.StatusTooManyRequests:
-		x.handleRateLimit(ctx, r)
+	case status == http.StatusTooManyRequests || retryAfter > 0:
+		r.result = traffic.RateLimited
+		x.handleRateLimit(ctx, r, retryAfter)
 	case status == http.StatusForbidden && x.login.intercept:
 		x.handleForbidden(r)
-	case !r.tunneled && fromProxy(&r.head):
+	case !fromTarget:
 		x.setAside(r, x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)))
 	default:
 		x.accept(ctx, r)
@@ -76,17 +84,6 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 	}
 }
 
-func (x *exchange) handleRateLimit(ctx context.Context, r *response) {
-	retry := x.login.intercept || len(r.Bans) > 0 || r.Proxy.Rotating
-	wait := client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
-	// Retries can put every proxy of a pool into cooldown at once, for longer than clients wait by default. To
-	// avoid that, shorten the cooldown if no other proxy is left to serve the request.
-	if wait == 0 && retry && x.slots.IsLast(x.slotRequest(), r.Slot) {
-		wait = min(lastProxyCooldown, x.options.Wait/2)
-	}
-	x.handleRejection(ctx, r, client.Report{Result: client.RateLimited, RetryAfter: wait}, retry)
-}
-
 // handleRejection reports a ban or a rate limit to the API, and then calls setAside, which may schedule a retry.
 func (x *exchange) handleRejection(ctx context.Context, r *response, report client.Report, retry bool) {
 	x.report(ctx, r.Slot, report)
@@ -108,10 +105,10 @@ func (x *exchange) handleForbidden(r *response) {
 	x.setAside(r, !r.nextExit)
 }
 
-// setAside schedules another attempt if retry is true and the request is movable. It stores r as the
-// fallback response, unless there already is a fallback that came from the target.
+// setAside schedules another attempt if retry is true, the request is movable and the target does not refuse every
+// address. It stores r as the fallback response, unless there already is a fallback that came from the target.
 func (x *exchange) setAside(r *response, retry bool) {
-	x.needsAttempt = retry && x.movable()
+	x.needsAttempt = retry && x.movable() && x.pace != reservation.Refusing
 	if x.fallback != nil && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
 		x.finish(r)
 		return

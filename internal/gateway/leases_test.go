@@ -117,7 +117,7 @@ func TestTunnelEndsWithItsLease(t *testing.T) {
 }
 
 func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: shop.example, perProxyPerMinute: 20}]", func(o *Options) { o.Wait = 20 * time.Second })
+	w := newTestEnvWith(t, "targets: [{target: shop.example, perProxyPerMinute: 20}]")
 	w.stub("a", 100)
 	w.expect(anyProxy, "http://other.example/", "a") // leaves an idle lease
 	second := w.replica(func(*Options) {})
@@ -125,7 +125,7 @@ func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
 		w.expect(anyProxy, shop, "a")
 		second.expect(anyProxy, shop, "a")
 	}
-	w.expect(anyProxy, shop, "503 budget_exceeded")
+	w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
 }
 
 func TestEachHostRotatesWithoutCallingTheAPI(t *testing.T) {

@@ -22,6 +22,9 @@ var (
 		Status: http.StatusBadRequest, Code: "invalid_options",
 		Message: `the user name must be "any" or options such as region=eu,country=de|fr,kind!=mobile,session=cart-1,intercept`,
 	}
+	errPoolOrder = &slots.Refusal{
+		Status: http.StatusBadRequest, Code: "invalid_options", Message: "an ordered list of pools must be the only pool option, such as pool=own>vendor",
+	}
 	// escapedBase64 matches the percent-encoded forms of "=", "/" and "+", which occur in base64 tokens.
 	escapedBase64 = regexp.MustCompile(`(?i)%(3D|2F|2B)`)
 )
@@ -84,6 +87,13 @@ func parseLogin(user, token string) (*login, error) {
 		if !l.addOption(&terms, strings.TrimSpace(option)) {
 			return nil, errOptions
 		}
+	}
+	if pools := terms.AnyOf["pool"]; slices.ContainsFunc(pools, func(pool string) bool { return strings.Contains(pool, ">") }) {
+		terms.Pools = strings.Split(pools[0], ">")
+		if len(pools) > 1 || slices.Contains(terms.Pools, "") {
+			return nil, errPoolOrder
+		}
+		delete(terms.AnyOf, "pool")
 	}
 	// Send a single pool name to the API as an exact match. While a pool has no proxies, the API counts a request as
 	// demand for that pool only if the match is exact. Metrics and autoscaling rely on that count.

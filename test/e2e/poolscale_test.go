@@ -79,6 +79,17 @@ func (s *stack) checkPoolAutoscale() {
 		s.release(lease)
 	}
 	s.awaitPool("auto", "Ready ready=0 updated=0 draining=0")
+
+	// The site bans the only member, so the pool grows although it has no active lease.
+	for range 2 {
+		var lease struct{ LeaseID string }
+		eventually.Within(s.t, "a member that the site has not banned", poolTimeout, func() bool {
+			return s.call(http.MethodPost, "/v1/leases", `{"selector": {"pool": "auto"}, "target": "shop.test"}`, &lease) == http.StatusCreated
+		})
+		s.fairlead("lease", "report", lease.LeaseID, "banned")
+		s.release(lease.LeaseID)
+	}
+	s.awaitPool("auto", "Ready ready=0 updated=0 draining=0")
 }
 
 // awaitRun waits for a run of workflowType whose history summaries, as shown in the Temporal UI, contain all of

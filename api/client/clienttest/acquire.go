@@ -111,7 +111,7 @@ func (a *API) grant(b acquireBody) []*lease {
 }
 
 func (a *API) matching(b acquireBody) []*Proxy {
-	selected := selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf}.Selector()
+	selected := selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf, Pools: b.Pools}.Selector()
 	var matching []*Proxy
 	for _, p := range a.proxies {
 		if selector.MatchesIn(p.Namespace, selected, p.Attributes, nil) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
@@ -132,6 +132,9 @@ func (a *API) free(b acquireBody) []*Proxy {
 			free = append(free, p)
 		}
 	}
+	slices.SortStableFunc(free, func(p, o *Proxy) int {
+		return slices.Index(b.Pools, p.Attributes["pool"]) - slices.Index(b.Pools, o.Attributes["pool"])
+	})
 	return free
 }
 

@@ -25,6 +25,7 @@ type acquireBody struct {
 	Schemes     []string            `json:"schemes"`
 	AnyOf       map[string][]string `json:"anyOf"`
 	NoneOf      map[string][]string `json:"noneOf"`
+	Pools       []string            `json:"pools"`
 }
 
 type renewBody struct {

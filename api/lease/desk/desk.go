@@ -137,7 +137,7 @@ func (d *Desk) Synced() {
 	}
 }
 
-// SetBudgets replaces all budgets. A budget limits the grants for one target, per minute and per usable proxy.
+// SetBudgets replaces all budgets. A budget limits the grants for one target.
 func (d *Desk) SetBudgets(budgets []lease.Budget) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -93,7 +93,7 @@ api:
   resources:
     requests: {cpu: 100m, memory: 128Mi}
   service: {} # fields merged into the Service spec
-  targets: [] # per-target rate limits; see docs/api.md
+  targets: [] # per-target limits and ban rules; see docs/site-limits.md
   catalog: "" # contents of a file of extra catalog entries (--set-file)
   tls:
     # A Secret with tls.crt, tls.key and ca.crt, valid for <api Service>.<namespace>.svc.

@@ -5,8 +5,8 @@
 // locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
 // a request for a new slot.
 //
-// Two kinds of request never reuse a slot, and always need their own order. One is a request to a target that has
-// a budget (a rate limit that the API enforces). The other is a trial, which tests a proxy after a ban.
+// Two kinds of request never reuse a slot, and always need their own order. One is a request to a host that has
+// a budget or is slowed down (see limits.go). The other is a trial, which tests a proxy after a ban.
 package slots
 
 import (
@@ -63,6 +63,9 @@ type Broker struct {
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	bindings recent.Map[bindingKey, *binding]
+	// sites and badPages hold the evidence for slowdowns.
+	sites    recent.Map[siteKey, *site]
+	badPages recent.Map[pageKey, bool]
 	waiters  []*waiter
 	// tunnels holds the slots that carry a tunnel.
 	tunnels map[*Slot]struct{}
@@ -81,6 +84,7 @@ func New(o Options) (*Broker, error) {
 		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
 		parked:   map[string]map[*Hold]struct{}{},
 		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
+		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
 	}, err
 }
 

@@ -74,6 +74,7 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 	if u.Snapshot {
 		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
 	}
+	f.setPaces(u)
 	for _, uid := range u.Removed {
 		if p := f.remove(uid); p != nil {
 			b.markDoubtful(p)

@@ -19,7 +19,9 @@ const maxRings = 128
 type fleet struct {
 	proxies map[string]*proxy
 	rules   map[string]reservation.Rules
-	wanted  []*proxy
+	// paces holds the hosts that are slowed down, by host and namespace.
+	paces  map[string]map[string]reservation.Pace
+	wanted []*proxy
 	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
 	sorted []*proxy
 	rings  recent.Map[string, []*proxy]
@@ -28,6 +30,8 @@ type fleet struct {
 	turns recent.Map[turnKey, *proxy]
 	// avoided holds, for a proxy and a host, the time until which the proxy is used only as a last resort.
 	avoided recent.Map[avoidKey, time.Time]
+	// After avoidingUntil, no proxy is avoided.
+	avoidingUntil time.Time
 }
 
 type turnKey struct{ selector, host string }
@@ -60,7 +64,7 @@ type proxy struct {
 
 func newFleet() fleet {
 	return fleet{
-		proxies: map[string]*proxy{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
+		proxies: map[string]*proxy{}, paces: map[string]map[string]reservation.Pace{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
 		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, time.Time]{Limit: maxRemembered},
 	}
 }
@@ -169,6 +173,9 @@ func (f *fleet) takeTurn(p *proxy, key turnKey, isNew bool) {
 
 func (f *fleet) avoid(p *proxy, host string, until time.Time) {
 	f.avoided.Set(avoidKey{p, host}, until)
+	if until.After(f.avoidingUntil) {
+		f.avoidingUntil = until
+	}
 	if until.After(p.avoidHostsUntil) {
 		p.avoidHostsUntil = until
 	}

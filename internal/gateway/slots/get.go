@@ -26,6 +26,8 @@ type Selection struct {
 
 	selector selector.Selector
 	key      string
+	// pools holds a selection for each of Terms.Pools.
+	pools []*Selection
 }
 
 // NewSelection prepares terms, which must not change afterwards.
@@ -33,6 +35,13 @@ func NewSelection(terms selector.Terms) *Selection {
 	s := &Selection{Terms: terms, selector: terms.Selector()}
 	if len(s.selector) > 0 {
 		s.key = fmt.Sprintf("%q", s.selector) // fmt sorts the keys
+	}
+	for _, pool := range terms.ByPool() {
+		s.pools = append(s.pools, NewSelection(pool))
+	}
+	if len(s.pools) > 0 {
+		// Without this, a>b would have the key of a|b.
+		s.key += ">"
 	}
 	return s
 }
@@ -68,6 +77,11 @@ type Use struct {
 type waiter struct {
 	Request
 	account *account
+	// pool is the part of Selection that the request may use now (see Broker.choosePool). skipBusy is for its orders.
+	pool     *Selection
+	skipBusy int
+	// waitingSince is zero until the request has to wait.
+	waitingSince time.Time
 	// An order is a call to the API that requests a new slot. `order` is the state of this request's order, and
 	// orderedAt is when it was sent.
 	order     orderState
@@ -102,7 +116,7 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		b.mu.Unlock()
 		return w.use, w.err
 	}
-	w.done, b.waiters = make(chan struct{}), append(b.waiters, w)
+	w.done, w.waitingSince, b.waiters = make(chan struct{}), time.Now(), append(b.waiters, w)
 	b.mu.Unlock()
 	b.await(ctx, w)
 	return w.use, w.err
@@ -181,6 +195,11 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 	if w.finished || !w.acceptsAnySlot(now) {
 		return
 	}
+	b.choosePool(w, now)
+	if b.fleet.limited(w.Host) {
+		b.awaitTurn(w, now)
+		return
+	}
 	mayOrder := w.mayOrder()
 	s, p, usable := b.pick(w, mayOrder && !b.outage() && (!w.account.atQuota() || w.account.idleSlot() != nil), now)
 	switch {
@@ -217,6 +236,13 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 // waits up to slowOrder for the ordered slot, because taking another would skip a proxy in the round-robin rotation.
 func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
+}
+
+func (w *waiter) waited() time.Duration {
+	if w.waitingSince.IsZero() {
+		return 0
+	}
+	return time.Since(w.waitingSince)
 }
 
 func (w *waiter) mayOrder() bool {

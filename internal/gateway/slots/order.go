@@ -35,6 +35,10 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
 	}
 	sent := b.options.Clock.Now()
+	order.SkipBusy = w.skipBusy
+	if b.fleet.limited(w.Host) {
+		order.Exclude, order.WaitedMillis = b.excluded(w, sent), w.waited().Milliseconds()
+	}
 	w.order, w.orderedAt = ordered, sent
 	if p != nil {
 		order.From = p.Name
@@ -57,7 +61,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 			p.fullUntil = time.Now().Add(retryPause)
 		}
 		if s := b.adopt(w, grant, sent); w.finished {
-			b.offer(s, b.options.Clock.Now())
+			b.passOn(s, w.Host, b.options.Clock.Now())
 		} else {
 			b.deliver(w, s, nil)
 		}
@@ -82,17 +86,19 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
 	}
-	if r.Final || w.Hurry || r.Code == codeBudget && r.RetryAfter > b.options.Wait {
+	if r.Final || w.Hurry {
 		b.deliver(w, nil, r)
 		return
 	}
 	now := time.Now()
-	switch w.refused = r; {
-	case r.Code == codeBudget:
-		w.pausedUntil = now.Add(r.RetryAfter / 2) // retry early: the API rounds RetryAfter up to seconds
+	w.refused = r
+	switch {
+	case waited && (r.Code == codeBudget || r.Code == codeNoMatch):
+		// Queue again at once. The request waits even if its turn is too far away: a crawler that was refused
+		// at once would use up its retries within seconds.
 	case r.Code != codeNoMatch || len(w.Exclude) > 0:
 		w.pausedUntil = now.Add(retryPause / 2)
-	case !waited:
+	default:
 		b.markFull(w, now.Add(retryPause))
 	}
 	b.advance(w, b.options.Clock.Now())
@@ -100,7 +106,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 
 // markFull records that the API has no capacity on any proxy that w could use.
 func (b *Broker) markFull(w *waiter, until time.Time) {
-	candidates := b.fleet.ring(w.Selection)
+	candidates := b.fleet.ring(w.pool)
 	if w.Session != "" {
 		candidates = nil
 		if p := b.boundProxy(w); p != nil {

@@ -21,7 +21,7 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 		}
 		return b.consider(w, p, mayOrder, now)
 	}
-	ring, key := b.fleet.ring(w.Selection), turnKey{w.Selection.key, w.Host}
+	ring, key := b.fleet.ring(w.pool), turnKey{w.pool.key, w.Host}
 	start, isNew := b.fleet.turn(ring, key)
 	for i := range ring {
 		s, p, ok := b.consider(w, ring[(start+i)%len(ring)], mayOrder, now)
@@ -32,6 +32,31 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 		usable = usable || ok
 	}
 	return nil, nil, usable
+}
+
+// choosePool sets w.pool to the first of w's ordered pools that has a proxy for the host. A pool that is merely busy
+// is skipped only after half of the wait, because the next one usually costs more. A session follows its proxy into
+// any of the pools.
+func (b *Broker) choosePool(w *waiter, now time.Time) {
+	w.pool, w.skipBusy = w.Selection, len(w.Selection.pools)
+	if len(w.Selection.pools) == 0 || w.only != "" {
+		return
+	}
+	overflow := w.waited() > b.options.Wait/2
+	serves := func(p *proxy) bool { return b.suits(w, p, now) && (!overflow || p.hasCapacity() || len(p.idle) > 0) }
+	for i, pool := range w.Selection.pools {
+		pool = w.account.confine(pool)
+		if !slices.ContainsFunc(b.fleet.ring(pool), serves) {
+			continue
+		}
+		if !overflow {
+			w.skipBusy = i
+		}
+		if w.Session == "" {
+			w.pool = pool
+		}
+		return
+	}
 }
 
 // boundProxy returns the proxy that w must use, or nil if that proxy is unknown. A request in a session must use
@@ -93,10 +118,10 @@ func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
 }
 
 // mayReuse reports whether w may reuse a slot on p. It is false if the API must grant each request, which is the
-// case if the target has a budget (a rate limit that the API enforces), or if p has an entry in Cooldowns for the
-// target. Such an entry means that p is cooling down, or is due for a trial request after a ban.
+// case if the target is limited, or if p has an entry in Cooldowns for the target.
+// Such an entry means that p is cooling down, or is due for a trial request after a ban.
 func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
-	return !b.fleet.rulesOf(w.Host).Budgeted && p.Cooldowns[w.Host] == ""
+	return !b.fleet.limited(w.Host) && p.Cooldowns[w.Host] == ""
 }
 
 func (w *waiter) allows(p *proxy) bool {
@@ -106,7 +131,7 @@ func (w *waiter) allows(p *proxy) bool {
 }
 
 func (w *waiter) selects(p *proxy) bool {
-	return w.Selection.matches(p)
+	return w.pool.matches(p)
 }
 
 // owns reports whether s belongs to w's token and session. A session's slot must also have w's selector and

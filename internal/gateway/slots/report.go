@@ -40,7 +40,7 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	body := reportBody{r.Result, r.Target, int64((min(r.RetryAfter, maxRetryAfter) + time.Second - 1) / time.Second)}
+	body := reportBody{r.Result, r.Target, seconds(r.RetryAfter)}
 	if _, err := post[struct{}](ctx, b.api, s.account.token, "/v1/leases/"+url.PathEscape(s.ID)+"/report", body); err != nil {
 		b.options.Log.WarnContext(ctx, "cannot report on a lease", "proxy", s.Proxy.Name, "error", err)
 	}

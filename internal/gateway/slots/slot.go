@@ -79,7 +79,7 @@ func (b *Broker) adopt(w *waiter, g reservation.Grant, ordered time.Time) *Slot 
 	a, p := w.account, b.fleet.find(g.Proxy)
 	s := &Slot{
 		Grant: g, Client: a.name, account: a, proxy: p, granted: b.options.Clock.Now(), renewed: ordered,
-		busy: true, retired: g.Trial || b.fleet.rulesOf(w.Host).Budgeted,
+		busy: true, retired: g.Trial || b.fleet.limited(w.Host),
 	}
 	a.slots[s], p.slots[s] = struct{}{}, struct{}{}
 	if w.Session != "" {

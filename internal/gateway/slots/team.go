@@ -47,7 +47,7 @@ func (a *account) confine(s *Selection) *Selection {
 	if !ok {
 		confined = new(*s)
 		confined.selector = selector.Confine(s.selector, a.feed.namespaces)
-		confined.key = fmt.Sprintf("%q", confined.selector)
+		confined.key = fmt.Sprintf("%s%q", s.key, a.feed.namespaces)
 		a.selections.Set(s.key, confined)
 	}
 	return confined

@@ -35,11 +35,15 @@ type Order struct {
 	From string `json:"from,omitempty"`
 	// Only restricts the order to the proxy with this UID.
 	Only string `json:"only,omitempty"`
-	// Exclude lists the UIDs of proxies that must not be granted. It cannot be combined with Session or Wait.
+	// Exclude lists the UIDs of proxies that must not be granted. It cannot be combined with Session.
 	Exclude    []string `json:"exclude,omitempty"`
 	TTLSeconds int64    `json:"ttlSeconds"`
 	// Wait queues the order for up to a second if it cannot be granted at once.
 	Wait bool `json:"wait,omitempty"`
+	// SkipBusy is the number of leading Pools that the order does not wait for if they are at capacity.
+	SkipBusy int `json:"skipBusy,omitempty"`
+	// WaitedMillis is how long the client has waited so far. It is set only for a target with limits.
+	WaitedMillis int64 `json:"waitedMillis,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`
 }
@@ -82,9 +86,10 @@ type Refusal struct {
 
 // Sync renews and releases reservations. An empty one only checks the token.
 type Sync struct {
-	Renew   []string `json:"renew,omitempty"`
-	Release []string `json:"release,omitempty"`
-	Move    *Move    `json:"move,omitempty"`
+	Renew       []string     `json:"renew,omitempty"`
+	Release     []string     `json:"release,omitempty"`
+	Move        *Move        `json:"move,omitempty"`
+	Observation *Observation `json:"observation,omitempty"`
 }
 
 // Move rebinds a session for one target, after the session's own proxy has failed. ID is the reservation that
@@ -138,6 +143,8 @@ type Update struct {
 	Budgeted []string             `json:"budgeted,omitempty"`
 	Bans     map[string][]BanRule `json:"bans,omitempty"`
 	Rules    map[string]Rules     `json:"rules,omitempty"`
+	// Paces lists the targets whose pace changed. In a snapshot, it lists all that are slowed down.
+	Paces []TargetPace `json:"paces,omitempty"`
 	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.
 	Wanted map[string]int `json:"wanted,omitempty"`
 }

@@ -26,11 +26,13 @@ type Terms struct {
 	Exact  map[string]string   `json:"selector,omitempty"`
 	AnyOf  map[string][]string `json:"anyOf,omitempty"`
 	NoneOf map[string][]string `json:"noneOf,omitempty"`
+	// Pools selects any of these pools. Callers try them in order; see ByPool.
+	Pools []string `json:"pools,omitempty"`
 }
 
 // Selector combines the terms.
 func (t Terms) Selector() Selector {
-	if len(t.AnyOf)+len(t.NoneOf) == 0 {
+	if len(t.AnyOf)+len(t.NoneOf)+len(t.Pools) == 0 {
 		return t.Exact
 	}
 	s := Selector{}
@@ -41,7 +43,21 @@ func (t Terms) Selector() Selector {
 	for name, values := range t.NoneOf {
 		s[noneOfPrefix+name] = strings.Join(values, separator)
 	}
+	if len(t.Pools) > 0 {
+		s[anyOfPrefix+poolAttribute] = strings.Join(t.Pools, separator)
+	}
 	return s
+}
+
+// ByPool returns, for each of t.Pools, the terms that select only that pool.
+func (t Terms) ByPool() (all []Terms) {
+	for _, pool := range t.Pools {
+		exact := map[string]string{}
+		maps.Copy(exact, t.Exact)
+		exact[poolAttribute] = pool
+		all = append(all, Terms{Exact: exact, AnyOf: t.AnyOf, NoneOf: t.NoneOf})
+	}
+	return all
 }
 
 // Exact reports whether name, a key of a Selector, belongs to an exact term rather than to an AnyOf or NoneOf
@@ -126,6 +142,9 @@ func (t Terms) Values(attributes map[string]string, sessionID string, login ...s
 // Names returns the sorted attribute names that t refers to.
 func (t Terms) Names() []string {
 	names := slices.AppendSeq(slices.AppendSeq(slices.Collect(maps.Keys(t.Exact)), maps.Keys(t.AnyOf)), maps.Keys(t.NoneOf))
+	if len(t.Pools) > 0 {
+		names = append(names, poolAttribute)
+	}
 	slices.Sort(names)
 	return slices.Compact(names)
 }

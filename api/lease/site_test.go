@@ -1,0 +1,126 @@
+package lease_test
+
+import (
+	"testing"
+	"time"
+
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+func newWithLimits(t *testing.T, budgets ...lease.Budget) *fixture {
+	w := newFixture(t, candidate("a", maxLeases(100)), candidate("b", maxLeases(100)))
+	w.SetBudgets(budgets)
+	return w
+}
+
+func (w *fixture) assertLimited(host, limit string, d time.Duration, edit ...func(*lease.Request)) {
+	w.t.Helper()
+	w.assertEqual("refusal", lease.BudgetError{Target: host, Limit: limit, RetryAfter: d}, *refusal[*lease.BudgetError](w, append(edit, target(host))...))
+}
+
+func TestPerMinuteSpacesGrantsEvenly(t *testing.T) {
+	w := newWithLimits(t, lease.Budget{Target: "shop", PerMinute: 12})
+	w.advance(time.Hour) // idle time earns no burst
+	w.acquire(target("shop"))
+	w.assertLimited("shop", "perMinute", 5*time.Second)
+	w.assertLimited("shop", "perMinute", 5*time.Second, waiting(4*time.Second))
+	w.acquire(target("other"))
+	first, second := w.wait(target("shop")), w.wait(target("shop"))
+	w.advance(5 * time.Second)
+	first.granted()
+	w.advance(4 * time.Second)
+	second.assertWaiting()
+	w.advance(time.Second)
+	second.granted()
+	w.assertEqual("largest batch", 1, refusal[*lease.BudgetError](w, target("shop"), count(2, 0)).MaxBatch)
+}
+
+func TestClientsTakeTurnsAtASite(t *testing.T) {
+	w := newWithLimits(t, lease.Budget{Target: "shop", PerMinute: 60})
+	eager := []func(*lease.Request){target("shop"), byClient("eager"), priority(9)}
+	w.acquire(eager...)
+	a, b := w.wait(eager...), w.wait(eager...)
+	repeated := w.wait(append(eager, func(r *lease.Request) { r.Waited = time.Second })...)
+	x, y := w.wait(target("shop"), byClient("modest")), w.wait(target("shop"), byClient("modest"))
+	for _, next := range []*call{x, repeated, y, a, b} {
+		next.assertWaiting()
+		w.advance(time.Second)
+		next.granted()
+	}
+}
+
+func TestMaxConcurrentCountsActiveLeases(t *testing.T) {
+	budget := lease.Budget{Target: "shop", MaxConcurrent: 2}
+	w := newWithLimits(t, budget)
+	held := w.acquire(target("shop"), ttl(time.Hour))
+	w.acquire(target("shop"), ttl(10*time.Second))
+	w.restart(0)
+	w.SetBudgets([]lease.Budget{budget})
+	w.assertLimited("shop", "maxConcurrent", time.Second)
+	first, second, third := w.wait(target("shop")), w.wait(target("shop")), w.wait(target("shop"))
+	w.assertEqual("demand for more proxies", 0, w.UsageBy("region")["eu"].Waiting)
+	w.release(held.ID)
+	first.granted()
+	second.assertWaiting()
+	w.advance(10 * time.Second)
+	second.granted()
+	w.SetBudgets(nil)
+	third.granted()
+}
+
+func TestMostSpecificBudgetApplies(t *testing.T) {
+	w := newWithLimits(t,
+		lease.Budget{Target: "*", PerMinute: 1}, lease.Budget{Target: "*.shop.test", PerMinute: 2}, lease.Budget{Target: "api.shop.test", PerMinute: 3})
+	for _, host := range []string{"a.test", "b.test", "shop.test", "www.shop.test", "api.shop.test", "", ""} {
+		w.acquire(target(host))
+	}
+	w.assertLimited("a.test", "perMinute", time.Minute)
+	w.assertLimited("img.shop.test", "perMinute", 30*time.Second)
+	w.assertLimited("api.shop.test", "perMinute", 20*time.Second)
+}
+
+// observe passes on what a gateway saw on the lease l.
+func (w *fixture) observe(l lease.Lease, o reservation.Observation) {
+	w.t.Helper()
+	o.ID, o.Target = l.ID, l.Target
+	_, err := w.SyncReservations(w.t.Context(), l.Client, reservation.Sync{Observation: &o})
+	w.must(err)
+}
+
+func TestSlowdownBacksOffAndRecoversGradually(t *testing.T) {
+	w := newWithLimits(t)
+	inFlight := w.acquire(target("shop"))
+	w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true, SlowDown: true, Served: 300, ServedSeconds: 37})
+	w.observe(inFlight, reservation.Observation{}) // sent before the refusals, so it shows nothing
+	for _, seconds := range []time.Duration{1, 2, 4, 8} {
+		w.assertLimited("shop", "slowDown", seconds*time.Second)
+		w.advance(seconds * time.Second)
+		w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true})
+	}
+	w.advance(8 * time.Second)
+	w.observe(w.acquire(target("shop")), reservation.Observation{})
+	w.assertEqual("80 % of the 300 requests in 60 s", 240.0, w.Slowdowns("shop")["crawl"].PerMinute)
+	w.assertLimited("shop", "slowDown", time.Second)
+	w.advance(90 * time.Second)
+	w.assertEqual("doubled rate", 480.0, w.Slowdowns("shop")["crawl"].PerMinute)
+	w.advance(3 * time.Minute)
+	w.assertEqual("slowdowns", 0, len(w.Slowdowns("shop")))
+	w.grant(target("shop"), count(50, 0))
+}
+
+func TestSlowdownHonoursRetryAfterWithinItsNamespace(t *testing.T) {
+	other := candidate("other", region("us"))
+	other.Key = "crawl-2/other"
+	w := newFixture(t, candidate("a"), candidate("b"), other)
+	w.reportBan(w.acquire(target("shop"), inRegion("eu")))
+	w.observe(w.acquire(target("shop"), inRegion("eu")), reservation.Observation{Refused: true, SlowDown: true, Forbidden: true, RetryAfterSeconds: 120})
+	w.assertEqual("the ban that the rate limit explains", 0, len(w.facts("a").Cooldowns))
+	w.advance(time.Minute)
+	w.assertLimited("shop", "slowDown", time.Minute, inRegion("eu"))
+	w.assertEqual("proxy", other.Key, w.acquire(target("shop")).Proxy.Key)
+	paused := w.wait(target("shop"), inRegion("eu"))
+	_, err := w.ClearTarget(t.Context(), "shop")
+	w.must(err)
+	paused.granted()
+}

@@ -1,0 +1,202 @@
+package lease
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	// While a target refuses, one request at a time tests whether it still does. The pause between them doubles.
+	minBackoff = time.Second
+	maxBackoff = 8 * time.Second
+	// A target that accepts requests again gets resumeShare of the rate that it has accepted so far. The rate then
+	// grows by 2^((t/growthTime)²): it stays near the known rate for a minute, and reaches 110 times that rate when
+	// the slowdown ends after recoveryTime.
+	resumeShare  = 0.8
+	growthTime   = 90 * time.Second
+	recoveryTime = 4 * time.Minute
+	// forgetRefusal ends a slowdown whose test requests get no verdict, for example because they are opaque tunnels.
+	forgetRefusal = 30 * time.Second
+	// recentBan is how old a ban may be for a slowdown to explain it.
+	recentBan    = 10 * time.Second
+	maxSlowdowns = 4096
+)
+
+// slowdown paces the grants for a host that refused several addresses. It covers the proxies of one namespace, so
+// that a team cannot slow down another team's crawl. It is not journaled: a target that still refuses after a restart
+// causes a new one.
+type slowdown struct {
+	host, namespace string
+	pace            reservation.Pace
+	// since is when the current pace began, and pausedUntil the end of the target's Retry-After.
+	since, pausedUntil instant
+	backoff            time.Duration
+	// grants counts the requests since countedFrom, which is before the latest refusals. With the time until the
+	// target accepts requests again, they give the rate that it can sustain.
+	grants      int
+	countedFrom instant
+	// perMinute is the rate at which the recovery began. minPerMinute is the lowest such rate, for a target that
+	// refused before it had served enough to measure. It halves whenever the target refuses again.
+	perMinute, minPerMinute float64
+	turn                    turn
+	end                     slowdownEnd
+}
+
+type slowdownEnd struct {
+	alarm    alarm
+	slowdown *slowdown
+}
+
+// Slowdowns returns the current slowdowns of a host, by the namespace of the proxies.
+func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
+	e.mu.Lock()
+	defer e.unlock()
+	now, all := e.fireDueAlarms(), map[string]reservation.Slowdown{}
+	for _, s := range e.slowdowns[host] {
+		all[s.namespace] = reservation.Slowdown{
+			Pace: s.pace, PerMinute: float64(time.Minute) / float64(s.interval(now)), Next: e.wallTime(max(now, s.turn.next)),
+		}
+	}
+	return all
+}
+
+// observe applies a gateway's observation of a response on the lease r.
+func (e *Engine) observe(r *record, o reservation.Observation, now instant) {
+	p := e.fleet.proxies[r.proxy.UID]
+	if p == nil {
+		return
+	}
+	s := e.slowdownOf(o.Target, p)
+	refusing := s != nil && s.pace == reservation.Refusing
+	switch {
+	case refusing && o.Refused:
+		if r.granted > s.since {
+			s.backoff = min(2*s.backoff, maxBackoff)
+		}
+		s.pause(e, o.RetryAfter(), now)
+	case refusing && r.granted > s.since:
+		s.resume(e, now)
+	case o.Refused && o.SlowDown:
+		e.slowDown(p, o, now)
+	}
+}
+
+func (e *Engine) slowDown(p *proxy, o reservation.Observation, now instant) {
+	s := e.slowdownOf(o.Target, p)
+	if s == nil {
+		if len(e.slowdowns) >= maxSlowdowns {
+			return
+		}
+		namespace, _, _ := strings.Cut(p.Key, "/")
+		s = &slowdown{host: o.Target, namespace: namespace, grants: o.Served, countedFrom: now - o.ServedWithin(), minPerMinute: 120}
+		s.turn.alarm.handler, s.end.alarm.handler, s.end.slowdown = s, &s.end, s
+		e.slowdowns[s.host] = append(e.slowdowns[s.host], s)
+	}
+	s.backoff, s.minPerMinute = minBackoff, max(s.minPerMinute/2, float64(time.Minute)/float64(maxBackoff))
+	s.setPace(e, reservation.Refusing, now)
+	s.pause(e, o.RetryAfter(), now)
+	e.assignSites(now)
+	if o.Forbidden {
+		e.liftRecentBans(s, now)
+	}
+}
+
+// liftRecentBans ends the bans that were inferred just before s began. Addresses reach a rate limit one after
+// another, so the first 403s look like bans: another address is still served.
+func (e *Engine) liftRecentBans(s *slowdown, now instant) {
+	t := e.targets[s.host]
+	if t == nil {
+		return
+	}
+	for _, c := range t.deadlines.Items() {
+		if c.strikes == 1 && now-c.since < recentBan && s.covers(c.proxy) {
+			e.clearCooldown(c.proxy, c)
+			e.serveWaiters(c.proxy, now)
+		}
+	}
+}
+
+// slowdownOf returns the slowdown that covers requests to host through p, or nil.
+func (e *Engine) slowdownOf(host string, p *proxy) *slowdown {
+	for _, s := range e.slowdowns[host] {
+		if s.covers(p) {
+			return s
+		}
+	}
+	return nil
+}
+
+func (s *slowdown) covers(p *proxy) bool {
+	name, found := strings.CutPrefix(p.Key, s.namespace)
+	return found && strings.HasPrefix(name, "/")
+}
+
+func (s *slowdown) setPace(e *Engine, pace reservation.Pace, now instant) {
+	s.pace, s.since = pace, now
+	e.feed.recordSlowdown(s)
+}
+
+func (s *slowdown) pause(e *Engine, retryAfter time.Duration, now instant) {
+	s.pausedUntil = max(s.pausedUntil, now+retryAfter)
+	s.turn.next = max(s.pausedUntil, now+s.backoff)
+	e.schedule(&s.turn.alarm, s.turn.next)
+	e.schedule(&s.end.alarm, s.turn.next+forgetRefusal)
+}
+
+func (s *slowdown) resume(e *Engine, now instant) {
+	sustained := float64(s.grants) / (now - s.countedFrom).Minutes()
+	s.perMinute = max(resumeShare*sustained, s.minPerMinute)
+	s.grants, s.countedFrom = 0, now
+	s.setPace(e, reservation.Recovering, now)
+	s.turn.next = max(s.pausedUntil, now+s.interval(now))
+	e.schedule(&s.turn.alarm, s.turn.next)
+	e.schedule(&s.end.alarm, s.turn.next+recoveryTime)
+}
+
+func (s *slowdown) spend(e *Engine, now instant) {
+	if s.pace == reservation.Recovering {
+		s.grants++
+	}
+	s.turn.take(e, s.interval(now), now)
+}
+
+func (s *slowdown) interval(now instant) time.Duration {
+	if s.pace == reservation.Refusing {
+		return s.backoff
+	}
+	age := min(now-s.since, recoveryTime).Seconds() / growthTime.Seconds()
+	return max(1, interval(s.perMinute*math.Exp2(age*age)))
+}
+
+// delay returns the time until the next turn. s may be nil.
+func (s *slowdown) delay(now instant) time.Duration {
+	if s == nil || !s.turn.pending() {
+		return 0
+	}
+	return max(1, s.turn.next-now)
+}
+
+// fire runs when the next turn is due.
+func (s *slowdown) fire(e *Engine, now instant) {
+	name, _ := e.limitsFor(s.host)
+	if site := e.sites[name]; site != nil {
+		site.wake(now)
+	}
+}
+
+func (end *slowdownEnd) fire(e *Engine, now instant) { e.endSlowdown(end.slowdown, now) }
+
+func (e *Engine) endSlowdown(s *slowdown, now instant) {
+	e.unschedule(&s.turn.alarm)
+	e.unschedule(&s.end.alarm)
+	e.slowdowns[s.host] = slices.DeleteFunc(e.slowdowns[s.host], func(o *slowdown) bool { return o == s })
+	if len(e.slowdowns[s.host]) == 0 {
+		delete(e.slowdowns, s.host)
+	}
+	s.setPace(e, reservation.FullSpeed, now)
+	s.fire(e, now)
+}

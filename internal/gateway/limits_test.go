@@ -1,0 +1,201 @@
+package gateway
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/eventually"
+)
+
+func (w *testEnv) site(host string) client.SiteDetails {
+	return must(w.api.WithToken("operator-token").Site(w.t.Context(), host, client.SiteQuery{}))
+}
+
+// fetchPages fetches n different pages below a path, and returns their statuses.
+func fetchPages(c *http.Client, path string, n int) (statuses []string) {
+	for i := range n {
+		status, _, _ := strings.Cut(fetch(c, "GET", fmt.Sprint(secureShop, path, i), 1)[0], " ")
+		statuses = append(statuses, status)
+	}
+	return statuses
+}
+
+func TestPerMinuteHoldsAcrossGatewaysAndTheLeaseAPI(t *testing.T) {
+	w := newTestEnvWith(t, `targets: [{target: "*", perMinute: 0.1}, {target: free.example, slowDown: true}]`, func(o *Options) { o.Statistics = true })
+	w.stub("a", 10)
+	w.expect(anyProxy, shop, "a")
+	w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
+	_, err := w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})
+	if want := "target shop.example is at its perMinute limit"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("lease API: got %v, want %q", err, want)
+	}
+	w.expect(anyProxy, "http://free.example/", "a", "a")
+
+	w.send(anyProxy, http.MethodConnect, "other.example:443", "\r\n")
+	eventually.Until(t, "the site's page mentions the tunnel", func() bool { return len(w.site("other.example").Notes()) == 2 })
+	equal(t, "limit", w.site("other.example").Notes()[0], "Limits of *: 0.1 requests per minute.")
+}
+
+func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {
+	w := newTestEnvWith(t, `targets: [{target: "*.example", maxConcurrent: 1}]`)
+	arrived, finish := make(chan string, 2), make(chan struct{})
+	w.add("a", serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		arrived <- r.Host
+		<-finish
+	}).URL, 10)
+	w.write(anyProxy, http.MethodGet, shop, "\r\n")
+	equal(t, "first", <-arrived, "shop.example")
+	second := w.replica(func(*Options) {}).write(anyProxy, http.MethodGet, "http://img.example/", "\r\n")
+	eventually.Until(t, "the second request waits", func() bool { return w.queued() == 1 })
+	equal(t, "concurrent requests", len(arrived), 0)
+	close(finish)
+	equal(t, "second", must(http.ReadResponse(bufio.NewReader(second), nil)).StatusCode, http.StatusOK)
+}
+
+func TestIdleTunnelDoesNotHoldALimitedSite(t *testing.T) {
+	w := newTestEnvWith(t, "targets: [{target: shop.example, maxConcurrent: 1}]")
+	w.stub("a", 10)
+	w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
+	w.clock.Step(6 * time.Second)
+	w.expect(anyProxy, shop, "a")
+}
+
+func TestSiteThatRefusesSeveralAddressesIsSlowedDown(t *testing.T) {
+	for _, tt := range []struct {
+		status          int
+		pages, requests int
+	}{
+		{http.StatusTooManyRequests, 1, 3},
+		{http.StatusForbidden, 8, 7*3 + 1},
+		{http.StatusServiceUnavailable, 8, 8},
+	} {
+		t.Run(fmt.Sprint(tt.status), func(t *testing.T) {
+			var refusing atomic.Bool
+			var refused atomic.Int32
+			s := newSite(t, "", func(w http.ResponseWriter, _ *http.Request, _ string) {
+				if refusing.Load() {
+					refused.Add(1)
+					w.WriteHeader(tt.status)
+				}
+			})
+			c := s.client("http", "intercept")
+			fetchPages(c, "before", 3)
+			refusing.Store(true)
+			fetchPages(c, "during", tt.pages)
+			equal(t, "refusals until the slowdown", int(refused.Load()), tt.requests)
+			equal(t, "refusing", s.site("example.com").Slowdowns[0].Refusing, true)
+			fetchPages(c, "probe", 1)
+			equal(t, "refusals after one more request", int(refused.Load()), tt.requests+1)
+			refusing.Store(false)
+			equal(t, "status", fetchPages(c, "after", 1), []string{"200"})
+			equal(t, "refusing", s.site("example.com").Slowdowns[0].Refusing, false)
+		})
+	}
+}
+
+func TestForbiddenPagesDoNotSlowASiteDown(t *testing.T) {
+	s := newSite(t, "", func(w http.ResponseWriter, r *http.Request, _ string) {
+		if strings.HasPrefix(r.URL.Path, "/private") {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	})
+	c := s.client("http", "intercept")
+	fetchPages(c, "private-before-anything-worked", 10)
+	for _, path := range []string{"private/a", "private/b", "private/c"} {
+		fetchPages(c, "public", 1)
+		fetchPages(c, path, 4)
+	}
+	fetchPages(c, "public", 1)
+	// A crawler retries all refused pages at the end, several times.
+	for _, path := range []string{"private/a", "private/b", "private/c", "private/a"} {
+		fetchPages(c, path, 4)
+	}
+	fetch(c, "GET", secureShop+"private/new", 10)
+	equal(t, "slowdowns", s.site("example.com").Slowdowns, nil)
+}
+
+func TestRetryAfterIsHonoured(t *testing.T) {
+	for name, tt := range map[string]struct {
+		settings string
+		status   int
+		requests int32
+		paused   bool
+	}{
+		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 3, true},
+		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 3, true},
+		"for the whole site":         {"retryAfter: site", http.StatusTooManyRequests, 1, true},
+		"without slowdowns":          {"slowDown: false", http.StatusTooManyRequests, 3, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var requests atomic.Int32
+			s := newSite(t, "targets: [{target: example.com, "+tt.settings+"}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+				requests.Add(1)
+				w.Header().Set("Retry-After", "3600")
+				w.WriteHeader(tt.status)
+			})
+			equal(t, "status", fetchPages(s.client("http", "intercept"), "", 1), []string{fmt.Sprint(tt.status)})
+			equal(t, "requests", requests.Load(), tt.requests)
+			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), int(tt.requests))
+			slowdowns := s.site("example.com").Slowdowns
+			equal(t, "paused", len(slowdowns) == 1 && time.Until(slowdowns[0].Next) > 50*time.Minute, tt.paused)
+		})
+	}
+}
+
+func TestRateLimitDoesNotMoveASignedInSession(t *testing.T) {
+	w := newTestEnv(t)
+	for _, name := range []string{"a", "b"} {
+		w.add(name, serve(t, func(rw http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/limited" {
+				rw.WriteHeader(http.StatusTooManyRequests)
+			}
+			_, _ = io.WriteString(rw, name)
+		}).URL, 10)
+	}
+	var got []string
+	for _, page := range []string{"", "limited", ""} {
+		body, _ := w.do("session=s,intercept:crawler-token", http.MethodGet, shop+page, "Cookie: login=1\r\n\r\n")
+		got = append(got, body)
+	}
+	equal(t, "responses", got, []string{"a", "429", "a"})
+}
+
+func TestFallbackPoolServesOnlyWhatTheFirstCannot(t *testing.T) {
+	w := newTestEnvWith(t, "targets: [{target: rationed.example, perProxyPerMinute: 1}, {target: paced.example, perMinute: 6000}]")
+	for _, name := range []string{"own", "a-vendor"} {
+		w.add(name, serve(t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }).URL, 2,
+			func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = name })
+	}
+	const login, session = "pool=own>a-vendor:crawler-token", "pool=ns/own>a-vendor,session=s:crawler-token"
+	w.expect("pool=own|a-vendor:crawler-token", shop, "a-vendor", "own")
+	w.expect(login, "http://paced.example/", "own", "own", "own")
+	w.expect(login, "http://rationed.example/", "own", "a-vendor")
+	w.expect(session, shop, "own")
+	header := w.expect(login, shop, "own", "own", "own")
+
+	check(w.api.Report(t.Context(), header.Get(headerLease), client.Report{Result: client.Banned}))
+	w.expect(login, shop, "a-vendor", "a-vendor")
+	w.expect(session, shop, "a-vendor")
+	w.expect(login, "http://other.example/", "own", "own")
+	must(w.api.WithToken("operator-token").ClearCooldowns(t.Context(), "shop.example"))
+	w.expect(login, shop, "own", "own")
+	w.expect(session, shop, "a-vendor")
+
+	var leased []string
+	for range 3 {
+		l := must(w.api.Acquire(t.Context(), client.Request{Pools: []string{"own", "a-vendor"}}))
+		t.Cleanup(func() { _ = l.Close(t.Context()) })
+		leased = append(leased, l.Proxy().Name)
+	}
+	equal(t, "leases without a wait", leased, []string{"own", "own", "a-vendor"})
+	w.replica(func(o *Options) { o.Wait = 4 * time.Second }).expect(login, shop, "a-vendor")
+	w.expect("pool=own>:crawler-token", shop, "400 invalid_options")
+}

@@ -1,0 +1,104 @@
+package slots
+
+import (
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+// A host is limited if it has a budget or is slowed down. The API then decides when each request may be sent, and
+// through which proxy, so that the limit holds for all gateways and lease clients together. The methods in this file
+// require b.mu.
+
+func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted || f.paces[host] != nil }
+
+// setPaces applies the paces of an update. A snapshot replaces those of its namespaces.
+func (f *fleet) setPaces(u reservation.Update) {
+	if u.Snapshot {
+		for host, paces := range f.paces {
+			for namespace := range paces {
+				if u.Namespaces.Has(namespace) {
+					f.setPace(reservation.TargetPace{Host: host, Namespace: namespace})
+				}
+			}
+		}
+	}
+	for _, t := range u.Paces {
+		f.setPace(t)
+	}
+}
+
+func (f *fleet) setPace(t reservation.TargetPace) {
+	if f.paces[t.Host] == nil {
+		f.paces[t.Host] = map[string]reservation.Pace{}
+	}
+	f.paces[t.Host][t.Namespace] = t.Pace
+	if t.Pace == reservation.FullSpeed {
+		delete(f.paces[t.Host], t.Namespace)
+	}
+	if len(f.paces[t.Host]) == 0 {
+		delete(f.paces, t.Host)
+	}
+}
+
+// awaitTurn takes the next step for a request to a limited host. The request keeps an order queued at the API
+// until it is granted or its wait ends.
+func (b *Broker) awaitTurn(w *waiter, now time.Time) {
+	if w.order == notOrdered && b.isOutOfProxies(w) {
+		b.deliver(w, nil, ErrNoOther)
+		return
+	}
+	if w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
+		b.evictTunnelTo(w.Host, now)
+	}
+	if w.mayOrder() {
+		b.freeCapacity(w.account, nil)
+		// Options that match no proxy are refused at once, so the first order for those does not queue.
+		b.order(w, nil, !w.Hurry && (w.refused != nil || len(b.fleet.ring(w.Selection)) > 0))
+	}
+}
+
+// evictTunnelTo frees the slot of an idle tunnel, which counts against the host's limit of concurrent requests.
+func (b *Broker) evictTunnelTo(host string, now time.Time) {
+	if idle := b.evictionCandidate(func(s *Slot) bool { return s.hold.request.Host == host }, now); idle != nil {
+		b.evict(idle, now)
+	}
+}
+
+// excluded returns the UIDs of the proxies that the API must not choose for a request to a limited host. They are the
+// proxies that were tried, and those that recently failed, unless no other is left.
+func (b *Broker) excluded(w *waiter, now time.Time) []string {
+	if w.Session != "" || now.After(b.fleet.avoidingUntil) {
+		return w.Exclude
+	}
+	excluded, others := slices.Clone(w.Exclude), false
+	for _, p := range b.fleet.ring(w.Selection) {
+		switch {
+		case !w.allows(p):
+		case !b.fleet.avoids(p, w.Host, now):
+			others = true
+		case len(excluded) < maxExcluded:
+			excluded = append(excluded, p.UID)
+		}
+	}
+	if !others {
+		return w.Exclude
+	}
+	return excluded
+}
+
+// maxExcluded keeps an order small.
+const maxExcluded = 64
+
+// passOn gives a new slot to another request for the same host, because its own request has ended. The slot may
+// stand for a turn at a limited host, which would be lost otherwise.
+func (b *Broker) passOn(s *Slot, host string, now time.Time) {
+	for _, w := range b.waiters[:min(len(b.waiters), maxOffers)] {
+		if w.Host == host && b.fleet.limited(host) && w.owns(s) && w.allows(s.proxy) && w.selects(s.proxy) {
+			b.deliver(w, s, nil)
+			return
+		}
+	}
+	b.offer(s, now)
+}

@@ -1,0 +1,57 @@
+package reservation
+
+import "time"
+
+// Pace is the state of a target that refused several addresses.
+type Pace string
+
+// The paces.
+const (
+	FullSpeed Pace = ""
+	// Refusing means that only an occasional request is sent, to test whether the target still refuses.
+	Refusing Pace = "refusing"
+	// Recovering means that the target accepts requests again, and that their rate is being raised.
+	Recovering Pace = "recovering"
+)
+
+// TargetPace is the pace of requests to one host, through the proxies of one namespace.
+type TargetPace struct {
+	Host      string `json:"host"`
+	Namespace string `json:"namespace"`
+	Pace      Pace   `json:"pace,omitempty"`
+}
+
+// Slowdown is a pace with its current rate, and the earliest time of the next request.
+type Slowdown struct {
+	Pace      Pace
+	PerMinute float64
+	Next      time.Time
+}
+
+// maxSeconds limits the durations of an Observation to a day.
+const maxSeconds = 24 * 60 * 60
+
+// Observation tells the API how a target responded on the reservation ID. A gateway sends one to start a slowdown,
+// and for each response while the target's pace is Refusing.
+type Observation struct {
+	ID                string `json:"id"`
+	Target            string `json:"target"`
+	Refused           bool   `json:"refused,omitempty"`
+	RetryAfterSeconds int64  `json:"retryAfterSeconds,omitempty"`
+	// SlowDown starts a slowdown. Before it refused, the target served Served requests in ServedSeconds.
+	SlowDown      bool    `json:"slowDown,omitempty"`
+	Served        int     `json:"served,omitempty"`
+	ServedSeconds float64 `json:"servedSeconds,omitempty"`
+	// Forbidden means that the refusal was a 403 that matched no ban rule.
+	Forbidden bool `json:"forbidden,omitempty"`
+}
+
+// RetryAfter returns RetryAfterSeconds as a duration between 0 and a day.
+func (o Observation) RetryAfter() time.Duration {
+	return time.Duration(min(max(o.RetryAfterSeconds, 0), maxSeconds)) * time.Second
+}
+
+// ServedWithin returns ServedSeconds as a duration between 0 and a day.
+func (o Observation) ServedWithin() time.Duration {
+	return time.Duration(min(max(o.ServedSeconds, 0), maxSeconds) * float64(time.Second))
+}

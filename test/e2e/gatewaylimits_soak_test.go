@@ -1,0 +1,75 @@
+//go:build soak
+
+package e2e
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+)
+
+// rateLimitedShop serves 60 requests per address and minute, and refuses the others with status.
+type rateLimitedShop struct {
+	status int
+	// sliding counts the last 60 seconds. Otherwise an address's minute starts with its first request.
+	sliding bool
+
+	mu       sync.Mutex
+	served   map[string][]time.Time
+	refusals int
+}
+
+func (s *rateLimitedShop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	address, _, _ := net.SplitHostPort(r.RemoteAddr)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	served, old := s.served[address], func(at time.Time) bool { return time.Since(at) >= time.Minute }
+	if s.sliding {
+		served = slices.DeleteFunc(served, old)
+	} else if len(served) > 0 && old(served[0]) {
+		served = nil
+	}
+	w.Header().Set("Content-Type", "text/plain")
+	if len(served) < 60 {
+		served = append(served, time.Now())
+	} else {
+		s.refusals++
+		w.WriteHeader(s.status)
+	}
+	s.served[address] = served
+	_, _ = io.WriteString(w, r.URL.Path) // #nosec G705 -- plain text
+}
+
+func TestSoakCrawlAdaptsToASitesRateLimit(t *testing.T) {
+	w := newWeb(t)
+	s := startCrawlStack(t, w, 5)
+	project := scrapyProject{s.gatewayURL("any,intercept").String(), recipe(t, "RETRY_HTTP_CODES")}
+	var crawls sync.WaitGroup
+	for _, site := range []*rateLimitedShop{
+		{status: http.StatusTooManyRequests}, {status: http.StatusTooManyRequests, sliding: true},
+		{status: http.StatusForbidden}, {status: http.StatusForbidden, sliding: true},
+	} {
+		site.served = map[string][]time.Time{}
+		base := w.serve(t, site)
+		var urls []string
+		for i := range 1000 {
+			urls = append(urls, fmt.Sprintf("%s/%04d", base, i))
+		}
+		crawls.Go(func() {
+			t.Run(fmt.Sprint(site.status, ", sliding ", site.sliding), func(t *testing.T) {
+				start := time.Now()
+				pages := len(slices.Compact(slices.Sorted(slices.Values(project.crawl(t, urls)))))
+				t.Logf("%d pages and %d refusals in %.0f s", pages, site.refusals, time.Since(start).Seconds())
+				if pages < 995 || site.refusals > 100 {
+					t.Error("want at least 995 pages and at most 100 refusals")
+				}
+			})
+		})
+	}
+	crawls.Wait()
+}
