@@ -236,6 +236,9 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return w.checkPlan(ctx, a, objects)
 	}
 	d, err := w.Look.Drift(ctx, a, objectMatcher(objects))
+	if isRefusal(a, err) {
+		return w.reportRefusal(ctx, a, err)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -249,6 +252,15 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
 	}
 	return nil
+}
+
+// reportRefusal requests a full reconcile if the status is still Synced although the add-on's account can no longer
+// read its objects. It returns the refusal, so that the check is retried.
+func (w *DriftWatcher) reportRefusal(ctx context.Context, a *addons.Addon, refusal error) error {
+	if a.Status.Phase != addons.PhaseSynced {
+		return refusal
+	}
+	return errors.Join(refusal, w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
 }
 
 // checkPlan plans the add-on again, because the given objects have changed. It requests a full reconcile if the

@@ -173,7 +173,10 @@ func confinesEveryStep(e env) {
 	e.edit(`{"spec":{"source":{"git":{"credentialsSecretRef":{"name":"theirs"}}}}}`, addons.PhaseSynced)
 
 	e.delete(e.deployer())
-	e.contains(e.refresh(addons.PhaseError).Message, "ServiceAccount "+e.name+"/deployer does not exist")
+	e.editConfigMap()
+	s := e.await("the drift that cannot be corrected is reported", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseError })
+	e.contains(s.Message, "ServiceAccount "+e.name+"/deployer does not exist")
+	e.wantFields(snapshot{"ConfigMap a .data.a": "edited"})
 	e.must(e.client.Create(e.Context(), e.deployer()))
 	e.refresh(addons.PhaseSynced)
 	e.rollBack(1)
