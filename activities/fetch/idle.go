@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"example.com/fairlead/internal/pkg/foreign"
 )
 
 var errIdleTimeout = Temporary("idle timeout: the server sent nothing for too long")
@@ -55,9 +57,17 @@ func (b *idleTimeoutBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.timer.Stop()
 	if err != nil && !errors.Is(err, io.EOF) {
-		return n, causeOr(b.ctx, err)
+		return n, causeOr(b.ctx, bodyError(err))
 	}
 	return n, err
+}
+
+// bodyError removes the server's text from an error of reading a body.
+func bodyError(err error) error {
+	if HasClass(err) {
+		return err
+	}
+	return foreign.HTTP(err)
 }
 
 func (b *idleTimeoutBody) Close() error {

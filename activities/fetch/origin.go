@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/url"
 	"strings"
+
+	"example.com/fairlead/internal/pkg/foreign"
 )
 
 // Schemes of URLs.
@@ -40,12 +42,15 @@ func Shown(u *url.URL) string {
 	return bare.String()
 }
 
-// Bare returns the cause of a *url.Error, because the URL in its message may contain secrets. Other errors are
-// returned unchanged.
+// Bare returns the cause of a *url.Error, because the URL in its message may contain secrets. So may text that the
+// server sent, so a failed request is reduced to the kind of failure. Other errors are returned unchanged.
 func Bare(err error) error {
 	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
+	switch {
+	case !errors.As(err, &wrapped):
+		return err
+	case wrapped.Op == "parse" || HasClass(wrapped.Err):
 		return wrapped.Err
 	}
-	return err
+	return foreign.HTTP(wrapped)
 }

@@ -7,6 +7,8 @@ import (
 
 	gogit "github.com/go-git/go-git/v5"
 	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/format/pktline"
+	"github.com/go-git/go-git/v5/plumbing/protocol/packp"
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 
@@ -56,6 +58,9 @@ func classify(err error) error {
 	if errors.As(err, &unexpected) {
 		err = unexpected.Err // UnexpectedError has no Unwrap method
 	}
+	if err != nil && !fetch.HasClass(err) && strings.Contains(err.Error(), "http redirect: ") {
+		return fetch.Permanent("the server redirects to another location; use that URL")
+	}
 	if err = fetch.Bare(err); err == nil || fetch.HasClass(err) {
 		return err
 	}
@@ -71,10 +76,22 @@ func classify(err error) error {
 		}
 		return class("%d %s: unexpected response from the git server", status, http.StatusText(status))
 	}
-	if strings.Contains(err.Error(), "http redirect: ") {
-		return fetch.Permanent("the server redirects to another location; use that URL")
-	}
 	return fetch.Temporary("%w", err)
+}
+
+// withoutResponse replaces an error in which go-git quotes a response that it cannot parse, because the server
+// may have echoed the login. Without a login, the error is unchanged.
+func withoutResponse(err error, login transport.AuthMethod) error {
+	_, isUnexpected := errors.AsType[*packp.ErrUnexpectedData](err)
+	_, isErrorLine := errors.AsType[*pktline.ErrorLine](err)
+	switch {
+	case err == nil || login == nil:
+	case isErrorLine:
+		return errors.New("the git server refused the request; its message is omitted because it may repeat the login")
+	case isUnexpected, strings.Contains(err.Error(), "error decoding upload-pack response"):
+		return errors.New("the response is not in the git protocol: check the URL")
+	}
+	return err
 }
 
 // statusOf returns the HTTP status of a response that go-git did not expect, or 0.

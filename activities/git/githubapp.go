@@ -63,7 +63,7 @@ func (r *Reader) appToken(ctx context.Context, a Access) (string, error) {
 	if errors.As(err, &refused) && refused.Response != nil {
 		_ = refused.Response.Body.Close()
 		if !fetch.IsTrouble(refused.Response.StatusCode) {
-			return "", fetch.Permanent("request a GitHub App token: %s; check the app ID, installation ID and private key", refused.Response.Status)
+			return "", fetch.Permanent("request a GitHub App token: HTTP %d; check the app ID, installation ID and private key", refused.Response.StatusCode)
 		}
 	}
 	if err != nil {
@@ -116,9 +116,9 @@ func findInstallation(ctx context.Context, asApp *ghinstallation.AppsTransport, 
 	case resp.StatusCode == http.StatusNotFound:
 		return 0, nil
 	case fetch.IsTrouble(resp.StatusCode):
-		return 0, fetch.Temporary("find the GitHub App installation: %s", resp.Status)
+		return 0, fetch.Temporary("find the GitHub App installation: HTTP %d", resp.StatusCode)
 	case resp.StatusCode != http.StatusOK:
-		return 0, fetch.Permanent("find the GitHub App installation: %s; check the app ID and private key", resp.Status)
+		return 0, fetch.Permanent("find the GitHub App installation: HTTP %d; check the app ID and private key", resp.StatusCode)
 	}
 	var found struct{ ID int64 }
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxErrorBody)).Decode(&found); err != nil {

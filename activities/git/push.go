@@ -2,7 +2,9 @@ package git
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -75,9 +77,20 @@ func (r *Repo) pushRemote(ctx context.Context, update *packp.Command, objects *m
 	case report == nil && err == nil:
 		return errors.New("the server did not confirm the push")
 	case report != nil && err != nil:
-		return fmt.Errorf("%w: %s (%w)", ErrRejected, messages.String(), err)
+		return fmt.Errorf("%w: %s", ErrRejected, withoutLogin(fmt.Sprintf("%s (%v)", messages.String(), err), r.credentials.OrNone()))
 	}
 	return err
+}
+
+// withoutLogin masks the credentials in a server's reason for rejecting a push. Users need the rest of that text.
+func withoutLogin(text string, c Credentials) string {
+	basic := base64.StdEncoding.EncodeToString([]byte(cmp.Or(c.Username, "x-access-token") + ":" + cmp.Or(c.Token, c.Password)))
+	for _, secret := range []string{basic, c.Token, c.Password} {
+		if secret != "" {
+			text = strings.ReplaceAll(text, secret, "<secret>")
+		}
+	}
+	return text
 }
 
 // pushLocal writes to a repository on this machine. It runs no hooks.

@@ -74,12 +74,16 @@ func (r *Reader) connectHTTP(ctx context.Context, at location, auth transport.Au
 			return nil, err
 		}
 		refs, err := s.AdvertisedReferencesContext(ctx)
-		return &session{refs: refs, receive: s.ReceivePack, close: func() { _ = s.Close() }}, err
+		return &session{refs: refs, receive: s.ReceivePack, close: func() { _ = s.Close() }}, withoutResponse(err, auth)
 	}
 	s, err := client.NewUploadPackSession(endpoint, auth)
 	if err != nil {
 		return nil, err
 	}
 	refs, err := s.AdvertisedReferencesContext(ctx)
-	return &session{refs: refs, upload: s.UploadPack, close: func() { _ = s.Close() }}, err
+	upload := func(ctx context.Context, req *packp.UploadPackRequest) (*packp.UploadPackResponse, error) {
+		resp, err := s.UploadPack(ctx, req)
+		return resp, withoutResponse(err, auth)
+	}
+	return &session{refs: refs, upload: upload, close: func() { _ = s.Close() }}, withoutResponse(err, auth)
 }

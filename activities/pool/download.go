@@ -6,12 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
 
+	"example.com/fairlead/activities/fetch"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/internal/pkg/proxylist"
 )
 
@@ -58,14 +59,14 @@ func (a *Activities) download(ctx context.Context, spec *crawl.PoolListSource) (
 	}
 	resp, err := (&http.Client{Timeout: downloadTimeout, CheckRedirect: a.allow}).Do(req)
 	if err != nil {
-		return nil, withoutURL(err)
+		return nil, fetch.Bare(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the server returned HTTP %d", resp.StatusCode)
 	}
 	d := &download{}
-	if d.body, err = proxylist.Read(resp.Body); err != nil {
+	if d.body, err = proxylist.Read(foreign.Body(resp.Body)); err != nil {
 		return nil, err
 	}
 	if d.list, err = proxylist.ParseFormat(d.body, string(spec.Scheme), spec.Format); err != nil {
@@ -150,7 +151,7 @@ func hosts(members []crawl.Proxy) (hosts []string) {
 // allow checks the host of the first request, and of each redirect, against ListHosts.
 func (a *Activities) allow(req *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
-		return errors.New("too many redirects")
+		return fetch.Permanent("too many redirects")
 	}
 	req.Header.Del("Referer") // The header would reveal an API key in the previous URL.
 	host := strings.ToLower(req.URL.Hostname())
@@ -160,13 +161,5 @@ func (a *Activities) allow(req *http.Request, via []*http.Request) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("host %s is not allowed; add it to the worker's --pool-list-hosts", req.URL.Host)
-}
-
-// withoutURL strips the URL from an HTTP client error, because it often holds an API key.
-func withoutURL(err error) error {
-	if u, ok := errors.AsType[*url.Error](err); ok {
-		return u.Err
-	}
-	return err
+	return fetch.Permanent("host %s is not allowed; add it to the worker's --pool-list-hosts", req.URL.Host)
 }

@@ -24,6 +24,9 @@ func TestUnusableDownloadRemovesNothing(t *testing.T) {
 		switch r.URL.Path {
 		case "/redirect":
 			http.Redirect(w, r, other.URL, http.StatusFound)
+		case "/echo":
+			w.Header().Set("Location", "/100%"+r.RequestURI)
+			w.WriteHeader(http.StatusFound)
 		case "/html":
 			_, _ = io.WriteString(w, "<html>\na.example:80")
 		case "/truncated":
@@ -44,6 +47,7 @@ func TestUnusableDownloadRemovesNothing(t *testing.T) {
 	defer vendor.Close()
 	for url, want := range map[string]string{
 		other.URL: "not allowed", vendor.URL + "/redirect": "not allowed", vendor.URL + "/html": "HTML", vendor.URL + "/empty": "empty",
+		vendor.URL + "/echo":      "redirects to an invalid URL",
 		vendor.URL + "/truncated": "unexpected EOF", vendor.URL + "/error": "HTTP 502", vendor.URL + "/abort": "EOF",
 		vendor.URL + "/damaged": "most lines are invalid", vendor.URL + "/limited": "error message", vendor.URL + "/json": "error message",
 	} {

@@ -9,12 +9,17 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"regexp"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/internal/pkg/text"
 )
 
 const maxMessage = 512
+
+// squidErrorCode matches the value that Squid gives the header squidError. Any other value may echo the login.
+var squidErrorCode = regexp.MustCompile(`^ERR_[A-Z_]+( \d{1,4})?$`)
 
 func (resp response) judge(c Check) Result {
 	where := origin(resp.url)
@@ -58,7 +63,7 @@ func (resp response) judgeError() Result {
 }
 
 func (resp response) judgeProxyResponse() Result {
-	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", resp.header.Get(squidError)))
+	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", squidErrorCode.FindString(resp.header.Get(squidError))))
 	switch {
 	case resp.status == http.StatusProxyAuthRequired, resp.status == http.StatusUnauthorized, resp.header.Get("Proxy-Authenticate") != "":
 		return failed(Auth, "the proxy rejected the login (%s); check it in authSecretRef or the pool's list", status)
@@ -78,7 +83,7 @@ func (resp response) explain() string {
 	case strings.Contains(resp.err.Error(), `malformed HTTP response "\x05`):
 		return "the proxy replied in SOCKS5; set its scheme to socks5"
 	}
-	return resp.err.Error()
+	return foreign.HTTP(resp.err).Error()
 }
 
 func failed(v Verdict, format string, args ...any) Result {

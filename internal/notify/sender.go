@@ -20,6 +20,7 @@ import (
 
 	"example.com/fairlead/activities/outcome"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -134,11 +135,7 @@ func post(ctx context.Context, r receiver, n wire.Notification, now time.Time) e
 // withoutURL removes the receiver's URL from err, including the host, because some services put the token in a
 // subdomain.
 func withoutURL(err error, u *url.URL) error {
-	var failed *url.Error
-	if errors.As(err, &failed) {
-		err = failed.Err
-	}
-	return errors.New(strings.ReplaceAll(err.Error(), u.Hostname(), "<host>"))
+	return errors.New(strings.ReplaceAll(foreign.HTTP(err).Error(), u.Hostname(), "<host>"))
 }
 
 // record adds the result of a delivery to the activity timeline. If that write fails, the error is only logged:

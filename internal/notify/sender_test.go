@@ -39,3 +39,19 @@ func TestAFailingDeliveryWarnsOnceWithoutItsURL(t *testing.T) {
 		t.Errorf("log:\n%s", got)
 	}
 }
+
+func TestAReceiverThatEchoesItsURLDoesNotPutItInTheError(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Location", "/100%"+r.RequestURI)
+		w.WriteHeader(http.StatusFound)
+	}))
+	defer server.Close()
+	r, err := parseReceiver(secret("url", server.URL+"/c4nary", "format", "slack"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "the server redirects to an invalid URL"
+	if err := post(t.Context(), r, wire.Notification{Type: syncFailed}, time.Now()); err == nil || err.Error() != want {
+		t.Errorf("error %v, want %q", err, want)
+	}
+}

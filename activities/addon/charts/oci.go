@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -210,10 +211,14 @@ func isNotFound(err error) bool {
 	return errors.As(err, &known) && known.Status == http.StatusNotFound
 }
 
-// orPermanent makes an unclassified error permanent. Network errors are already classified.
+// quoted matches a Go string literal, in which ORAS cites a URL or header that the registry sent.
+var quoted = regexp.MustCompile(`"(\\.|[^"\\])*"`)
+
+// orPermanent makes an unclassified error permanent, and removes what it quotes, because the registry may have
+// echoed the login. Network errors are already classified.
 func orPermanent(err error) error {
 	if fetch.HasClass(err) {
 		return err
 	}
-	return fetch.Permanent("%w", err)
+	return fetch.Permanent("%s", quoted.ReplaceAllString(err.Error(), `"…"`))
 }

@@ -1,21 +1,21 @@
 package kvm
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
-	"net/url"
 	"os"
 	"slices"
 	"time"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/internal/pkg/foreign"
 )
 
 // stallTimeout cancels a download that has stopped making progress.
@@ -50,18 +50,17 @@ func (img image) download(ctx context.Context, to io.Writer) error {
 		return err
 	}
 	resp, err := http.DefaultClient.Do(req)
-	if failure, ok := errors.AsType[*url.Error](err); ok {
-		err = failure.Err // Drop the URL from the error, because a signed URL is a secret.
-	}
+	// A signed URL is a secret, and the server may echo it, so errors have neither the URL nor the server's text.
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), foreign.HTTP(err))
 	}
 	defer func() { _ = resp.Body.Close() }()
+	status := fmt.Sprint(resp.StatusCode, " ", http.StatusText(resp.StatusCode))
 	if slices.Contains([]int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusGone}, resp.StatusCode) {
-		return fmt.Errorf("%s returned %s: %w", req.URL.Host, resp.Status, provider.ErrPermanent)
+		return fmt.Errorf("%s returned %s: %w", req.URL.Host, status, provider.ErrPermanent)
 	}
 	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s returned %s", req.URL.Host, resp.Status)
+		return fmt.Errorf("%s returned %s", req.URL.Host, status)
 	}
 	_, err = io.Copy(to, &progressReader{ctx: ctx, reader: resp.Body, action: "downloading image " + img.Name, total: resp.ContentLength, stalled: stalled})
 	return err
