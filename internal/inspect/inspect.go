@@ -68,8 +68,7 @@ type member struct {
 type release struct {
 	addon   *addons.Addon
 	members []member
-	// rendered holds the add-on's recent renders. Hooks and Secrets are complete, and all other objects are
-	// reduced to their metadata.
+	// rendered holds the add-on's recent renders. Most objects are reduced to their metadata; see outline.
 	rendered []manifest.Set
 }
 

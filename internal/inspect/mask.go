@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/derived"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -60,8 +62,8 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 	return sets, nil
 }
 
-// outline returns a stored render in which all objects except Secrets and hooks are reduced to their metadata.
-// It returns an empty set if the render is missing from the store or damaged.
+// outline returns a stored render in which all objects are reduced to their metadata, except Secrets, hooks and
+// objects with values that depend on a secret. It returns an empty set if the render is missing from the store or damaged.
 func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest string) (manifest.Set, error) {
 	key := addon + "/" + digest
 	hit, _ := i.renders.Get(key)
@@ -74,8 +76,11 @@ func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest
 	} else if err != nil {
 		return manifest.Set{}, fmt.Errorf("read the render: %w", err)
 	}
+	if render.Set.Sensitive, err = i.withLookedUp(ctx, render); err != nil {
+		return manifest.Set{}, err
+	}
 	for n, o := range render.Set.Objects {
-		if o.ID().GroupKind != secretKind {
+		if o.ID().GroupKind != secretKind && (o.Derived == "" || o.Derived == derived.None) {
 			render.Set.Objects[n].Unstructured = &unstructured.Unstructured{Object: map[string]any{
 				"apiVersion": o.GetAPIVersion(), "kind": o.GetKind(), "metadata": o.Object["metadata"],
 			}}
@@ -83,6 +88,26 @@ func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest
 	}
 	i.renders.Add(key, render.Set, cacheRenderFor)
 	return render.Set, nil
+}
+
+// withLookedUp returns the render's secret values. Fairlead 0.3.0 and earlier did not store those of the Secrets
+// that a chart looked up, so for such a render it adds their current values.
+func (i *Inspector) withLookedUp(ctx context.Context, render kept.Render) ([][]byte, error) {
+	secrets := render.Set.Sensitive
+	if slices.ContainsFunc(render.Set.Objects, func(o manifest.Object) bool { return o.Derived != "" }) {
+		return secrets, nil
+	}
+	for _, a := range render.Answers {
+		if a.Kind != secretKind.Kind || a.Name == "" || a.Digest == "" {
+			continue
+		}
+		var live corev1.Secret
+		if err := i.Cluster.Get(ctx, client.ObjectKey{Namespace: a.Namespace, Name: a.Name}, &live); client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("read Secret %s/%s: %w", a.Namespace, a.Name, err)
+		}
+		secrets = slices.AppendSeq(secrets, maps.Values(live.Data))
+	}
+	return secrets, nil
 }
 
 // mask returns a mask for the add-on's secret values and for the rendered and live content of its Secrets. Call
@@ -113,7 +138,7 @@ func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
 }
 
 // maskedYAML returns the object as YAML with secrets masked. It modifies the object in place.
-func maskedYAML(live *unstructured.Unstructured, secrets mask.Mask) (string, error) {
+func maskedYAML(live *unstructured.Unstructured, rendered []manifest.Set, secrets mask.Mask) (string, error) {
 	live.SetManagedFields(nil)
 	// This annotation can contain the values that a Secret had before the add-on adopted it.
 	unstructured.RemoveNestedField(live.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
@@ -123,7 +148,19 @@ func maskedYAML(live *unstructured.Unstructured, secrets mask.Mask) (string, err
 			data[key] = mask.Masked
 		}
 	}
-	out, err := yaml.Marshal(maskTree(live.Object, secrets))
+	var hider derived.Hider
+	for _, set := range rendered {
+		objects := slices.Clone(set.Objects)
+		for _, h := range set.Hooks {
+			objects = append(objects, h.Object)
+		}
+		for _, o := range objects {
+			if o.ID() == manifest.IDOf(live) {
+				hider.Add(o.Object, o.Derived)
+			}
+		}
+	}
+	out, err := yaml.Marshal(maskTree(hider.Hide(live.Object), secrets))
 	return text.Head(string(out), maxYAML, "\n# truncated\n"), err
 }
 
@@ -137,6 +174,8 @@ func maskTree(node any, secrets mask.Mask) any {
 		for n, child := range v {
 			v[n] = maskTree(child, secrets)
 		}
+	case derived.Hidden:
+		return secrets.Leaf(v.Shown)
 	case nil, bool:
 	default:
 		plain := fmt.Sprint(v)

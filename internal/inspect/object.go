@@ -77,7 +77,7 @@ func (i *Inspector) describe(ctx context.Context, r *release, m member) (*api.Li
 		out.Events[n].Message = safe(out.Events[n].Message)
 	}
 	if live.GetUID() != "" {
-		out.YAML, err = maskedYAML(live, secrets)
+		out.YAML, err = maskedYAML(live, r.rendered, secrets)
 	}
 	return out, err
 }

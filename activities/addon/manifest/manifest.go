@@ -13,8 +13,8 @@ type Set struct {
 	// IDs is not pruned. The list includes a manifest folder's hooks, the folder's objects that an annotation
 	// excludes, and CRDs if the CRD policy is Skip.
 	Skipped []ID
-	// Sensitive are the secret values in the set that came from decryption, substitution or valuesFrom. They
-	// are stored with the set, so that they can still be masked after their source has changed or become
+	// Sensitive are the secret values in the set that came from decryption, substitution, valuesFrom or lookup.
+	// They are stored with the set, so that they can still be masked after their source has changed or become
 	// unavailable.
 	Sensitive [][]byte
 	// Inflated caches the rendered output of a kustomization's helmCharts, keyed by a digest of their inputs,
@@ -40,6 +40,9 @@ type Object struct {
 	// Generated is a comma-separated list of the Secret's keys that the chart fills with random values. It is set
 	// only if this render may have changed those values, as a Helm upgrade can.
 	Generated string
+	// Derived marks the object's values that depend on a secret, in an internal format. It is empty if the render
+	// had no secret inputs, or if Fairlead 0.3.0 or earlier stored it.
+	Derived string
 }
 
 // Event is a value of the helm.sh/hook annotation.

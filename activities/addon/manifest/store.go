@@ -28,6 +28,8 @@ type storedObject struct {
 	Warning   string `json:"warning,omitempty"`
 	Generated string `json:"generated,omitempty"`
 	Folder    bool   `json:"folder,omitempty"`
+
+	Derived json.RawMessage `json:"derived,omitempty"`
 }
 
 type storedHook struct {
@@ -87,7 +89,10 @@ func Decode(data []byte) (Set, error) {
 }
 
 func store(o Object) storedObject {
-	return storedObject{Source: o.Source, CRD: o.CRD, Shared: o.Shared, Object: o.Object, Warning: o.Warning, Generated: o.Generated, Folder: o.Folder}
+	return storedObject{
+		Source: o.Source, CRD: o.CRD, Shared: o.Shared, Object: o.Object, Warning: o.Warning, Generated: o.Generated, Folder: o.Folder,
+		Derived: json.RawMessage(o.Derived),
+	}
 }
 
 // restore validates s and converts it to an Object. Without validation, a corrupt object could get the wrong ID.
@@ -98,6 +103,6 @@ func (s storedObject) restore() (Object, error) {
 	}
 	return Object{
 		Unstructured: &unstructured.Unstructured{Object: s.Object}, Source: s.Source, CRD: s.CRD, Shared: s.Shared,
-		Warning: s.Warning, Generated: s.Generated, Folder: s.Folder,
+		Warning: s.Warning, Generated: s.Generated, Folder: s.Folder, Derived: string(s.Derived),
 	}, nil
 }

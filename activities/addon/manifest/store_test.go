@@ -19,7 +19,7 @@ func fullSet() Set {
 		CRD:     true,
 		Folder:  true,
 		Shared:  true,
-		Warning: "duplicate key", Generated: "password",
+		Warning: "duplicate key", Generated: "password", Derived: `[{"path":["data","a"],"value":"b"}]`,
 	}
 	return Set{
 		Objects:   []Object{object},

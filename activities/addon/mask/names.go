@@ -7,10 +7,11 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/derived"
 )
 
-// ForSet returns a Mask for `set`, the output of one render. The Mask hides the given secrets, set.Sensitive and
-// the values of the rendered Secret objects.
+// ForSet returns a Mask for `set`, the output of one render. The Mask hides the given secrets, set.Sensitive, the
+// values derived from them, and the values of the rendered Secret objects.
 //
 // The Mask does not hide references to the rendered objects, such as "Deployment shop/web". A Secret may hold a
 // user name that equals the Helm release name, and masking that everywhere would make object names unreadable.
@@ -22,6 +23,7 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	secrets = slices.Concat(secrets, set.Sensitive)
 	for _, o := range objects {
 		secrets = append(secrets, SecretsOf(o.Unstructured)...)
+		secrets = append(secrets, derived.Values(o.Derived)...)
 	}
 	m := New(secrets)
 	if len(secrets) == 0 {

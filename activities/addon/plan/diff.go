@@ -14,7 +14,11 @@ const MaxDiff = 64 << 10
 // diff returns a unified diff of an object, with secrets masked. live is nil for a creation, and planned is nil
 // for a deletion.
 func (s *session) diff(id manifest.ID, live, planned map[string]any) string {
-	live, planned = s.mask.objects(id.GroupKind, live, planned)
+	rendered := []manifest.Object{s.before[id]}
+	if t := s.index.byID[id]; t != nil {
+		rendered = append(rendered, t.Object)
+	}
+	live, planned = s.mask.objects(id.GroupKind, live, planned, rendered...)
 	whole := udiff.Unified("live", "planned", toYAML(live), toYAML(planned))
 	return text.Head(whole, MaxDiff, "\n… the rest of the diff is left out\n")
 }

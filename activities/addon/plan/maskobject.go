@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/internal/pkg/derived"
 )
 
 // Placeholders for the values of a Secret. They reveal only whether a value changes.
@@ -25,8 +26,9 @@ const (
 // masker hides secrets in objects.
 type masker struct{ mask.Mask }
 
-// objects returns copies of the live and planned object with secrets masked.
-func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (before, after map[string]any) {
+// objects returns copies of the live and planned object with secrets masked. `rendered` lists the object's renders,
+// which mark the values that depend on a secret.
+func (m masker) objects(kind schema.GroupKind, live, planned map[string]any, rendered ...manifest.Object) (before, after map[string]any) {
 	before, after = runtime.DeepCopyJSON(live), runtime.DeepCopyJSON(planned)
 	if kind == secretKind {
 		for _, secret := range []map[string]any{before, after} {
@@ -37,7 +39,13 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (be
 		}
 		maskValues(before, after)
 	}
-	l, p := m.pair(before, after)
+	var hider derived.Hider
+	for _, o := range rendered {
+		if o.Unstructured != nil {
+			hider.Add(o.Object, o.Derived)
+		}
+	}
+	l, p := m.pair(hider.Hide(before), hider.Hide(after))
 	before, _ = l.(map[string]any)
 	after, _ = p.(map[string]any)
 	m.restoreName(before, live)
@@ -201,9 +209,11 @@ func (m masker) leaves(live, planned any) (before, after any) {
 }
 
 func (m masker) leafValue(leaf any) (shown any, hidden bool) {
-	switch leaf.(type) {
+	switch leaf := leaf.(type) {
 	case nil, bool:
 		return leaf, false
+	case derived.Hidden:
+		return m.Leaf(leaf.Shown), true
 	}
 	text := fmt.Sprint(leaf)
 	if masked := m.Leaf(text); masked != text {

@@ -22,17 +22,17 @@ const (
 	nonceBytes   = 12
 )
 
-// sensitiveField is a JSON key that is present if a render contains decrypted or substituted secrets. See
-// manifest.Set.Sensitive.
-var sensitiveField = []byte(`"sensitive":[`)
+// One of these JSON keys is present if a render had secret inputs. Short secrets produce only the second. See
+// manifest.Set.Sensitive and manifest.Object.Derived.
+var sensitiveField, derivedField = []byte(`"sensitive":[`), []byte(`"derived":[`)
 
-// seal encrypts a set if it contains sensitiveField. `data` is the set's JSON, and `packed` is the same JSON
+// seal encrypts a set if it had secret inputs. `data` is the set's JSON, and `packed` is the same JSON
 // compressed. The result is `packed`, either encrypted or unchanged.
 //
 // The nonce is derived from the content instead of being random. A set is stored in chunks, one per Secret, and
 // concurrent writers of the same set must produce identical chunks.
 func (s *Store) seal(data, packed []byte) ([]byte, error) {
-	if !bytes.Contains(data, sensitiveField) {
+	if !bytes.Contains(data, sensitiveField) && !bytes.Contains(data, derivedField) {
 		return packed, nil
 	}
 	aead, nonceKey, err := sealer(s.keys.Load().root)

@@ -11,7 +11,29 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/internal/pkg/derived"
 )
+
+func TestRenderWithOnlyShortSecretsIsEncrypted(t *testing.T) {
+	f := newStore(t)
+	objects, err := manifest.Parse("a.yaml", []byte("{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {pin: '12'}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects[0].Derived = derived.None
+	data, err := manifest.Encode(manifest.Set{Objects: objects})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var chunk corev1.Secret
+	key := client.ObjectKey{Namespace: f.store.Namespace, Name: "addon-set-" + string(f.put(web, setstore.Render, data)) + "-0"}
+	if err := f.client.Get(t.Context(), key, &chunk); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := gzip.NewReader(bytes.NewReader(chunk.Data["set.gz"])); !errors.Is(err, gzip.ErrHeader) {
+		t.Errorf("the chunk can be read without the key: %v", err)
+	}
+}
 
 func TestRenderWithDecryptedSecretsIsEncrypted(t *testing.T) {
 	f := newStore(t)

@@ -100,6 +100,7 @@ type rendering struct {
 	*Sources
 	addon *addons.Addon
 	*pipelineOutput
+	in  *inputs
 	req render.Request
 	// inputDigest is a digest of the Helm release's inputs: the chart, values, release name, namespace and
 	// spec.helmVersion.
@@ -134,7 +135,7 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 		OwnAPIs: a.Spec.CRDs != addons.CRDsSkip, SkipSchemaValidation: a.Spec.SkipSchemaValidation, Hash: s.Hash, Secrets: in.secrets,
 	}
 	input, err := req.DigestOf(p.chart.content)
-	r := &rendering{Sources: s, addon: a, pipelineOutput: p, req: req, inputDigest: input.Content}
+	r := &rendering{Sources: s, addon: a, pipelineOutput: p, in: in, req: req, inputDigest: input.Content}
 	if err == nil && (len(p.folder.Objects)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil) {
 		var id []byte
 		id, err = json.Marshal([]any{p.folder.Objects, p.spec.Images, p.spec.NamespaceMetadata})
@@ -154,9 +155,10 @@ func (r *rendering) renderOnce(ctx context.Context, release kept.Release, base k
 // execute runs the chart's templates. It returns two forms of the output: the finished render, to which the spec's
 // options (such as patches) are applied, and the chart's raw output without them.
 func (r *rendering) execute(ctx context.Context, release kept.Release, view *view) (kept.Render, manifest.Set, error) {
+	r.last = &execution{release, view}
 	req := r.req
 	req.Revision, req.Upgrade = release.Revision, release.Upgrade
-	req.Lookup, req.APIVersions = view.lookup, visibleAPIs(req.APIVersions, view.base.Own.APIs)
+	req.Lookup, req.APIVersions = r.watch(view.lookup), visibleAPIs(req.APIVersions, view.base.Own.APIs)
 	output, answers, _, err := r.Renderer.Chart(ctx, r.chart.Archive, req)
 	if err != nil {
 		return kept.Render{}, output, err

@@ -53,6 +53,17 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
+	return r.finishFollow(ctx, k, out, err == nil)
+}
+
+// finishFollow completes `out`, which is k with live values adopted. `rendered` is false if they were accepted
+// provisionally, and r may then be nil.
+func (r *rendering) finishFollow(ctx context.Context, k, out kept.Render, rendered bool) (_ kept.Render, _ bool, err error) {
+	if rendered && (r.hasSecrets || readsSecrets(out)) {
+		if out.Set, err = r.tracerOf(out).mark(ctx, out.Set); err != nil {
+			return k, false, err
+		}
+	}
 	// Save the chart's raw output in out.Unpatched. If that field stayed nil, outputOf would rebuild the output
 	// from out.Set, and would mistake the adopted values for the chart's own.
 	if k.Unpatched == nil && r != nil && r.unmodified(k) {

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/derived"
 )
 
 // ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.
@@ -102,7 +103,7 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 	if len(p.folder.Ignored) > 0 {
 		p.warn("ignored because the folder has no kustomization: %s", strings.Join(p.folder.Ignored, ", "))
 	}
-	if out.Warnings = p.warnings; !o.ShowSecrets && len(p.sensitive)+len(in.secrets) > 0 {
+	if out.Warnings = p.warnings; !o.ShowSecrets && (p.hasSecrets || len(in.secrets) > 0) {
 		out.maskSecrets(mask.New(in.secrets))
 	}
 	return out, nil
@@ -112,18 +113,34 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	if err := o.read(ctx, a, p.in); err != nil {
 		return out, err
 	}
-	if err := p.run(ctx, a.Name); err != nil {
-		return out, err
+	t := tracer{addon: a, in: p.in, real: &p.pipelineOutput, finish: func(ctx context.Context, altered *pipelineOutput) (manifest.Set, error) {
+		out, err := o.complete(ctx, a, p.in, altered)
+		return out.Set, err
+	}}
+	if err = p.run(ctx, a.Name); err == nil {
+		out, err = o.complete(ctx, a, p.in, &p.pipelineOutput)
 	}
+	switch {
+	case o.ShowSecrets || !p.hasSecrets:
+	case err != nil:
+		err = t.hide(ctx, err)
+	default:
+		out.Set, err = t.mark(ctx, out.Set)
+	}
+	return out, err
+}
+
+// complete runs the stages that follow the pipeline: the chart's templates, and the spec's options.
+func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput) (out Output, err error) {
 	if p.chart != nil {
 		result, err := template(ctx, p.chart.Archive, render.Request{
-			Release: a.Release(), Namespace: a.Spec.Namespace, Values: p.values, Capabilities: p.in.capabilities,
-			SkipSchemaValidation: a.Spec.SkipSchemaValidation, HelmVersion: a.Spec.HelmVersion, Secrets: p.in.secrets,
+			Release: a.Release(), Namespace: a.Spec.Namespace, Values: p.values, Capabilities: in.capabilities,
+			SkipSchemaValidation: a.Spec.SkipSchemaValidation, HelmVersion: a.Spec.HelmVersion, Secrets: in.secrets,
 		})
 		if err != nil {
 			return out, err
 		}
-		if out.Set, err = result.Set(); err != nil && (!o.Lenient || !p.printsVerbatim()) {
+		if out.Set, err = result.Set(); err != nil && (!o.Lenient || !p.printsVerbatim(in)) {
 			return out, err
 		} else if err != nil {
 			p.warn("%v", err)
@@ -134,14 +151,14 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	} else if p.folder.Text != nil {
 		out.verbatim = func(bool) string { return string(p.folder.Text) }
 	}
-	err = out.finish(ctx, &p.pipelineOutput)
+	err = out.finish(ctx, p)
 	return out, err
 }
 
 // printsVerbatim reports whether the chart's output can be printed exactly as Helm rendered it. That is the case
 // if there are no objects to add, no changes to apply and no secrets to mask.
-func (p *pipeline) printsVerbatim() bool {
-	return len(p.folder.Objects)+len(p.spec.Patches)+len(p.spec.Images)+len(p.sensitive)+len(p.in.secrets) == 0 && p.spec.NamespaceMetadata == nil
+func (p *pipelineOutput) printsVerbatim(in *inputs) bool {
+	return len(p.folder.Objects)+len(p.spec.Patches)+len(p.spec.Images)+len(p.sensitive)+len(in.secrets) == 0 && !p.hasSecrets && p.spec.NamespaceMetadata == nil
 }
 
 func (o *Offline) read(ctx context.Context, a *addons.Addon, in *inputs) (err error) {
@@ -201,6 +218,9 @@ func (o *Output) maskSecrets(secrets mask.Mask) {
 				}
 			}
 		}
+		var hider derived.Hider
+		hider.Add(object.Object, object.Derived)
+		object.Object = hider.Hide(object.Object)
 		maskLeaves(object.Object, secrets)
 	}
 	for i := range o.Warnings {
@@ -221,6 +241,8 @@ func maskLeaves(value any, secrets mask.Mask) any {
 		for i, child := range v {
 			v[i] = maskLeaves(child, secrets)
 		}
+	case derived.Hidden:
+		return secrets.Leaf(v.Shown)
 	default:
 		if text := fmt.Sprint(v); secrets.Leaf(text) != text {
 			return secrets.Leaf(text)

@@ -129,8 +129,8 @@ func (r *rendering) outputOf(k kept.Render) (_ manifest.Set, exact bool, err err
 		set, err := manifest.Decode(k.Unpatched)
 		return set, true, err
 	}
-	unmarked := func(o manifest.Object) manifest.Object {
-		o.Unstructured = o.DeepCopy()
+	bare := func(o manifest.Object) manifest.Object {
+		o.Unstructured, o.Derived = o.DeepCopy(), ""
 		removeMetadata(o, "labels", addons.LabelAddon)
 		removeMetadata(o, "annotations", manifest.HelmReleaseName, manifest.HelmReleaseNamespace)
 		return o
@@ -138,11 +138,11 @@ func (r *rendering) outputOf(k kept.Render) (_ manifest.Set, exact bool, err err
 	var set manifest.Set
 	for _, o := range k.Set.Objects {
 		if o.Source != createdNamespace {
-			set.Objects = append(set.Objects, unmarked(o))
+			set.Objects = append(set.Objects, bare(o))
 		}
 	}
 	for _, h := range k.Set.Hooks {
-		h.Object = unmarked(h.Object)
+		h.Object = bare(h.Object)
 		set.Hooks = append(set.Hooks, h)
 	}
 	return set, r.unmodified(k), nil

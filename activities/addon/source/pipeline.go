@@ -1,7 +1,6 @@
 package source
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/charts"
@@ -57,10 +57,13 @@ type pipelineOutput struct {
 	// are copied to the fields of the same names in the resulting manifest.Set.
 	sensitive [][]byte
 	inflated  map[string]string
+
+	secretUse
 }
 
 // run executes the stages for the named add-on. It adds the secrets that it finds to p.in.secrets.
 func (p *pipeline) run(ctx context.Context, name string) error {
+	p.rerun = p.rerunner(name)
 	chartDir, dir, err := layout(p.spec.Source, p.repository)
 	if err != nil {
 		return err
@@ -163,6 +166,7 @@ func withVersionMetadata(chart Package, metadata string) (Package, error) {
 // A file with a SopsSecret is also returned unchanged, because that object is decrypted in the cluster. decrypt
 // recognizes such a file by calling standin.CheckFile, which rejects all other encrypted files.
 func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
+	p.public = append(p.public, data)
 	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.CheckFile(name, data) == nil {
 		return data, nil, nil
 	}
@@ -171,10 +175,15 @@ func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]
 		plain, err = sops.Redact(name, data)
 		return plain, nil, err
 	}
-	file, err := p.in.keys.Decrypt(name, data)
+	alter := p.alter
+	if slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name)) {
+		alter = nil // an altered kustomization would fetch from other hosts
+	}
+	file, err := p.in.keys.DecryptAltered(name, data, alter.Text)
 	if err != nil {
 		return nil, nil, fetch.Permanent("%w", err)
 	}
+	p.hasSecrets = true
 	p.addSecrets(file.Secrets...)
 	return file.Data, maskable(file.Secrets), nil
 }
@@ -274,6 +283,6 @@ func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifes
 
 // withStoredFields returns set with its Sensitive and Inflated fields filled in.
 func (p *pipelineOutput) withStoredFields(set manifest.Set) manifest.Set {
-	set.Sensitive, set.Inflated = slices.CompactFunc(slices.SortedFunc(slices.Values(maskable(p.sensitive)), bytes.Compare), bytes.Equal), p.inflated
+	set.Sensitive, set.Inflated = distinct(maskable(p.sensitive)), p.inflated
 	return set
 }

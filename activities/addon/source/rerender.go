@@ -23,7 +23,7 @@ import (
 // the cluster with Helm's lookup function: that value is still preserved.
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
-	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
+	if err != nil || sameObjects(out.Set, base.Set) {
 		return out, err
 	}
 	if err := waitForNextSecond(ctx); err != nil { // so that timestamps differ between samples and count as random

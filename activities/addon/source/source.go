@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -51,6 +52,9 @@ type Sources struct {
 	RemoteHosts []string
 	// Hash must be a keyed hash, because its input may contain secrets.
 	Hash func([]byte) string
+
+	// legacy maps an add-on's name to a value of type `remembered`.
+	legacy sync.Map
 }
 
 // Renderer renders packaged charts.
@@ -92,7 +96,7 @@ type Rendered struct {
 // old values next to the new ones.
 func (r *Rendered) MaskReplaced(known []kept.Render) {
 	for _, k := range known {
-		r.Secrets = append(r.Secrets, k.Set.Sensitive...)
+		r.Secrets = append(r.Secrets, secretsOf(k.Set)...)
 	}
 }
 
@@ -110,7 +114,7 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 	if err == nil {
 		var r Rendered
 		if r, err = s.render(ctx, a, in, known); err == nil {
-			r.Secrets = in.secrets
+			r.Secrets = slices.Concat(in.secrets, s.remembered(a.Name).secrets)
 			r.MaskReplaced(known)
 			return r, nil
 		}
@@ -125,7 +129,7 @@ func (s *Sources) Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error
 	if err != nil && !isMissing(err) {
 		return nil, redactError(fmt.Errorf("read the secrets of add-on %s: %w", a.Name, err), in.secrets)
 	}
-	return in.secrets, nil
+	return slices.Concat(in.secrets, s.remembered(a.Name).secrets), nil
 }
 
 func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known []kept.Render) (r Rendered, err error) {
@@ -140,6 +144,11 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	default:
 		r, err = s.renderFolder(ctx, a, p, c, known)
 	}
+	if err == nil {
+		err = s.markDerived(ctx, a, in, p, &r, known)
+	} else if p != nil {
+		err = s.tracer(a, in, p, p.last).hide(ctx, err)
+	}
 	if err != nil && c.commit != "" {
 		return r, fmt.Errorf("commit %s: %w", c.commit, err)
 	}
@@ -147,7 +156,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		return r, err
 	}
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
-	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
+	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, nameWarnings(r.Set), plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")
 	return r, nil
 }

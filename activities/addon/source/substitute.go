@@ -122,6 +122,8 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 		}
 		if v.secret {
 			p.sensitive = append(p.sensitive, []byte(v.value))
+			p.hasSecrets = true
+			v.value = p.alter.Text(v.value)
 		}
 		return v.value, defined || !strict
 	})

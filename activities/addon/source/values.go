@@ -131,6 +131,9 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 			// Store the Secret's values with the render, so that they stay masked even if the Secret changes later.
 			p.sensitive = append(p.sensitive, t.secrets()...)
 		}
+		if t.kind == kindSecret {
+			t.text = p.secretValues(t)
+		}
 		switch {
 		case t.missing == nil:
 			texts = append(texts, t)

@@ -49,6 +49,7 @@ type metadata map[string]string
 type decoder struct {
 	keys    Keys
 	redact  bool
+	alter   func(string) string
 	secrets [][]byte
 
 	meta  metadata
@@ -133,6 +134,9 @@ func (d *decoder) value(path []string, text string) (plain, kind string, err err
 	_, _ = io.WriteString(d.mac, plain)
 	if !d.redact && !slices.Contains(publicPaths, at) {
 		d.secrets = append(d.secrets, []byte(plain))
+		if kind != "time" {
+			plain = d.alter(plain)
+		}
 	}
 	return plain, kind, nil
 }

@@ -61,7 +61,12 @@ func IsEncrypted(data []byte) bool {
 // Decrypt decrypts a file for which IsEncrypted is true. sops stores an encrypted binary file as JSON, so the
 // extension of name is used to tell it from a real JSON file.
 func (k Keys) Decrypt(name string, data []byte) (File, error) {
-	return (&decoder{keys: k}).file(name, data)
+	return k.DecryptAltered(name, data, func(secret string) string { return secret })
+}
+
+// DecryptAltered is like Decrypt, but File.Data has each secret string and number replaced by the result of alter.
+func (k Keys) DecryptAltered(name string, data []byte, alter func(string) string) (File, error) {
+	return (&decoder{keys: k, alter: alter}).file(name, data)
 }
 
 // Redact replaces each encrypted value with a placeholder of the same type, such as Placeholder for a string. It

@@ -1,0 +1,85 @@
+// Package derived finds and hides the parts of rendered objects and error messages that depend on a secret,
+// whatever a template did with that secret.
+//
+// The caller renders again with its secret inputs changed by each of the Alterations. A Comparison turns the
+// differences into marks, which are stored with the object. Hide and Values apply the marks later.
+package derived
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strconv"
+)
+
+const (
+	// Masked replaces a derived value.
+	Masked = "<secret>"
+	// None is the marks of an object that was compared and has no derived value.
+	None = "[]"
+
+	// minSearched is the length in bytes from which a value is distinctive enough to search for in other text.
+	minSearched = 4
+)
+
+// mark is a derived part of one line of a field, or a derived map key. Its JSON form is stored.
+type mark struct {
+	// Path leads to the field, or to the map that has the key. See step for list elements. Without a path, Value
+	// is only searched for.
+	Path []string `json:"path,omitempty"`
+	Key  bool     `json:"key,omitempty"`
+	// Before, Value and After make up the line. Only Value is derived.
+	Before string `json:"before,omitempty"`
+	Value  string `json:"value"`
+	After  string `json:"after,omitempty"`
+	// Common is set if Value consists of public words, so that other text may contain it by coincidence.
+	Common bool `json:"common,omitempty"`
+}
+
+// Values returns the texts to search for in messages and logs, given an object's marks. A short or common value
+// is returned with the rest of its line and in quotes, as the API server cites it, so that ordinary words stay
+// readable.
+func Values(marks string) [][]byte {
+	var all [][]byte
+	for _, m := range decode(marks) {
+		if m.Common || len(m.Value) < minSearched {
+			m.Value = strconv.Quote(m.Before + m.Value + m.After)
+		}
+		all = append(all, []byte(m.Value))
+	}
+	return all
+}
+
+// InName reports whether an object's marks cover its name or namespace.
+func InName(marks string) bool {
+	return slices.ContainsFunc(decode(marks), func(m mark) bool {
+		return slices.Equal(m.Path, []string{"metadata", "name"}) || slices.Equal(m.Path, []string{"metadata", "namespace"})
+	})
+}
+
+type skipKey struct{}
+
+// SkipMarks returns a context for a render whose objects are neither stored nor shown. Such a render gets no
+// marks, which saves rendering it again.
+func SkipMarks(ctx context.Context) context.Context { return context.WithValue(ctx, skipKey{}, true) }
+
+// SkipsMarks reports whether ctx comes from SkipMarks.
+func SkipsMarks(ctx context.Context) bool { return ctx.Value(skipKey{}) != nil }
+
+func decode(marks string) []mark {
+	var all []mark
+	if marks != "" {
+		_ = json.Unmarshal([]byte(marks), &all) // Comparison.Marks wrote it, and the store verifies its digest
+	}
+	return all
+}
+
+// step returns the path step of a list element: its name if it has one, and otherwise a wildcard. An index would
+// not do, because the cluster may insert elements.
+func step(element any) string {
+	fields, _ := element.(map[string]any)
+	if name, ok := fields["name"].(string); ok {
+		return "name=" + name
+	}
+	return "*"
+}
