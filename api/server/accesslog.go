@@ -71,6 +71,7 @@ func (s *server) leasesToLog(r *http.Request, e *lease.Engine, ids []string) (le
 	own := func(client string) bool { return client == callerOf(r).client }
 	for _, id := range ids {
 		if l, active, _ := e.Lookup(r.Context(), id, own); active {
+			l.Target = "" // a reservation serves any host, and the gateway's lines name them
 			leases = append(leases, l)
 		}
 	}

@@ -76,7 +76,7 @@ func (s *stack) accessLog(host string) map[string]served {
 	log := map[string]served{}
 	for line := range strings.Lines(string(text)) {
 		var e struct{ Event, ExitIP, Host, Result string }
-		if json.Unmarshal([]byte(line), &e) != nil || e.Host != host || e.Event == "report" { // the last line may be incomplete
+		if json.Unmarshal([]byte(line), &e) != nil || e.Host != host || e.Event != "request" && e.Event != "tunnel" { // the last line may be incomplete
 			continue
 		}
 		n := log[e.ExitIP]
