@@ -15,6 +15,7 @@ func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engi
 		e, err := s.Desk.Engine()
 		if err == nil {
 			s.revoke(r.Context(), e)
+			s.revokeOfPerson(r.Context(), e, callerOf(r))
 			h(w, r, e)
 			return
 		}

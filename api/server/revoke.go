@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // blankGrace is how long the tokens file must stay blank before leases are revoked. A file that is rewritten in
@@ -24,6 +25,8 @@ type revocation struct {
 	mu     sync.Mutex
 	engine *lease.Engine
 	tokens *tokenSet
+	// people holds the namespaces that were last applied to each person's leases, by client name.
+	people map[string]team.Namespaces
 }
 
 // RevokeLeases ends the leases of removed tokens until ctx is canceled. Every lease request does that too, so this
@@ -49,18 +52,42 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 	if done.engine == e && done.tokens == set || s.Clock.Now().Before(set.settled) {
 		return
 	}
-	ended, err := e.Revoke(ctx, func(client, proxy string) bool { return s.Tokens.mayHold(set, client, proxy) })
-	if err != nil {
-		return // the engine has stopped, and its successor is checked again
+	if s.endLeases(ctx, e, func(client, proxy string) bool { return s.Tokens.mayHold(set, client, proxy) }) {
+		done.engine, done.tokens, done.people = e, set, map[string]team.Namespaces{}
 	}
-	done.engine, done.tokens = e, set
+}
+
+// revokeOfPerson ends a person's leases and sessions outside their namespaces. A person's groups are known only
+// from their requests, so this happens at their first request after a change.
+func (s *server) revokeOfPerson(ctx context.Context, e *lease.Engine, who *caller) {
+	if !who.person || !who.has(ScopeCrawler) {
+		return
+	}
+	done, namespaces := &s.revocation, who.namespaces(ScopeCrawler)
+	done.mu.Lock()
+	defer done.mu.Unlock()
+	if done.people[who.client].Equal(namespaces) {
+		return
+	}
+	if s.endLeases(ctx, e, func(client, proxy string) bool { return !who.owns(client) || namespaces.HasKey(proxy) }) && done.people != nil {
+		done.people[who.client] = namespaces
+	}
+}
+
+// endLeases calls Engine.Revoke and logs the result. It returns false if the engine has stopped.
+func (s *server) endLeases(ctx context.Context, e *lease.Engine, allowed func(client, proxy string) bool) bool {
+	ended, err := e.Revoke(ctx, allowed)
+	if err != nil {
+		return false
+	}
 	for _, l := range ended {
 		l.ExpiresAt = s.Clock.Now()
 		s.logLeaseFrom("", "release", l, "revoked")
 	}
 	if len(ended) > 0 {
-		s.Log.InfoContext(ctx, "ended the leases of removed or limited tokens", "leases", len(ended))
+		s.Log.InfoContext(ctx, "ended the leases of clients that lost access", "leases", len(ended))
 	}
+	return true
 }
 
 // checkGrant returns errRevoked if the tokens file no longer allows a lease. The file may have changed while the

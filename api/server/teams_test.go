@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // teams is a world with one proxy of the pool vendor in each of the namespaces team-a and team-b. The value of each
@@ -172,6 +173,35 @@ func TestPersonAndTokenOfOneNameAreDifferentClients(t *testing.T) {
 	w.advance(time.Second)
 	w.lease(`{"session":"s"}`, person)
 	w.wantHolders(name+" team-a/a", "oidc:"+name+" team-b/b")
+}
+
+// limitedSessions is namedSessions with one subject and a limit.
+type limitedSessions struct {
+	namedSessions
+
+	subject, namespace string
+}
+
+func (s limitedSessions) Limits(string) (string, map[server.Scope]team.Namespaces, bool) {
+	return s.subject, map[server.Scope]team.Namespaces{server.ScopeCrawler: {s.namespace}}, true
+}
+
+func TestPersonLosesALeaseWithItsNamespace(t *testing.T) {
+	w, ada := newTeams(t), withBearer("session.ada")
+	signIn := func(subject, namespace string) {
+		server.WithSessions(w.options.Tokens, limitedSessions{subject: subject, namespace: namespace})
+	}
+	signIn("1", "team-a")
+	renew := "/v1/leases/" + w.lease(`{}`, ada) + "/renew"
+	var got []int
+	for _, next := range [][2]string{{"namesake", "team-a"}, {"1", "team-a"}, {"1", "team-b"}} {
+		signIn(next[0], next[1])
+		got = append(got, w.do(http.MethodPost, renew, "", ada).code)
+	}
+	if diff := cmp.Diff([]int{404, 200, 404}, got); diff != "" {
+		t.Errorf("renewals by a namesake, by the holder, and after the holder changed teams:\n%s", diff)
+	}
+	w.wantHolders()
 }
 
 func TestPersonKeepsALeaseOfAnEarlierVersion(t *testing.T) {
