@@ -32,6 +32,8 @@ type cooldown struct {
 	since   instant
 	until   instant
 	strikes int
+	// guessed is true if the latest report gave no length for the cooldown. It is not journaled.
+	guessed bool
 	// trial is the ID of the active trial lease, if any.
 	trial string
 	// blocking is true while the proxy must not be leased for the target: before the deadline in the `until`
@@ -111,6 +113,7 @@ func (e *Engine) coolDown(p *proxy, target string, d time.Duration, now instant)
 		c = e.newCooldown(p, target)
 		c.result = ResultRateLimited
 	}
+	c.guessed = false
 	e.coolDownUntil(p, c, max(c.until, now+d), now)
 	return c
 }

@@ -63,16 +63,23 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, countsAsNew bool, now
 		e.feed.publishRejection(p, r, rep)
 		e.nextExit(p, r, rep.Target, now)
 	case rep.Result == ResultRateLimited:
-		if rep.RetryAfter <= 0 {
-			rep.RetryAfter = defaultRateLimitCooldown
-		}
-		e.coolDown(p, rep.Target, rep.RetryAfter, now)
+		e.rateLimit(p, rep, now)
 	case rep.Result == ResultBanned:
 		if countsAsNew {
 			e.countBan(p, now)
 		}
 		e.ban(p, r, rep.Target, now)
 	}
+}
+
+func (e *Engine) rateLimit(p *proxy, rep Report, now instant) {
+	if rep.RetryAfter > 0 {
+		e.coolDown(p, rep.Target, rep.RetryAfter, now)
+		return
+	}
+	before := p.cooldowns[rep.Target]
+	guessed := before == nil || before.guessed
+	e.coolDown(p, rep.Target, defaultRateLimitCooldown, now).guessed = guessed
 }
 
 // banned reports whether p is still cooling down after a ban for target. A cooldown comes from a ban if

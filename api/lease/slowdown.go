@@ -100,20 +100,20 @@ func (e *Engine) slowDown(p *proxy, o reservation.Observation, now instant) {
 	s.setPace(e, reservation.Refusing, now)
 	s.pause(e, o.RetryAfter(), now)
 	e.assignSites(now)
-	if o.Forbidden {
-		e.liftRecentBans(s, now)
-	}
+	e.liftCooldowns(s, o, now)
 }
 
-// liftRecentBans ends the bans that were inferred just before s began. Addresses reach a rate limit one after
-// another, so the first 403s look like bans: another address is still served.
-func (e *Engine) liftRecentBans(s *slowdown, now instant) {
+// liftCooldowns ends the cooldowns that s replaces, so that the recovery can spread its requests over all addresses.
+// Those are the rate limits of unknown length, and the bans that were just inferred from a 403. Addresses reach a rate
+// limit one after another, so the first 403s look like bans: another address is still served.
+func (e *Engine) liftCooldowns(s *slowdown, o reservation.Observation, now instant) {
 	t := e.targets[s.host]
-	if t == nil {
+	if t == nil || o.RetryAfter() > 0 {
 		return
 	}
 	for _, c := range t.deadlines.Items() {
-		if c.strikes == 1 && now-c.since < recentBan && s.covers(c.proxy) {
+		inferredBan := o.Forbidden && c.strikes == 1 && now-c.since < recentBan
+		if s.covers(c.proxy) && (inferredBan || c.guessed && c.strikes == 0) {
 			e.clearCooldown(c.proxy, c)
 			e.serveWaiters(c.proxy, now)
 		}
@@ -149,7 +149,12 @@ func (s *slowdown) pause(e *Engine, retryAfter time.Duration, now instant) {
 
 func (s *slowdown) resume(e *Engine, now instant) {
 	sustained := float64(s.grants) / (now - s.countedFrom).Minutes()
-	s.perMinute = max(resumeShare*sustained, s.minPerMinute)
+	lowest := s.minPerMinute
+	// A long pause after a short recovery is for the earlier requests too, so that recovery's rate is misleadingly low.
+	if s.backoff > minBackoff {
+		lowest = max(lowest, resumeShare*s.perMinute)
+	}
+	s.perMinute = max(resumeShare*sustained, lowest)
 	s.grants, s.countedFrom = 0, now
 	s.setPace(e, reservation.Recovering, now)
 	s.turn.next = max(s.pausedUntil, now+s.interval(now))

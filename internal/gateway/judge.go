@@ -102,7 +102,8 @@ func (x *exchange) handleForbidden(r *response) {
 	// On a rotating proxy, a session tries only one other exit address: the next one in its sequence. If that also
 	// gets a 403, stop retrying. Even if a later address worked, the session could not keep it, because reporting
 	// the ban advances the session by only one address.
-	x.setAside(r, !r.nextExit)
+	// A target that is slowed down gets only a second attempt.
+	x.setAside(r, !r.nextExit && (x.pace == reservation.FullSpeed || len(x.forbidden) < 2))
 }
 
 // setAside schedules another attempt if retry is true, the request is movable and the target does not refuse every

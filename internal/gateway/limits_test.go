@@ -110,10 +110,10 @@ func TestForbiddenPagesDoNotSlowASiteDown(t *testing.T) {
 	c := s.client("http", "intercept")
 	fetchPages(c, "private-before-anything-worked", 10)
 	for _, path := range []string{"private/a", "private/b", "private/c"} {
-		fetchPages(c, "public", 1)
+		fetchPages(c, "public", 8)
 		fetchPages(c, path, 4)
 	}
-	fetchPages(c, "public", 1)
+	fetchPages(c, "public", 8)
 	// A crawler retries all refused pages at the end, several times.
 	for _, path := range []string{"private/a", "private/b", "private/c", "private/a"} {
 		fetchPages(c, path, 4)
@@ -198,4 +198,15 @@ func TestFallbackPoolServesOnlyWhatTheFirstCannot(t *testing.T) {
 	equal(t, "leases without a wait", leased, []string{"own", "own", "a-vendor"})
 	w.replica(func(o *Options) { o.Wait = 4 * time.Second }).expect(login, shop, "a-vendor")
 	w.expect("pool=own>:crawler-token", shop, "400 invalid_options")
+}
+
+func TestAddressesThatWereAlwaysBannedDoNotSlowASiteDown(t *testing.T) {
+	w := newTestEnv(t)
+	w.stub("a", 10)
+	for _, name := range []string{"b", "c", "d"} {
+		w.add(name, serve(t, func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusTooManyRequests) }).URL, 10)
+	}
+	w.expect("intercept:crawler-token", shop, "a", "a")
+	equal(t, "cooldowns", len(w.cooldowns("b", "c", "d")), 3)
+	equal(t, "slowdowns", w.site("shop.example").Slowdowns, nil)
 }

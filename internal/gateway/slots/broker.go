@@ -63,9 +63,10 @@ type Broker struct {
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	bindings recent.Map[bindingKey, *binding]
-	// sites and badPages hold the evidence for slowdowns.
+	// sites, badPages and servedBy hold the evidence for slowdowns.
 	sites    recent.Map[siteKey, *site]
 	badPages recent.Map[pageKey, bool]
+	servedBy recent.Map[addressKey, bool]
 	waiters  []*waiter
 	// tunnels holds the slots that carry a tunnel.
 	tunnels map[*Slot]struct{}
@@ -85,6 +86,7 @@ func New(o Options) (*Broker, error) {
 		parked:   map[string]map[*Hold]struct{}{},
 		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
 		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
+		servedBy: recent.Map[addressKey, bool]{Limit: maxRemembered},
 	}, err
 }
 

@@ -11,14 +11,20 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 )
 
-// A target is slowed down when it refuses severalAddresses in a row, without serving a request in between.
+// A target is slowed down when it refuses severalAddresses in one run of refusals. Each served request takes one
+// page off the run, so a run lasts only while the target refuses more pages than it serves.
 //
 // A 429 or a Retry-After says that the target limits its load. A bare 403 or 503 may only concern the page, and a
-// rotating proxy may have many bad addresses. Those count once severalPages are refused in a row, or half as many
-// while the target is recovering from a slowdown.
+// rotating proxy may have many bad addresses. Those count once the run has severalPages. While the target is
+// recovering from a slowdown, the limit is the likely cause, so each page counts as pageWeightAgain.
 const (
 	severalAddresses = 3
 	severalPages     = 8
+	pageWeightAgain  = 3
+	// An address that the target has never served may have been banned all along. Its refusal counts only if the
+	// target has served no address for quietFor, or has refused manyRefusals in a row.
+	quietFor     = time.Second
+	manyRefusals = 64
 	// workedFor is how long a served request shows that a target works.
 	workedFor = 10 * time.Minute
 	// countFor is the longest period over which a target's served requests are counted.
@@ -55,16 +61,24 @@ type pageKey struct {
 	page uint64
 }
 
+type addressKey struct {
+	site  *site
+	proxy *proxy
+}
+
 // site is what the gateway has recently seen of a target.
 type site struct {
 	// served counts the requests that were served since countedFrom. The latest was for lastPage.
 	served                  int
 	countedFrom, lastServed time.Time
 	lastPage                uint64
-	// addresses and pages list the refusals since the latest served request, and lastRefused is the latest's time.
+	// addresses and pages list the current run of refusals. length is its number of pages, less the served requests.
 	addresses   []string
 	pages       []uint64
+	length      int
 	lastRefused time.Time
+	// inARow counts all refusals since the latest served request.
+	inARow      int
 	hasBadPages bool
 }
 
@@ -92,12 +106,13 @@ func (b *Broker) observe(r Request, s *Slot, o Outcome, now time.Time) (reservat
 	t, pace := b.siteOf(key), b.fleet.paces[key.host][key.namespace]
 	if !o.Refused() && !o.Banned && o.Status < http.StatusInternalServerError {
 		b.countServed(t, page, now)
+		b.servedBy.Set(addressKey{t, s.proxy}, true)
 	}
 	slowDown := o.Refused() && pace != reservation.Refusing && b.mustSlowDown(t, r, s, o, pace, now)
 	if !slowDown && pace != reservation.Refusing {
 		return pace, nil
 	}
-	t.addresses, t.pages = nil, nil
+	t.endRun()
 	return reservation.Refusing, &reservation.Observation{
 		ID: s.ID, Target: r.Host, Refused: o.Refused(), RetryAfterSeconds: seconds(o.RetryAfter),
 		SlowDown: slowDown, Served: t.served, ServedSeconds: min(now.Sub(t.countedFrom), workedFor).Seconds(),
@@ -114,15 +129,20 @@ func (b *Broker) siteOf(key siteKey) *site {
 	return t
 }
 
-// countServed ends the run of refusals. The target works, so the pages that it has just refused are refused for their
+// countServed shortens the run of refusals. If that ends it, the target works, so the run's pages are refused for their
 // own sake, unless a retry is served. A crawler that retries such pages must not cause a slowdown.
 func (b *Broker) countServed(t *site, page uint64, now time.Time) {
-	for _, refused := range t.pages {
-		b.badPages.Set(pageKey{t, refused}, true)
-		t.hasBadPages = true
-	}
 	if t.hasBadPages && b.isBad(t, page) {
 		b.badPages.Set(pageKey{t, page}, false)
+	}
+	t.pages = slices.DeleteFunc(t.pages, func(refused uint64) bool { return refused == page })
+	t.length--
+	if t.length <= 0 {
+		for _, refused := range t.pages {
+			b.badPages.Set(pageKey{t, refused}, true)
+			t.hasBadPages = true
+		}
+		t.endRun()
 	}
 	switch age := now.Sub(t.countedFrom); {
 	case now.Sub(t.lastServed) > countFor:
@@ -131,8 +151,10 @@ func (b *Broker) countServed(t *site, page uint64, now time.Time) {
 		t.served, t.countedFrom = t.served/2, now.Add(-age/2)
 	}
 	t.served++
-	t.lastServed, t.lastPage, t.addresses, t.pages = now, page, nil, nil
+	t.lastServed, t.lastPage, t.inARow = now, page, 0
 }
+
+func (t *site) endRun() { t.addresses, t.pages, t.length = nil, nil, 0 }
 
 func (b *Broker) isBad(t *site, page uint64) bool {
 	bad, _ := b.badPages.Get(pageKey{t, page})
@@ -146,45 +168,52 @@ func (b *Broker) mustSlowDown(t *site, r Request, s *Slot, o Outcome, pace reser
 		return true
 	}
 	page := maphash.String(pageSeed, o.Path)
-	if rules.NoSlowDown || !o.explicit() && b.isBad(t, page) {
+	t.inARow++
+	if rules.NoSlowDown || !o.explicit() && b.isBad(t, page) || b.mayBeOldBan(t, s, now) {
 		return false
 	}
-	t.addRefusal(s, page, now)
+	t.addRefusal(s, page, pace, now)
 	worked := pace == reservation.Recovering || now.Sub(t.lastServed) < workedFor
-	return (worked || o.RetryAfter > 0) && len(t.pages) >= pagesNeeded(s, o, pace) && b.hasSeveralAddresses(t, r, s)
+	certain := o.explicit() && !s.Proxy.Rotating || t.length >= severalPages
+	return (worked || o.RetryAfter > 0) && certain && b.hasSeveralAddresses(t, r, s)
 }
 
-func (t *site) addRefusal(s *Slot, page uint64, now time.Time) {
+func (b *Broker) mayBeOldBan(t *site, s *Slot, now time.Time) bool {
+	served, _ := b.servedBy.Get(addressKey{t, s.proxy})
+	return (!served || s.Proxy.Rotating) && now.Sub(t.lastServed) < quietFor && t.inARow < manyRefusals
+}
+
+func (t *site) addRefusal(s *Slot, page uint64, pace reservation.Pace, now time.Time) {
 	if now.Sub(t.lastRefused) > countFor {
-		t.addresses, t.pages = nil, nil
+		t.endRun()
 	}
 	t.lastRefused = now
 	if len(t.addresses) < severalAddresses && (s.Proxy.Rotating || !slices.Contains(t.addresses, s.Proxy.UID)) {
 		t.addresses = append(t.addresses, s.Proxy.UID)
 	}
 	// The page that was served last is not forbidden in itself, so each refusal of it counts.
-	if len(t.pages) < severalPages && (page == t.lastPage || !slices.Contains(t.pages, page)) {
-		t.pages = append(t.pages, page)
+	if page == t.lastPage || !slices.Contains(t.pages, page) {
+		t.pages = append(t.pages[max(0, len(t.pages)-manyRefusals):], page)
+		weight := 1
+		if pace == reservation.Recovering {
+			weight = pageWeightAgain
+		}
+		t.length = min(t.length+weight, severalPages)
 	}
 }
 
-func pagesNeeded(s *Slot, o Outcome, pace reservation.Pace) int {
-	switch {
-	case o.explicit() && !s.Proxy.Rotating:
-		return 1
-	case pace == reservation.Recovering:
-		return severalPages / 2
-	}
-	return severalPages
-}
-
-// hasSeveralAddresses reports whether enough addresses were refused. Two are enough if r has no third.
+// hasSeveralAddresses reports whether enough addresses were refused. Fewer are enough if they are the last of several
+// that r may use, because the others are cooling down.
 func (b *Broker) hasSeveralAddresses(t *site, r Request, s *Slot) bool {
-	if len(t.addresses) != 2 {
-		return len(t.addresses) > 2
+	if len(t.addresses) >= severalAddresses {
+		return true
 	}
 	r.Exclude, r.Selection = t.addresses, s.account.confine(r.Selection)
-	return b.isOutOfProxies(&waiter{Request: r})
+	if !b.isOutOfProxies(&waiter{Request: r}) {
+		return false
+	}
+	cooling := func(p *proxy) bool { return p != s.proxy && p.Cooldowns[r.Host] != "" }
+	return len(t.addresses) > 1 || slices.ContainsFunc(b.fleet.ring(r.Selection), cooling)
 }
 
 func seconds(d time.Duration) int64 {
