@@ -48,6 +48,12 @@ func echo(w http.ResponseWriter, r *http.Request) { _, _ = w.Write(must(io.ReadA
 func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 	direct := goproxy.NewProxyHttpServer()
 	direct.Tr, direct.ConnectDial = &http.Transport{}, nil
+	// Go's server closes a request's body when the response begins. If goproxy's upload is still reading it, the
+	// response is cut off.
+	direct.OnRequest().DoFunc(func(r *http.Request, _ *goproxy.ProxyCtx) (*http.Request, *http.Response) {
+		r.Body = io.NopCloser(strings.NewReader(string(must(io.ReadAll(r.Body)))))
+		return r, nil
+	})
 	secureProxy, secureTarget := httptest.NewTLSServer(direct), httptest.NewTLSServer(http.HandlerFunc(echo))
 	defer secureProxy.Close()
 	defer secureTarget.Close()
