@@ -118,6 +118,9 @@ func references(objects []*object, system string) map[id]bool {
 	for _, o := range objects {
 		addReferences(found, "spec", o.Object["spec"], cmp.Or(o.GetNamespace(), system))
 	}
+	for own := range teamLogins(objects, system) {
+		found[own] = true
+	}
 	return found
 }
 
