@@ -7,6 +7,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/derived"
 )
 
 // Dependents returns the add-ons that list name in dependsOn and are not being deleted. The
@@ -39,7 +40,7 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 			out = append(out, b)
 			continue
 		}
-		rendered, err := d.Sources.Render(account.With(ctx, b), b)
+		rendered, err := d.Sources.Render(derived.SkipMarks(account.With(ctx, b)), b)
 		// The error may quote b's source, so an add-on of another team only waits for b.
 		if err != nil && account.Covers(a.Spec.ServiceAccountRef, b.Spec.ServiceAccountRef) {
 			return nil, fmt.Errorf("dependency %s: %w", b.Name, err)

@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/derived"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -260,7 +261,7 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	r, renderErr := v.d.Sources.Render(account.With(bounded, b), b.DeepCopy()) // b may belong to the cache
+	r, renderErr := v.d.Sources.Render(derived.SkipMarks(account.With(bounded, b)), b.DeepCopy()) // b may belong to the cache
 	switch {
 	case ctx.Err() != nil:
 		return desiredObjects{}, ctx.Err()
