@@ -137,10 +137,20 @@ func hostSnapshot(t *testing.T) map[string]string {
 		"routes":         output(t, "ip", "route", "show", "table", "all"),
 		"packet filter":  output(t, "iptables-save"),
 		"mounts":         content(t, "/proc/self/mountinfo"),
-		"control groups": strings.Join(glob(t, "/sys/fs/cgroup/*", "/sys/fs/cgroup/*/*"), "\n"),
+		"control groups": strings.Join(cgroups(t), "\n"),
 		"settings":       settings(t),
 		"directories":    strings.Join(listTrees(t, "/var/lib/kubelet", "/var/lib/cni", "/var/log/containers", "/var/log/pods", "/run/containerd"), "\n"),
 	}
+}
+
+// cgroups lists the top two levels of cgroups. It omits what delegating the cgroup v2 controllers adds permanently:
+// their files, and in a container the cgroup "init".
+func cgroups(t *testing.T) []string {
+	t.Helper()
+	return slices.DeleteFunc(glob(t, "/sys/fs/cgroup/*", "/sys/fs/cgroup/*/*"), func(path string) bool {
+		info, err := os.Stat(path)
+		return err != nil || !info.IsDir() || path == "/sys/fs/cgroup/init"
+	})
 }
 
 // output runs a command and returns its standard output.

@@ -26,7 +26,7 @@ func (n *Node) cgroups() []string {
 	return dirs
 }
 
-func (n *Node) makeCgroups() error {
+func (n *Node) makeCgroups(ctx context.Context) error {
 	if _, err := hierarchies(mountInfo); err != nil {
 		return err
 	}
@@ -34,6 +34,9 @@ func (n *Node) makeCgroups() error {
 		if err := os.MkdirAll(dir, 0o750); err != nil {
 			return fmt.Errorf("create the node's control group: %w", err)
 		}
+	}
+	if err := n.delegateControllers(ctx); err != nil {
+		return fmt.Errorf("delegate the cgroup v2 controllers to the node: %w", err)
 	}
 	return nil
 }

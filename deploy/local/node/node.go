@@ -98,7 +98,7 @@ func (n *Node) prepare(ctx context.Context) error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return fmt.Errorf("create the node's directory: %w", err)
 	}
-	if err := n.makeCgroups(); err != nil {
+	if err := n.makeCgroups(ctx); err != nil {
 		return err
 	}
 	return n.register(func() error { return n.makeNetwork(ctx) })
