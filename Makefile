@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test test-unit test-gcp soak compat bench chaos chaos-gcp chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-gcp soak compat bench chaos chaos-gcp chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -72,11 +72,16 @@ generate: ## generate deepcopy functions, CRDs, RBAC and docs/reference from the
 override PKG := $(value PKG)
 override RUN := $(value RUN)
 export PKG RUN
-# The devserver stage compiles Temporal, which the prebuilt servers otherwise make unnecessary.
-test: ## set the machine up, then run lint and the deterministic tests; STAGES, PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
-	@deploy/tools/test.sh $(or $(STAGES),lint test race $(if $(CI)$(FROM_SOURCE),devserver) node)
+test_stages = test
+verify_stages = lint race devserver node
+test: gate ## install the test dependencies and run the Go tests; STAGES, PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
+verify: gate ## run lint, the race detector, the devserver module's tests, and the tests that require root
 
-test-unit: ## run the Go tests that do not require root
+# `make test verify` is a single run, so that the stages of both can overlap.
+gate:
+	@deploy/tools/test.sh $(or $(STAGES),$(foreach goal,$(MAKECMDGOALS),$($(goal)_stages)))
+
+test-unit: ## run the Go tests that do not require root, the concurrent ones under the race detector
 	@deploy/tools/test.sh test race
 
 ZONE ?= us-central1-a

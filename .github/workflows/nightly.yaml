@@ -25,6 +25,8 @@ jobs:
           fetch-depth: 0 # the compat stage builds the earlier releases
           persist-credentials: false
       - uses: ./.github/actions/setup
+        with:
+          cache: soak
       - run: make soak
       - uses: actions/upload-artifact@v4
         if: failure()

@@ -8,6 +8,11 @@ permissions:
   contents: read
 jobs:
   test:
+    name: make ${{ matrix.target }}
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test, verify]
     runs-on: ubuntu-24.04
     # The tests install Debian packages, and run pods and virtual machines as root.
     container:
@@ -25,10 +30,12 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/setup
-      - run: make test
+        with:
+          cache: ${{ matrix.target }}
+      - run: make ${{ matrix.target }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: test-reports
+          name: ${{ matrix.target }}-reports
           path: .bin/test-reports
           include-hidden-files: true

@@ -1,8 +1,8 @@
 #!/bin/bash
 # setup.sh STAGE...: installs the packages that packages.txt lists for the stages. Without
-# root it prints the apt-get command instead.
-# setup.sh --missing STAGE...: prints "SOURCE PACKAGES PROVIDES DIR" for each unmet
-# requirement. DIR is "all" if the whole stage depends on it.
+# root it installs the rootless substitutes, and prints the apt-get command for the rest.
+# setup.sh --missing STAGE...: prints "SOURCE PACKAGES PROVIDES USER" for each unmet
+# requirement. USER is a directory or a test, or "all" if the whole stage depends on it.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 
@@ -10,38 +10,46 @@ installed() {
   case $1 in
     /*) compgen -G "$1" ;;
     */) [ -d "$bin/$1" ] ;;
-    *) PATH=$bin:$PATH command -v "$1" ;;
+    *) PATH=$bin:$bin/rootless:$PATH command -v "$1" ;;
   esac > /dev/null
 }
 
 required() {
-  local source packages provides users user stages=" $* "
+  local source packages provides users user names stage stages=" $* "
   # These stages include the requirements of others.
   stages=${stages/ race-all / race-all race test }
   stages=${stages/ soak / soak race test }
   stages=${stages/ fuzz / fuzz test }
   stages=${stages/ soak-node / soak-node node }
   stages=${stages/ node / node kvm }
-  grep -v '^#' "$here/packages.txt" | while read -r source packages provides users; do
+  grep -vE '^(#|rootless)' "$here/packages.txt" | while read -r source packages provides users; do
     for user in $users; do
       [[ $user == *:* ]] || user+=:all
-      [[ $stages != *" ${user%:*} "* ]] || echo "$source $packages $provides ${user#*:}"
+      names=${user%:*}
+      for stage in ${names//,/ }; do
+        [[ $stages != *" $stage "* ]] || echo "$source $packages $provides ${user#*:}"
+      done
     done
   done
+}
+
+# substitute DEBIAN_PACKAGE: prints the PACKAGES and PROVIDES of its rootless substitute, if it has one.
+substitute() { awk -v name="$1" '$1 == "rootless" && $4 == name { print $2, $3 }' "$here/packages.txt"; }
+
+substituted() {
+  local packages provides
+  read -r packages provides <<< "$(substitute "$1")"
+  [ -n "$provides" ] && [ -e "$bin/rootless/${provides%%,*}" ]
 }
 
 missing() {
   local source packages provides dir
   required "$@" | while read -r source packages provides dir; do
-    installed "$provides" || echo "$source $packages $provides $dir"
+    installed "$provides" || substituted "$packages" || echo "$source $packages $provides $dir"
   done
 }
 
 install_debian() (
-  if [ "$EUID" != 0 ] || ! command -v apt-get > /dev/null; then
-    printf 'Some tests require these Debian packages:\n  sudo apt-get install --no-install-recommends %s\n' "$*"
-    return
-  fi
   echo "installing $* ..."
   # The tests run their own servers, so do not start services or create a default database.
   if [ ! -e /usr/sbin/policy-rc.d ]; then
@@ -101,8 +109,20 @@ if [ "${1:-}" = --missing ]; then
   missing "${@:2}"
   exit
 fi
-debian=$(missing "$@" | awk '$1 == "debian" { print $2 }' | sort -u)
-[ -z "$debian" ] || install_debian ${debian//,/ }
+missing_debian() { missing "$@" | awk '$1 == "debian" { print $2 }' | sort -u | xargs; }
+
+debian=$(missing_debian "$@")
+if [ -n "$debian" ] && [ "$EUID" = 0 ] && command -v apt-get > /dev/null; then
+  install_debian $debian
+elif [ -n "$debian" ]; then
+  for package in $debian; do
+    read -r packages provides <<< "$(substitute "$package")"
+    [ -z "$packages" ] || bin=$bin/rootless install_conda "$packages" "$provides"
+  done
+  debian=$(missing_debian "$@")
+  [ -z "$debian" ] || printf 'Some tests require these Debian packages:\n  sudo apt-get install --no-install-recommends %s\n' "$debian"
+fi
+export PATH=$bin/rootless:$PATH
 while read -r source packages provides; do
   "install_$source" "$packages" "$provides"
 done < <(required "$@" | awk '$1 == "conda" || $1 == "npm" { print $1, $2, $3 }' | sort -u)

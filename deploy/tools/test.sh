@@ -12,9 +12,10 @@ links=$cache/links
 # not open the state that `fairlead dev` created with those.
 prebuilt=
 if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$bin/prebuilt; fi
-export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/fairlead
+export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/fairlead PATH=$bin/rootless:$PATH
+cores=$(nproc)
 
-# These run under the race detector instead of in the test stage. They are concurrent, and
+# The race stage runs these, and then the test stage does not. They are concurrent, and
 # import neither client-go nor Temporal, which would have to be compiled a second time.
 race_packages='api/client
 api/lease
@@ -25,6 +26,15 @@ activities/fetch
 activities/probe
 activities/provider/process/forward
 deploy/local/child'
+# These share one API server. Their tests write only to their own namespaces, and do not depend on what else is in
+# the cluster. Only api/addons/definition may create Addons, and only deploy/local/controlplane may use "default".
+sharing_packages='activities/addon/setstore
+activities/events
+activities/object
+activities/provider/kubernetes
+api/addons/definition
+api/kube
+deploy/local/controlplane'
 # go test starts packages in order, so the slowest go first. worker is slow too, but beside these two
 # its Temporal server gets too little CPU time.
 slow_packages='test/e2e
@@ -34,27 +44,31 @@ concurrent_node_packages='activities/provider/kubernetes
 activities/provider/kvm
 test/install'
 
+# Dozens of servers run at once, and each wastes CPU time waking a thread per core. The tests themselves use all cores.
+fewer_threads=(-exec "env GOMAXPROCS=$(((cores + 1) / 2))" -cpu "$cores" -parallel "$cores")
+
 # Packages are installed while fairlead compiles.
 stage_setup() {
   local tools=(gotestsum helm)
   [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
   "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}"
 }
-# CI runs every check.
-stage_lint() (
-  [ -n "${CI:-}" ] || export QUICK_LINT=1
-  "$here/lint.sh" 2>&1 | tee "$reports/lint.log"
-)
+stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
 # Most tests wait for servers, so run more packages at once than there are cores. Within a package, keep the default
 # of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
-stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}"; }
+stage_test() {
+  local code=0 elsewhere=$sharing_packages flags=(-p "${JOBS:-$((cores + 1))}" "${fewer_threads[@]}")
+  [[ " ${stages[*]} " != *' race '* ]] || elsewhere+=$'\n'$race_packages
+  untagged | grep -vxF "$elsewhere" | go_test "${flags[@]}" || code=1
+  stage=test-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' go_test "${flags[@]}" <<< "$sharing_packages" && return $code
+}
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
 stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
   local code=0
   deploy/images/build.sh || return
-  containing TestNode | grep -vxF "$concurrent_node_packages" | go_test -p 1 -tags node -run '^TestNode' || code=1
-  stage=node-concurrent go_test -p 3 -parallel 6 -tags node -run '^TestNode' <<< "$concurrent_node_packages" && return $code
+  containing TestNode | grep -vxF "$concurrent_node_packages" | go_test "${fewer_threads[@]}" -p 1 -tags node -run '^TestNode' || code=1
+  stage=node-concurrent go_test "${fewer_threads[@]}" -p 3 -parallel 6 -tags node -run '^TestNode' <<< "$concurrent_node_packages" && return $code
 }
 
 stage_soak() {
@@ -111,14 +125,15 @@ containing() {
   done
 }
 
-# go_test FLAG...: tests the packages on standard input, except the blocked ones. The lint stage runs vet.
+# go_test FLAG...: tests the packages on standard input, except the blocked packages and tests. The lint stage runs vet.
 go_test() {
-  local packages
+  local packages skip
   touch "$reports/selected"
   packages=$(grep -vxF "$blocked" | grep -E "${PKG:-}" | sed 's|^|./|')
-  [ -n "$packages" ] || { echo 'no packages selected'; return; }
-  GOGC=${GOGC:-300} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" "$@" ${RUN:+-run "$RUN"} $packages
+  [ -n "$packages" ] || return 0
+  skip=$(grep '^Test' <<< "$blocked" | paste -sd'|')
+  GOGC=${GOGC:-300} ${wrapper:-} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
+    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" ${skip:+-skip "^($skip)\$"} "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stage: runs as much of $stage as this machine can, and records the result.
@@ -143,16 +158,18 @@ run_stage() {
 
 run_stages() { for stage; do run_stage; done; }
 
-# run_all STAGE...: runs the stages in order, except that lint, race and devserver run beside node,
-# which mostly waits. Unlike background jobs, both sides of a pipeline stop on Ctrl-C.
+# run_all STAGE...: runs the stages of make soak in order, and then those of the gate in two lanes, because test and
+# node often wait. Unlike background jobs, both sides of a pipeline stop on Ctrl-C.
 run_all() {
-  local stages
-  stages=$(printf '%s\n' "$@" | grep -vx setup)
-  grep -qx node <<< "$stages" || { run_stages $stages; return; }
-  run_stages $(grep -vxE 'lint|race|devserver|node' <<< "$stages")
-  run_stages $(grep -xE 'lint|race|devserver' <<< "$stages") &> "$reports/beside-node.log" | run_stages node < /dev/null ||
+  local all first beside
+  all=$(printf '%s\n' "$@" | grep -vx setup)
+  run_stages $(grep -vxE 'test|node|lint|race|devserver' <<< "$all")
+  first=$(grep -x test <<< "$all" || grep -x node <<< "$all")
+  beside=$(grep -x node <<< "$all"; grep -xE 'lint|race|devserver' <<< "$all")
+  [ -n "$first" ] || { run_stages $beside; return; }
+  run_stages $(grep -vx "$first" <<< "$beside") &> "$reports/beside.log" | run_stages "$first" < /dev/null ||
     printf ' (a stage was aborted)' >> "$reports/failed"
-  cat "$reports/beside-node.log"
+  cat "$reports/beside.log"
 }
 
 # slowest TITLE PATTERN: ranks the go test events that have PATTERN after their package.
@@ -172,12 +189,11 @@ for stage in "$@"; do
   declare -F "stage_$stage" > /dev/null ||
     { echo "unknown stage $stage; choose from:" $(compgen -A function stage_ | cut -d_ -f2) >&2; exit 2; }
 done
-setup_for=("$@")
+stages=("$@") setup_for=("$@")
 [ "$*" != setup ] || setup_for=(test race node)
 rm -rf "$reports" && mkdir -p "$reports"
 touch "$reports"/{failed,not-run}
-# The gate links about 130 test binaries. Retain those that were used most recently.
-mkdir -p "$links" && (cd "$links" && ls -t | tail -n +200 | xargs -r rm -f)
+mkdir -p "$links"
 run_stages setup
 [ -s "$reports/failed" ] || run_all "$@"
 if [ -n "${PKG:-}${RUN:-}" ] && [ -e "$reports/selected" ] && ! grep -qs '"Action":"run"' "$reports"/*.json; then

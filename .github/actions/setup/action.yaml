@@ -1,5 +1,9 @@
 name: Set up
 description: Installs micromamba, which make uses for conda-forge packages, and restores the build caches.
+inputs:
+  cache:
+    description: The name of the cache. Jobs that build different things need different names.
+    required: true
 runs:
   using: composite
   steps:
@@ -8,8 +12,10 @@ runs:
         init-shell: none
     - uses: actions/cache@v4
       with:
+        # fairlead/tools/links is left out: its test binaries are stale after the next commit.
         path: |
-          ~/.cache/fairlead
+          ~/.cache/fairlead/lint
+          ~/.cache/fairlead/tools/*
+          !~/.cache/fairlead/tools/links
           ~/.cache/go-build
-          ~/.cache/golangci-lint
-        key: ${{ github.job }}-${{ hashFiles('**/go.sum', 'deploy/tools/packages.txt') }}
+        key: ${{ inputs.cache }}-${{ hashFiles('**/go.sum', 'deploy/tools/packages.txt') }}
