@@ -117,6 +117,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	if err != nil {
 		return nil, err
 	}
+	r.sources.Store(sources)
 	neighbours := &neighbour.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store, Sources: sources}
 	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now}
 	drift := &addon.DriftWatcher{Cache: r.mgr.GetClient(), Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
@@ -14,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
+	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/drain"
 	"example.com/fairlead/activities/provider"
@@ -90,6 +92,8 @@ type runner struct {
 	metrics *prometheus.Registry
 	// registry holds the providers. It is loaded on first use.
 	registry *provider.Registry
+	// sources renders add-ons. It is nil unless this process runs the add-on worker.
+	sources atomic.Pointer[source.Sources]
 }
 
 // adder adds one component to the manager.

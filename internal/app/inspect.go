@@ -1,6 +1,8 @@
 package app
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 
@@ -8,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/inspect"
 )
@@ -46,5 +49,9 @@ func (r *runner) serveInspector(c *cluster.Cluster, sign func([]byte) string) er
 func (r *runner) inspector(c *cluster.Cluster) *inspect.Inspector {
 	sets := &addonSets{client: r.live, namespace: r.addons.system}
 	values := &source.Sources{Client: c.Client, Namespace: r.addons.system}
-	return inspect.New(inspect.Options{Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: values.Secrets})
+	// The worker's Sources also knows the derived values of renders that an earlier version stored.
+	secrets := func(ctx context.Context, a *addons.Addon) ([][]byte, error) {
+		return cmp.Or(r.sources.Load(), values).Secrets(ctx, a)
+	}
+	return inspect.New(inspect.Options{Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets})
 }

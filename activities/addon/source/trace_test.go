@@ -107,6 +107,10 @@ func TestARenderStoredWithoutMarksIsReusedAndTracedOnce(t *testing.T) {
 	if diff := cmp.Diff(want, shownData(r)); diff != "" || r.Known != 0 || w.renders.n != renders || old.Set.Objects[0].Derived != "" {
 		t.Errorf("Known = %d after %d more renders; (-want +got):\n%s", r.Known, w.renders.n-renders, diff)
 	}
+	secrets, err := w.Secrets(t.Context(), w.shop(withSecretValues))
+	if shown := mask.New(secrets).Leaf(strings.ToUpper(canary)); err != nil || shown != mask.Masked {
+		t.Errorf("a page shows the derived value as %q, error %v", shown, err)
+	}
 }
 
 func TestValuesDerivedFromAFollowedPasswordAreMasked(t *testing.T) {
