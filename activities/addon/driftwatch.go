@@ -236,12 +236,9 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return w.checkPlan(ctx, a, objects)
 	}
 	d, err := w.Look.Drift(ctx, a, objectMatcher(objects))
-	if isRefusal(a, err) {
-		return w.reportRefusal(ctx, a, err)
-	}
 	switch {
 	case err != nil:
-		return err
+		return w.reportRefusal(ctx, a, err)
 	case waiting && len(restorable(a, d)) == 0:
 		return w.checkPlan(ctx, a, objects)
 	case len(d.Changed) > 0 && d.Plan.Err() != nil:
@@ -254,13 +251,13 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	return nil
 }
 
-// reportRefusal requests a full reconcile if the status is still Synced although the add-on's account can no longer
-// read its objects. It returns the refusal, so that the check is retried.
-func (w *DriftWatcher) reportRefusal(ctx context.Context, a *addons.Addon, refusal error) error {
-	if a.Status.Phase != addons.PhaseSynced {
-		return refusal
+// reportRefusal requests a full reconcile if a check failed because the add-on's account can no longer read its
+// objects, and the status is still Synced. It always returns the check's error, so that the check is retried.
+func (w *DriftWatcher) reportRefusal(ctx context.Context, a *addons.Addon, err error) error {
+	if !isRefusal(a, err) || a.Status.Phase != addons.PhaseSynced {
+		return err
 	}
-	return errors.Join(refusal, w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
+	return errors.Join(err, w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
 }
 
 // checkPlan plans the add-on again, because the given objects have changed. It requests a full reconcile if the
