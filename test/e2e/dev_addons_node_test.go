@@ -14,12 +14,19 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestNodeRunsTheHooksOfAnAddon takes an add-on from install to uninstall, with hooks that run in real pods.
-func TestNodeRunsTheHooksOfAnAddon(t *testing.T) {
+// TestNodeAddons runs the scenarios that need real pods on one stack, which is expensive to start.
+func TestNodeAddons(t *testing.T) {
 	localtest.Alone(t)
 	s := newStack(t)
 	s.flags = append(s.flags, "--node", "--node-subnet=78")
 	s.start()
+	runHooksInPods(t, s)
+	rollBackCrashingUpgrade(t, s)
+	s.stop()
+}
+
+// runHooksInPods takes an add-on from install to uninstall, with hooks that run in real pods.
+func runHooksInPods(t *testing.T, s *stack) {
 	url, _ := chartRepository(t, "test/e2e/testdata/bakery")
 	write(t, s.dir, map[string]string{"bakery.yaml": `
 apiVersion: rendimiento.ai/v1alpha1
@@ -64,7 +71,6 @@ spec: {namespace: bakery, createNamespace: true, prune: true, source: {helm: {re
 			t.Errorf("the uninstall has left %s", left)
 		}
 	}
-	s.stop()
 }
 
 // awaitHookMessage waits until the status message of a hook Job contains all words.

@@ -12,10 +12,9 @@ import (
 
 // TestStackOnWhatIsThereAlready uses an existing control plane, Temporal server and external proxy.
 func TestStackOnWhatIsThereAlready(t *testing.T) {
-	s := newStack(t)
+	s := newStackOnSharedTemporal(t)
 	s.kubeconfig = localtest.Kubeconfig(t, localtest.ControlPlane(t))
-	temporal, namespace := localtest.Temporal(t)
-	s.flags = append(s.flags, "--kubeconfig", s.kubeconfig, "--temporal-address", temporal, "--temporal-namespace", namespace)
+	s.flags = append(s.flags, "--kubeconfig", s.kubeconfig)
 	s.start()
 	if children := s.children(); len(children) > 0 {
 		t.Errorf("the stack started its own servers: %v", children)

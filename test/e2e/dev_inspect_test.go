@@ -98,13 +98,7 @@ func (s *stack) processes() []string {
 // temporal connects to the stack's Temporal.
 func (s *stack) temporal() temporalclient.Client {
 	s.t.Helper()
-	var address string
-	for _, f := range s.flags {
-		if port, ok := strings.CutPrefix(f, "--temporal-port="); ok {
-			address = "127.0.0.1:" + port
-		}
-	}
-	return localtest.DialTemporal(s.t, address, temporalclient.DefaultNamespace)
+	return localtest.DialTemporal(s.t, s.temporalAddress, s.temporalNamespace)
 }
 
 // firstRun returns the ID of the first workflow run of Proxy demo, which created its instance.

@@ -7,17 +7,11 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
-
-	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestNodeRollsBackACrashingUpgrade uses a container that has no readiness probe and runs briefly
+// rollBackCrashingUpgrade uses a container that has no readiness probe and runs briefly
 // before it exits, so its Deployment is available between crashes.
-func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
-	localtest.Alone(t)
-	s := newStack(t)
-	s.flags = append(s.flags, "--node", "--node-subnet=78")
-	s.start()
+func rollBackCrashingUpgrade(t *testing.T, s *stack) {
 	url, _ := chartRepository(t, "test/e2e/testdata/crasher")
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: crasher}, spec: {namespace: crasher, createNamespace: true,
   remediation: {rollback: true, timeout: 10s}, source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, url)
@@ -34,7 +28,6 @@ func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
 		t.Errorf("the Deployment runs %q", image)
 	}
 	findCrashInConsole(s)
-	s.stop()
 }
 
 // findCrashInConsole navigates from the add-on's page to the crashing container. It does so twice: after the

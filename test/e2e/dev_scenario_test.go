@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestTour follows the tours of the README and docs/addons.md.
+// TestTour follows the tours of the README and docs/addons.md, and then kills the stack.
 func TestTour(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
@@ -28,6 +28,8 @@ func TestTour(t *testing.T) {
 	s.start()
 	proxyTour(t, s)
 	addonTour(t, s)
+	s.kubectl("delete", "proxies,addons", "--all", "--timeout=3m")
+	s.killAtAnyMoment()
 	s.watchProxies() // an open watch must not block or fail the shutdown
 	s.stop()
 }
@@ -70,12 +72,9 @@ func proxyTour(t *testing.T, s *stack) {
 	}
 }
 
-// TestKillAtAnyMoment kills the whole stack while it creates an instance, and again while a
+// killAtAnyMoment kills the whole stack while it creates an instance, and again while a
 // lease is held. TestSoakKillDuringReplacementAndDeletion covers the other moments.
-func TestKillAtAnyMoment(t *testing.T) {
-	t.Parallel()
-	s := newStack(t)
-	s.start()
+func (s *stack) killAtAnyMoment() {
 	s.killDuringCreation()
 
 	before := s.createLeaseState("victim")
@@ -119,7 +118,7 @@ func (s *stack) killAndRecover() {
 // the last require that no Proxy exists yet.
 func TestProxyLifecycles(t *testing.T) {
 	t.Parallel()
-	s := newStack(t)
+	s := newStackOnSharedTemporal(t)
 	s.flags = append(s.flags, "--gcp-emulator")
 	s.program = filepath.Join(t.TempDir(), "fairlead")
 	install(t, program, s.program)

@@ -38,6 +38,8 @@ type stack struct {
 	out        *output
 	cmd        *exec.Cmd
 	kube       client.WithWatch
+	// temporalAddress and temporalNamespace are where the workflows run.
+	temporalAddress, temporalNamespace string
 	// exited is closed after the program has exited and err is set.
 	exited chan struct{}
 	err    error
@@ -54,12 +56,25 @@ func newStack(t *testing.T) *stack {
 	s := &stack{t: t, program: program, dir: filepath.Join(t.TempDir(), "state")}
 	s.kubeconfig = filepath.Join(s.dir, "kubeconfig")
 	s.http, s.ui, s.echo = fmt.Sprintf("http://127.0.0.1:%d", p[5]), fmt.Sprintf("http://127.0.0.1:%d", p[3]), fmt.Sprintf("http://127.0.0.1:%d", p[4])
+	s.temporalAddress, s.temporalNamespace = fmt.Sprintf("127.0.0.1:%d", p[2]), "default"
 	s.flags = []string{
 		"dev", "--state-dir", s.dir, "--bin-dir", localtest.Dir(t), "--http-address", strings.TrimPrefix(s.http, "http://"),
 		fmt.Sprintf("--kubernetes-port=%d", p[0]), fmt.Sprintf("--etcd-port=%d", p[1]), fmt.Sprintf("--temporal-port=%d", p[2]),
 		fmt.Sprintf("--temporal-ui-port=%d", p[3]), fmt.Sprintf("--echo-port=%d", p[4]),
 	}
 	t.Cleanup(s.cleanup)
+	return s
+}
+
+// newStackOnSharedTemporal returns a stack that uses a namespace of the package's Temporal server, which is cheaper
+// than starting one.
+func newStackOnSharedTemporal(t *testing.T) *stack {
+	t.Helper()
+	// The namespace comes first, so that the stack has stopped when the cleanup deletes its Schedules.
+	address, namespace := localtest.Temporal(t)
+	s := newStack(t)
+	s.temporalAddress, s.temporalNamespace = address, namespace
+	s.flags = append(s.flags, "--temporal-address", address, "--temporal-namespace", namespace)
 	return s
 }
 

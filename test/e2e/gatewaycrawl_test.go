@@ -74,7 +74,7 @@ func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
     bans:
       - body: "Access denied"
 `})
-	s := newStack(t)
+	s := newStackOnSharedTemporal(t)
 	s.flags = append(s.flags, "--only=proxies", "--access-log", s.accessLogFile(), "--gateway-target-ca", w.caFile, "--targets", filepath.Join(dir, "targets.yaml"))
 	s.start()
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", proxies), "maxLeases: 100", "")

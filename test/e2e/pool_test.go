@@ -26,7 +26,7 @@ const poolTimeout = 3 * time.Minute
 
 func TestPoolsAndGateway(t *testing.T) {
 	t.Parallel()
-	s := newStack(t)
+	s := newStackOnSharedTemporal(t)
 	s.flags = append(s.flags, "--only=proxies", "--pool-list-hosts=127.0.0.1", "--gateway-wait=1m")
 	// The stack must start although the gateway's default port is taken, by us or by another stack.
 	if taken, err := net.Listen("tcp", "127.0.0.1:8091"); err == nil {

@@ -117,9 +117,8 @@ valuesFrom: [{configMapRef: {name: db-values}}]
 // newCluster returns a stack that has not started, with an empty cluster and an empty Temporal namespace. Its
 // sweeps delete orphaned instances within seconds, which exposes a restore that loses track of one.
 func (w *site) newCluster(t *testing.T) *stack {
-	s := newStack(t)
-	temporal, namespace := localtest.Temporal(t)
-	s.flags = append(s.flags, "--providers", w.providers, "--temporal-address", temporal, "--temporal-namespace", namespace,
+	s := newStackOnSharedTemporal(t)
+	s.flags = append(s.flags, "--providers", w.providers,
 		"--cooldown=5h", "--session-idle=5h", "--sweep-interval=3s", "--orphan-min-age=0s")
 	return s
 }
