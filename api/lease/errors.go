@@ -120,5 +120,5 @@ func (e *BudgetError) Error() string {
 	case e.Limit != "":
 		return fmt.Sprintf("target %s is at its %s limit", e.Target, e.Limit)
 	}
-	return fmt.Sprintf("the budget of target %s is exhausted for the next %s", e.Target, e.RetryAfter.Round(time.Second))
+	return fmt.Sprintf("the budget of target %s is exhausted for the next %s (perProxyPerMinute)", e.Target, e.RetryAfter.Round(time.Second))
 }

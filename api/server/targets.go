@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/yamldoc"
 )
+
+var unquotedPattern = regexp.MustCompile(`target:\s*\*`)
 
 // targetsFile is the content of a targets file.
 type targetsFile struct {
@@ -56,14 +59,21 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	if err != nil {
 		return err
 	}
-	// A template that leaves a limit empty must not lift it silently.
 	for i := 0; i < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		if value.Tag == "!!null" && (key.Value == "perMinute" || key.Value == "maxConcurrent") {
-			return fmt.Errorf("line %d: %s has no value", key.Line, key.Value)
+		if err := checkLimitNode(n.Content[i], n.Content[i+1]); err != nil {
+			return err
 		}
 	}
 	return n.Decode((*plain)(e))
+}
+
+// checkLimitNode rejects a limit that is not a number. A template that leaves one empty must not lift it silently.
+func checkLimitNode(key, value *yaml.Node) error {
+	var limit *float64
+	if slices.Contains([]string{"perProxyPerMinute", "perMinute", "maxConcurrent"}, key.Value) && (value.Decode(&limit) != nil || limit == nil) {
+		return fmt.Errorf("line %d: %s must be a number above 0, without quotes", key.Line, key.Value)
+	}
+	return nil
 }
 
 // onlyFields returns an error unless n is a mapping whose keys are all among the given fields.
@@ -95,7 +105,15 @@ type targetPolicies struct {
 // OpenTargets reads the targets file at path.
 func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets, error) {
 	t := &Targets{watched[*targetPolicies]{kind: "targets file", path: path, parse: parseTargets, log: log, clock: c}}
-	return t, t.file.open()
+	err := t.file.open()
+	// A file that is rewritten in place is empty for a moment, which must not reset the limits.
+	t.file.parse = func(data []byte) (*targetPolicies, error) {
+		if len(data) == 0 {
+			return nil, errors.New("it is empty; to remove all entries, write targets: []")
+		}
+		return parseTargets(data)
+	}
+	return t, err
 }
 
 // Follow calls apply with the budgets, and again after each change to the file, until ctx is done.
@@ -127,7 +145,11 @@ func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]r
 func parseTargets(data []byte) (*targetPolicies, error) {
 	var f targetsFile
 	if err := yaml.Unmarshal(data, &f); err != nil {
-		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perMinute, bans: [{status, header, body}]}], with quotes around a target that starts with *: %w", err)
+		hint := ""
+		if unquotedPattern.Match(data) {
+			hint = ", with quotes around a target that starts with *"
+		}
+		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perMinute, bans: [{status, header, body}]}]%s: %w", hint, err)
 	}
 	if err := yamldoc.Single(data); err != nil {
 		return nil, err
@@ -161,7 +183,7 @@ func (e targetEntry) validate() (string, error) {
 	case target == "":
 		return "", errors.New("target must be a host, such as shop.example")
 	case reflect.DeepEqual(e, targetEntry{Target: e.Target, line: e.line}):
-		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0, unless the target has another limit or setting", target)
+		return "", fmt.Errorf("%s has no limit, ban rule or setting: add one, such as perMinute", target)
 	case !slices.Contains([]string{"", "proxy", "site"}, e.RetryAfter):
 		return "", fmt.Errorf("retryAfter of %s must be proxy or site", target)
 	case e.MaxConcurrent != nil && *e.MaxConcurrent != math.Trunc(*e.MaxConcurrent):

@@ -54,14 +54,14 @@ func TestTargetsFile(t *testing.T) {
 		"a target with a space":  {"targets:\n- {target: a b, perProxyPerMinute: 1}\n", "line 2: target"},
 		"a URL":                  {"targets:\n- {target: 'https://shop.example/', perProxyPerMinute: 1}\n", `line 2: target "https://shop.example/" is not a host`},
 		"an address twice":       {"targets:\n- {target: '[::1]:443', perProxyPerMinute: 1}\n- {target: '::1', perProxyPerMinute: 1}\n", "line 3: target ::1 already has"},
-		"no budget":              {"targets:\n- {target: a.example}\n", "line 2: perProxyPerMinute of a.example"},
+		"no budget":              {"targets:\n- {target: a.example}\n", "line 2: a.example has no limit"},
 		"a budget below 0":       {"targets:\n- {target: a.example, perProxyPerMinute: -1}\n", "line 2: perProxyPerMinute"},
 		"an infinite budget":     {"targets:\n- {target: a.example, perProxyPerMinute: .inf}\n", "line 2: perProxyPerMinute"},
 		"no number":              {"targets:\n- {target: a.example, perProxyPerMinute: .nan}\n", "line 2: perProxyPerMinute"},
 		"target given twice":     {"targets:\n- {target: a.example, perProxyPerMinute: 1}\n- {target: A.example., perProxyPerMinute: 1}\n", "line 3: target a.example already has an entry on line 2"},
 		"a second document":      {"targets: []\n---\ntargets: []\n", "second document"},
 		"a rate of 0":            {"targets:\n- {target: a.example, perMinute: 0}\n", "line 2: perMinute of a.example must be a number above 0"},
-		"an empty rate":          {"targets:\n- target: a.example\n  maxConcurrent: 1\n  perMinute:\n", "line 4: perMinute has no value"},
+		"an empty rate":          {"targets:\n- target: a.example\n  maxConcurrent: 1\n  perMinute:\n", "line 4: perMinute must be a number"},
 		"half a request":         {"targets:\n- {target: a.example, maxConcurrent: 1.5}\n", "line 2: maxConcurrent of a.example must be a whole number"},
 		"an unknown scope":       {"targets:\n- {target: a.example, retryAfter: 60}\n", "line 2: retryAfter of a.example must be proxy or site"},
 		"an unquoted pattern":    {"targets:\n- target: *.a.example\n  perMinute: 1\n", "quotes around a target that starts with *"},
@@ -120,6 +120,8 @@ func TestTargetsFileIsReloaded(t *testing.T) {
 	}
 	write("targets: [{target: '', perProxyPerMinute: 1}]")
 	eventually.Until(t, "the log says what is wrong", func() bool { return w.logs("line 1: target must be a host") })
+	write("")
+	eventually.Until(t, "the empty file is refused", func() bool { return w.logs("it is empty") })
 	write("# none any more")
 	eventually.Until(t, "the budgets are gone", func() bool {
 		mu.Lock()

@@ -2,8 +2,13 @@ package gateway
 
 import (
 	"bufio"
+	"bytes"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
 	"fmt"
 	"io"
+	"math/big"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -209,4 +214,41 @@ func TestAddressesThatWereAlwaysBannedDoNotSlowASiteDown(t *testing.T) {
 	w.expect("intercept:crawler-token", shop, "a", "a")
 	equal(t, "cooldowns", len(w.cooldowns("b", "c", "d")), 3)
 	equal(t, "slowdowns", w.site("shop.example").Slowdowns, nil)
+}
+
+func TestFallbackPoolServesARequestThatALargePoolFails(t *testing.T) {
+	for name, status := range map[string]int{"banned": http.StatusForbidden, "rate-limited": http.StatusTooManyRequests, "out of credit": http.StatusProxyAuthRequired} {
+		t.Run(name, func(t *testing.T) {
+			w := newTestEnv(t)
+			var failing atomic.Bool
+			own := serve(t, func(rw http.ResponseWriter, _ *http.Request) {
+				if !failing.Load() {
+					return
+				}
+				if status == http.StatusTooManyRequests {
+					rw.Header().Set("Retry-After", "600")
+				}
+				rw.WriteHeader(status)
+			})
+			for i := range 6 {
+				w.add(fmt.Sprint("own-", i), own.URL, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "own" })
+			}
+			w.stub("vendor", 10)
+			const login = "pool=own>test,intercept:crawler-token"
+			w.expect(login, shop, "", "", "", "", "", "")
+			failing.Store(true)
+			w.expect(login, shop, "vendor", "vendor", "vendor", "vendor")
+			equal(t, "slowdowns", w.site("shop.example").Slowdowns, nil)
+		})
+	}
+}
+
+// curl and browsers accept a negative serial number, which Go rejects without the setting in go.mod.
+func TestCertificateWithANegativeSerialNumberIsParsed(t *testing.T) {
+	public, private, err := ed25519.GenerateKey(nil)
+	check(err)
+	template := &x509.Certificate{SerialNumber: big.NewInt(0x7fabcdef)}
+	der := must(x509.CreateCertificate(rand.Reader, template, template, public, private))
+	parsed := must(x509.ParseCertificate(bytes.Replace(der, []byte{0x7f, 0xab, 0xcd, 0xef}, []byte{0x80, 0xab, 0xcd, 0xef}, 1)))
+	equal(t, "sign", parsed.SerialNumber.Sign(), -1)
 }

@@ -76,6 +76,8 @@ type Broker struct {
 	// API can be granted.
 	slotsToFree int
 	outageUntil time.Time
+	// poolTurn rotates the pools that test a refusing target.
+	poolTurn int
 }
 
 // New returns a Broker. It does not contact the API.

@@ -109,6 +109,9 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		b.mu.Unlock()
 		return Use{}, err
 	}
+	if len(r.Selection.pools) > 0 {
+		r.Selection = b.remainingPools(a, r)
+	}
 	r.Selection = a.confine(r.Selection)
 	w, now := &waiter{Request: r, account: a}, b.options.Clock.Now()
 	a.used = now

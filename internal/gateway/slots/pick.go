@@ -34,31 +34,6 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 	return nil, nil, usable
 }
 
-// choosePool sets w.pool to the first of w's ordered pools that has a proxy for the host. A pool that is merely busy
-// is skipped only after half of the wait, because the next one usually costs more. A session follows its proxy into
-// any of the pools.
-func (b *Broker) choosePool(w *waiter, now time.Time) {
-	w.pool, w.skipBusy = w.Selection, len(w.Selection.pools)
-	if len(w.Selection.pools) == 0 || w.only != "" {
-		return
-	}
-	overflow := w.waited() > b.options.Wait/2
-	serves := func(p *proxy) bool { return b.suits(w, p, now) && (!overflow || p.hasCapacity() || len(p.idle) > 0) }
-	for i, pool := range w.Selection.pools {
-		pool = w.account.confine(pool)
-		if !slices.ContainsFunc(b.fleet.ring(pool), serves) {
-			continue
-		}
-		if !overflow {
-			w.skipBusy = i
-		}
-		if w.Session == "" {
-			w.pool = pool
-		}
-		return
-	}
-}
-
 // boundProxy returns the proxy that w must use, or nil if that proxy is unknown. A request in a session must use
 // the session's proxy. A request that resumes an idle tunnel must use the tunnel's proxy, which is w.only.
 func (b *Broker) boundProxy(w *waiter) *proxy {

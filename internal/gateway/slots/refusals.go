@@ -167,15 +167,19 @@ func (b *Broker) mustSlowDown(t *site, r Request, s *Slot, o Outcome, pace reser
 	if rules.PauseSite && o.RetryAfter > 0 {
 		return true
 	}
-	page := maphash.String(pageSeed, o.Path)
 	t.inARow++
-	if rules.NoSlowDown || !o.explicit() && b.isBad(t, page) || b.mayBeOldBan(t, s, now) {
+	if rules.NoSlowDown || b.provesNothing(t, r, s, o, now) {
 		return false
 	}
-	t.addRefusal(s, page, pace, now)
+	t.addRefusal(s, maphash.String(pageSeed, o.Path), pace, now)
 	worked := pace == reservation.Recovering || now.Sub(t.lastServed) < workedFor
 	certain := o.explicit() && !s.Proxy.Rotating || t.length >= severalPages
 	return (worked || o.RetryAfter > 0) && certain && b.hasSeveralAddresses(t, r, s)
+}
+
+// provesNothing reports whether a refusal is explained by its page or its address, or is for the next pool to resolve.
+func (b *Broker) provesNothing(t *site, r Request, s *Slot, o Outcome, now time.Time) bool {
+	return !o.explicit() && b.isBad(t, maphash.String(pageSeed, o.Path)) || b.mayBeOldBan(t, s, now) || b.canFallBack(r, s)
 }
 
 func (b *Broker) mayBeOldBan(t *site, s *Slot, now time.Time) bool {
