@@ -42,19 +42,6 @@ func TestErrorClassification(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a server that echoes the login", func(t *testing.T) {
-		for _, format := range []string{"%04xhello %s\n", "%04xERR x %s\n"} {
-			s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				_, sent, _ := r.BasicAuth()
-				_, _ = fmt.Fprintf(w, format, len(sent)+11, sent)
-			}))
-			_, err := (&git.Reader{HTTP: s.Client().Transport}).Resolve(t.Context(), s.URL, "main", &git.Credentials{Username: "u", Password: password})
-			if err == nil || strings.Contains(err.Error(), password[:5]) || !strings.Contains(err.Error(), s.URL) {
-				t.Errorf("%q: error %v, want the host and no password", format, err)
-			}
-			s.Close()
-		}
-	})
 	t.Run("no server", func(t *testing.T) {
 		s := httptest.NewTLSServer(nil)
 		s.Close()
@@ -87,4 +74,18 @@ func TestErrorClassification(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	})
+}
+
+func TestAnEchoedLoginIsNotInTheError(t *testing.T) {
+	for _, format := range []string{"%04xhello %s\n", "%04xERR x %s\n"} {
+		s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			_, sent, _ := r.BasicAuth()
+			_, _ = fmt.Fprintf(w, format, len(sent)+11, sent)
+		}))
+		_, err := (&git.Reader{HTTP: s.Client().Transport}).Resolve(t.Context(), s.URL, "main", &git.Credentials{Username: "u", Password: password})
+		if err == nil || strings.Contains(err.Error(), password[:5]) || !strings.Contains(err.Error(), s.URL) {
+			t.Errorf("%q: error %v, want the host and no password", format, err)
+		}
+		s.Close()
+	}
 }

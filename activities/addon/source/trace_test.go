@@ -125,8 +125,8 @@ func TestValuesDerivedFromAFollowedPasswordAreMasked(t *testing.T) {
 	w.must(err)
 	followed.Set.Objects = followed.Set.Objects[1:]
 	r := source.Rendered{Render: kept.Render{Set: followed.Set}}
-	if real := value(t, r, "ConfigMap "+w.Namespace+"/a", "data", "a"); !updated || real != strings.ToUpper(canary) || shownData(r)["a"] != "<secret>" {
-		t.Errorf("updated = %t, and %q is shown as %q", updated, real, shownData(r)["a"])
+	if got := value(t, r, "ConfigMap "+w.Namespace+"/a", "data", "a"); !updated || got != strings.ToUpper(canary) || shownData(r)["a"] != "<secret>" {
+		t.Errorf("updated = %t, and %q is shown as %q", updated, got, shownData(r)["a"])
 	}
 }
 
