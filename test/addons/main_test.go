@@ -46,7 +46,7 @@ func TestAddons(t *testing.T) {
 	// scenarios would wait until that add-on renders again.
 	for name, scenario := range map[string]func(env){
 		"drift": healsDrift, "argo-flux-keep": retainsAnnotatedObjects, "chart-in-git": rendersChartInGit, "postponed-prune": resumesPostponedPrunes,
-		"teams": confinesTeamFolders, "confined": confinesEveryStep,
+		"teams": confinesTeamFolders, "confined": confinesEveryStep, "helm-role": needsOnlyHelmsPermissions, "team-deleted": uninstallsAfterTheTeamsNamespace,
 	} {
 		t.Run(name, func(t *testing.T) { scenario(e.subtest(t, "s-"+name)) })
 	}

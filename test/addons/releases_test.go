@@ -133,13 +133,7 @@ func reinstallsDeletedNamespace(o operator) {
 	spec.CreateNamespace = true
 	o.install(spec)
 	password := o.field("Secret.v1.", "db", "data")
-	// No namespace controller runs, so empty and finalize the namespace by hand.
-	o.run("kubectl", "delete", "namespace", o.name, "--wait=false")
-	o.run("kubectl", "--namespace", o.name, "delete", "secrets,configmaps,jobs", "--all")
-	namespace := &corev1.Namespace{}
-	o.must(o.client.Get(o.Context(), client.ObjectKey{Name: o.name}, namespace))
-	namespace.Spec.Finalizers = nil
-	o.must(o.client.SubResource("finalize").Update(o.Context(), namespace))
+	o.deleteNamespace()
 	s := o.refresh(addons.PhaseSynced)
 	o.wantEqual("hooks", hookRuns(s), "pre-install:succeeded post-install:succeeded pre-install:succeeded post-install:succeeded")
 	o.wantEqual("the password", o.field("Secret.v1.", "db", "data"), password)
@@ -236,4 +230,14 @@ func ordersAndNamesDependents(db operator) {
 	web.pinHead(first)
 	db.contains(db.cli("uninstall", "--yes"), "these add-ons depend on it: "+web.name)
 	web.await("the dependent warns", func(s addons.AddonStatus) bool { return s.Warning == "depends on "+db.name+", which was removed" })
+}
+
+// deleteNamespace empties and finalizes the namespace by hand, because no namespace controller runs.
+func (e env) deleteNamespace() {
+	e.run("kubectl", "delete", "namespace", e.name, "--wait=false")
+	e.run("kubectl", "--namespace", e.name, "delete", "secrets,configmaps,jobs", "--all")
+	namespace := &corev1.Namespace{}
+	e.must(e.client.Get(e.Context(), client.ObjectKey{Name: e.name}, namespace))
+	namespace.Spec.Finalizers = nil
+	e.must(e.client.SubResource("finalize").Update(e.Context(), namespace))
 }

@@ -205,3 +205,38 @@ func (e env) keepsHistoryFromOtherTeams(spec addons.AddonSpec, other *addons.Ser
 	e.remove(true)
 	e.wantAbsent(&corev1.ConfigMap{}, e.name, "a")
 }
+
+// needsOnlyHelmsPermissions uses a role with which `helm install --create-namespace` and `kubectl apply` succeed.
+func needsOnlyHelmsPermissions(e env) {
+	ref, created := e.team(), e.name+"-created"
+	role := &rbacv1.ClusterRole{ObjectMeta: metav1.ObjectMeta{Name: e.name}, Rules: []rbacv1.PolicyRule{
+		{APIGroups: []string{""}, Resources: []string{"namespaces"}, Verbs: []string{"get", "create"}},
+		{APIGroups: []string{""}, Resources: []string{"configmaps"}, Verbs: []string{"get", "create", "patch", "delete"}},
+		{APIGroups: []string{""}, Resources: []string{"secrets"}, Verbs: []string{"list"}},
+		{APIGroups: []string{""}, Resources: []string{"namespaces"}, Verbs: []string{"patch"}, ResourceNames: []string{e.name}},
+	}}
+	e.must(e.client.Create(e.Context(), role))
+	e.must(e.client.Create(e.Context(), &rbacv1.ClusterRoleBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: e.name}, RoleRef: rbacv1.RoleRef{Kind: "ClusterRole", Name: role.Name},
+		Subjects: []rbacv1.Subject{{Kind: "ServiceAccount", Namespace: ref.Namespace, Name: ref.Name}},
+	}))
+	e.grant(ref, e.name, "system:aggregate-to-view", "create", "namespaces")
+	e.must(e.client.Patch(e.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: e.name}},
+		mergePatch(`{"metadata":{"labels":{"old":"label"}}}`), client.FieldOwner("kubectl-create")))
+	e.reconciled(e.create(addons.AddonSpec{
+		Source:    addons.AddonSource{Git: &addons.GitSource{Repo: e.teamRepository(map[string]string{}), Path: "web"}},
+		Namespace: created, CreateNamespace: true, Adopt: true, AllowAdoptChanges: true, ServiceAccountRef: ref,
+		Values: fmt.Sprintf(`objects: ["{apiVersion: v1, kind: Namespace, metadata: {name: %s}}"]`, e.name),
+	}), addons.PhaseSynced)
+	e.must(e.client.Get(e.Context(), client.ObjectKey{Namespace: created, Name: "a"}, &corev1.ConfigMap{}))
+}
+
+// uninstallsAfterTheTeamsNamespace deletes the namespace, and with it the ServiceAccount, before the add-on.
+func uninstallsAfterTheTeamsNamespace(e env) {
+	e.install(addons.AddonSpec{
+		Source: addons.AddonSource{Git: &addons.GitSource{Repo: e.teamRepository(map[string]string{}), Path: "web"}}, ServiceAccountRef: e.team(),
+	})
+	e.delete(e.deployer())
+	e.deleteNamespace()
+	e.remove(true)
+}

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"example.com/fairlead/activities/addon/internal/whole"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -42,7 +43,7 @@ func rewrite(ctx context.Context, resource dynamic.ResourceInterface, fresh plan
 	if body.GetResourceVersion() == "" {
 		body, err = resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})
 	} else {
-		body, err = resource.Update(ctx, body, metav1.UpdateOptions{FieldManager: addons.FieldManager})
+		body, err = whole.Update(ctx, resource, body)
 	}
 	if err != nil {
 		return "", err

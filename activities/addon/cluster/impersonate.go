@@ -36,8 +36,11 @@ func (c confiner) RoundTrip(req *http.Request) (*http.Response, error) {
 		_ = req.Body.Close() // a RoundTripper must close the body; the request has failed anyway
 	}
 	switch name := account.Name(&as.ServiceAccountRef); {
+	case apierrors.IsNotFound(err) && c.readsDeletedNamespace(req, as.Namespace):
+		return failure(req, http.StatusNotFound, metav1.StatusReasonNotFound, "namespace "+as.Namespace+" does not exist")
 	case apierrors.IsNotFound(err):
-		return forbidden(req, "ServiceAccount "+name+" does not exist: create it, or correct serviceAccountRef")
+		// Callers must treat a missing account like a missing permission, and not as an outage or a missing object.
+		return failure(req, http.StatusForbidden, metav1.StatusReasonForbidden, "ServiceAccount "+name+" does not exist: create it, or correct serviceAccountRef")
 	case err != nil:
 		return nil, fmt.Errorf("read ServiceAccount %s: %w", name, err)
 	}
@@ -59,18 +62,27 @@ func (c confiner) exists(ctx context.Context, ref addons.ServiceAccountRef) erro
 	return err
 }
 
-// forbidden returns the API server's response to a request that RBAC refuses. Callers then treat a missing account
-// like a missing permission, and not as an outage or as a missing object.
-func forbidden(req *http.Request, message string) (*http.Response, error) {
+// readsDeletedNamespace reports whether req reads from the account's own namespace, and that namespace is gone. Its
+// objects were deleted together with the account, so an uninstall has nothing left to do there.
+func (c confiner) readsDeletedNamespace(req *http.Request, namespace string) bool {
+	if req.Method != http.MethodGet || !strings.Contains(req.URL.Path+"/", "/namespaces/"+namespace+"/") {
+		return false
+	}
+	_, err := c.cluster.core.Namespaces().Get(account.Unconfined(req.Context()), namespace, metav1.GetOptions{})
+	return apierrors.IsNotFound(err)
+}
+
+// failure returns an error response as the API server would send it.
+func failure(req *http.Request, code int32, reason metav1.StatusReason, message string) (*http.Response, error) {
 	body, err := json.Marshal(metav1.Status{
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"},
-		Status:   metav1.StatusFailure, Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden, Message: message,
+		Status:   metav1.StatusFailure, Code: code, Reason: reason, Message: message,
 	})
 	if err != nil {
 		return nil, err
 	}
 	return &http.Response{
-		StatusCode: http.StatusForbidden, Header: http.Header{"Content-Type": {"application/json"}},
+		StatusCode: int(code), Header: http.Header{"Content-Type": {"application/json"}},
 		Body: io.NopCloser(bytes.NewReader(body)), Request: req,
 	}, nil
 }

@@ -144,7 +144,12 @@ func (s *session) dryApply(ctx context.Context, t *target) (*unstructured.Unstru
 	for _, f := range t.duplicates() {
 		f.dropDuplicates(body.Object)
 	}
-	return t.resource.Apply(ctx, t.id.Name, body, metav1.ApplyOptions{FieldManager: addons.FieldManager, Force: true, DryRun: []string{metav1.DryRunAll}})
+	result, err := t.resource.Apply(ctx, t.id.Name, body, metav1.ApplyOptions{FieldManager: addons.FieldManager, Force: true, DryRun: []string{metav1.DryRunAll}})
+	// A shared object is written with a create, so an account that may create namespaces need not patch them.
+	if t.Shared && t.live == nil && apierrors.IsForbidden(err) {
+		return t.resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager, DryRun: []string{metav1.DryRunAll}})
+	}
+	return result, err
 }
 
 // body returns the apply request for t, with preconditions on the UID and resourceVersion of t.live. Ignored

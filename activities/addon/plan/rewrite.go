@@ -13,6 +13,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
+	"example.com/fairlead/activities/addon/internal/whole"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -138,7 +139,7 @@ func strategicMerge(current, desired *unstructured.Unstructured) (*unstructured.
 
 func (t *target) dryUpdate(ctx context.Context, next *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	next.SetResourceVersion(t.live.GetResourceVersion())
-	result, err := t.resource.Update(ctx, next, metav1.UpdateOptions{FieldManager: addons.FieldManager, DryRun: []string{metav1.DryRunAll}})
+	result, err := whole.Update(ctx, t.resource, next, metav1.DryRunAll)
 	if err == nil {
 		t.rewrite = next
 	}
