@@ -160,7 +160,7 @@ func maskedYAML(live *unstructured.Unstructured, rendered []manifest.Set, secret
 			}
 		}
 	}
-	out, err := yaml.Marshal(maskTree(hider.Hide(live.Object), secrets))
+	out, err := yaml.Marshal(maskTree(hider.Hide(live.Object), secrets.Without(hider.Coincidences())))
 	return text.Head(string(out), maxYAML, "\n# truncated\n"), err
 }
 

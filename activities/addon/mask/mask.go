@@ -27,14 +27,16 @@ const (
 
 // Mask redacts a set of secrets. The zero value redacts nothing.
 type Mask struct {
-	long  *strings.Replacer
-	short []string // secrets that are masked only as whole words, longest first
+	secrets [][]byte
+	long    *strings.Replacer
+	short   []string // secrets that are masked only as whole words, longest first
 	// names are the texts by which messages refer to the add-on's objects, such as "Secret shop/db", longest
 	// first. To keep these texts readable, `long` and `short` are not applied inside them; only `private` is.
 	names []string
 	// private masks long secrets even inside an object's name, because a template may put a real secret there. It
 	// skips a secret that is public anyway, such as a user name that equals the Helm release name. ForSet sets it.
 	private *strings.Replacer
+	public  map[string]bool
 }
 
 // New returns a Mask for secrets.
@@ -52,7 +54,17 @@ func New(secrets [][]byte) Mask {
 		pairs = append(pairs, form, Masked)
 	}
 	slices.SortFunc(short, longestFirst)
-	return Mask{long: strings.NewReplacer(pairs...), short: slices.Compact(short)}
+	return Mask{secrets: slices.Clone(secrets), long: strings.NewReplacer(pairs...), short: slices.Compact(short)}
+}
+
+// Without returns a Mask that no longer redacts the given secrets.
+func (m Mask) Without(secrets []string) Mask {
+	if len(secrets) == 0 {
+		return m
+	}
+	out := New(slices.DeleteFunc(slices.Clone(m.secrets), func(s []byte) bool { return slices.Contains(secrets, string(s)) }))
+	out.names, out.public = m.names, m.public
+	return out.withPrivate()
 }
 
 func longestFirst(a, b string) int {

@@ -40,10 +40,16 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	}
 	slices.SortFunc(names, longestFirst)
 	m.names = slices.Compact(names)
-	// A template may put a real secret into an object's name, so m.private masks secrets even inside references.
-	// It skips secrets that are short (see minLongSecret) or that equal a public name, such as the release name.
-	public := publicWords(objects)
-	m.private = New(slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })).long
+	m.public = publicWords(objects)
+	return m.withPrivate()
+}
+
+// withPrivate sets m.private, because a template may put a real secret into an object's name. It skips secrets that
+// are short (see minLongSecret) or that equal a public name, such as the release name.
+func (m Mask) withPrivate() Mask {
+	if len(m.names) > 0 {
+		m.private = New(slices.DeleteFunc(slices.Clone(m.secrets), func(s []byte) bool { return m.public[string(bytes.TrimSpace(s))] })).long
+	}
 	return m
 }
 

@@ -45,6 +45,7 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any, ren
 			hider.Add(o.Object, o.Derived)
 		}
 	}
+	m.Mask = m.Without(hider.Coincidences())
 	l, p := m.pair(hider.Hide(before), hider.Hide(after))
 	before, _ = l.(map[string]any)
 	after, _ = p.(map[string]any)

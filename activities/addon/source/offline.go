@@ -221,7 +221,7 @@ func (o *Output) maskSecrets(secrets mask.Mask) {
 		var hider derived.Hider
 		hider.Add(object.Object, object.Derived)
 		object.Object = hider.Hide(object.Object)
-		maskLeaves(object.Object, secrets)
+		maskLeaves(object.Object, secrets.Without(hider.Coincidences()))
 	}
 	for i := range o.Warnings {
 		o.Warnings[i] = secrets.Leaf(o.Warnings[i])

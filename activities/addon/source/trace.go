@@ -38,6 +38,7 @@ func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error
 	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
 	objects := objectsAndHooks(set)
 	c := derived.Comparison{Words: t.publicWords(), Exempt: map[string]bool{}}
+	c.Public = c.Words.Among(distinct(slices.Concat(set.Sensitive, t.in.secrets)))
 	control := counterparts(objects, t.controlRender(ctx, set))
 	altered := make([][]map[string]any, len(objects))
 	for _, other := range t.alteredRenders(ctx, c.Words) {

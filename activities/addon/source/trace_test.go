@@ -27,7 +27,7 @@ func shownData(r source.Rendered) map[string]string {
 	data, _ := hider.Hide(o.Object)["data"].(map[string]any)
 	shown := map[string]string{}
 	for key, value := range data {
-		shown[key] = mask.ForSet(r.Set, r.Secrets).Leaf(fmt.Sprint(value))
+		shown[key] = mask.ForSet(r.Set, r.Secrets).Without(hider.Coincidences()).Leaf(fmt.Sprint(value))
 	}
 	return shown
 }
@@ -68,6 +68,20 @@ func TestOnlyWhatDependsOnASecretIsMasked(t *testing.T) {
 	renders := w.renders.n
 	if again := w.mustRender(w.shop(withSecretValues), r.Render); again.Known != 0 || w.renders.n != renders {
 		t.Errorf("Known = %d after %d more renders, want the stored render without any", again.Known, w.renders.n-renders)
+	}
+}
+
+func TestPublicTextThatEqualsASecretIsShown(t *testing.T) {
+	w := newFixture(t)
+	w.secret("values", "values.yaml", "{user: grafana, type: postgres, password: "+canary+"}")
+	w.charts.serve(t, "1.0.0", configMapText("a", `
+  image: grafana/grafana:12
+  driver: postgres
+  dsn: "{{ .Values.type }}://{{ .Values.user }}:{{ .Values.password }}@db"
+`))
+	want := map[string]string{"image": "grafana/grafana:12", "driver": "postgres", "dsn": "<secret>@db"}
+	if diff := cmp.Diff(want, shownData(w.mustRender(w.shop(withSecretValues)))); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 

@@ -14,6 +14,8 @@ type Comparison struct {
 	Words *Words
 	// Exempt lists field values that are never marked.
 	Exempt map[string]bool
+	// Public lists the secrets that consist of public words; see Words.Among.
+	Public []string
 }
 
 // Marks compares a rendered object with its counterparts, and returns its marks as JSON. `altered` has one
@@ -28,6 +30,7 @@ func (c Comparison) Marks(object, control map[string]any, altered []map[string]a
 		others = append(others, o)
 	}
 	w.walk(nil, object, others)
+	w.addCoincidences(object)
 	encoded, _ := json.Marshal(w.marks) // cannot fail: marks hold strings and booleans
 	return string(encoded)
 }
@@ -38,6 +41,20 @@ type walker struct {
 	Comparison
 	isSecret bool
 	marks    []mark
+}
+
+// addCoincidences marks the public secrets that occur outside the object's derived values.
+func (w *walker) addCoincidences(object map[string]any) {
+	if len(w.Public) == 0 || w.isSecret {
+		return
+	}
+	hider := Hider{rendered: []map[string]any{object}, marks: w.marks}
+	shown := fmt.Sprint(hider.Hide(object))
+	for _, secret := range w.Public {
+		if strings.Contains(shown, secret) {
+			w.marks = append(w.marks, mark{Value: secret, Coincidence: true})
+		}
+	}
 }
 
 func (w *walker) walk(path []string, value any, others []any) {

@@ -34,6 +34,9 @@ type mark struct {
 	After  string `json:"after,omitempty"`
 	// Common is set if Value consists of public words, so that other text may contain it by coincidence.
 	Common bool `json:"common,omitempty"`
+	// Coincidence is set, without a Path, if Value is a secret that the object contains anyway: it consists of public
+	// words, such as a user name that is also the chart's name.
+	Coincidence bool `json:"coincidence,omitempty"`
 }
 
 // Values returns the texts to search for in messages and logs, given an object's marks. A short or common value
@@ -42,6 +45,9 @@ type mark struct {
 func Values(marks string) [][]byte {
 	var all [][]byte
 	for _, m := range decode(marks) {
+		if m.Coincidence {
+			continue
+		}
 		if m.Common || len(m.Value) < minSearched {
 			m.Value = strconv.Quote(m.Before + m.Value + m.After)
 		}

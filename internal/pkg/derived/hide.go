@@ -47,11 +47,23 @@ func (h *Hider) Hide(object map[string]any) map[string]any {
 	return out
 }
 
+// Coincidences returns the secrets not to search for in the object. Hide covers the places where they are derived,
+// and masking the others would hide public text and reveal the secret.
+func (h *Hider) Coincidences() (secrets []string) {
+	for _, m := range h.marks {
+		if m.Coincidence {
+			secrets = append(secrets, m.Value)
+		}
+	}
+	return secrets
+}
+
 func (h *Hider) index() {
 	h.lines, h.keys = map[string]map[string]string{}, map[string]string{}
 	for _, m := range h.marks {
 		path := pathKey(m.Path)
 		switch {
+		case m.Coincidence:
 		case m.Key && h.keys[path+separator+m.Value] == "":
 			h.keys[path+separator+m.Value] = fmt.Sprintf("%s %d", Masked, len(h.keys)+1)
 		case m.Key:

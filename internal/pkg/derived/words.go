@@ -30,6 +30,17 @@ func (w *Words) addSecret(text string) {
 	}
 }
 
+// Among returns the secrets that consist only of public words.
+func (w *Words) Among(secrets [][]byte) (public []string) {
+	withoutSecrets := Words{public: w.public}
+	for _, secret := range secrets {
+		if text := string(secret); word.MatchString(text) && withoutSecrets.isPublic(text) {
+			public = append(public, text)
+		}
+	}
+	return public
+}
+
 // isPublic reports whether line consists of public words that are not part of a secret.
 func (w *Words) isPublic(line string) bool {
 	words := word.FindAllString(line, -1)
