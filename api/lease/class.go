@@ -172,7 +172,13 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 // Candidate.Placeholders). ok is false if the index can answer no term of s.
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
-		_, v = selector.Split(k, v)
+		// NAMESPACE/NAME names a pool, unless a proxy's attribute has that very value.
+		if _, name := selector.Split(k, v); name != v {
+			if len(f.byAttribute[attribute{k, v}]) > 0 {
+				continue
+			}
+			v = name
+		}
 		have := f.byAttribute[attribute{k, v}]
 		if selector.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(proxies)) {
 			proxies, ok = have, true

@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"example.com/fairlead/api/addons/definition"
-	"example.com/fairlead/internal/pkg/yamldoc"
 )
 
 //go:embed catalog.yaml
@@ -94,23 +93,23 @@ type document struct {
 func parse(data []byte) (entries []Entry, err error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(data))
 	decoder.KnownFields(true)
-	var doc document
-	if err := decoder.Decode(&doc); err != nil && !errors.Is(err, io.EOF) {
-		return nil, explain(data, err)
-	}
-	if err := yamldoc.Single(data); err != nil {
-		return nil, err
-	}
-	for _, e := range doc.Entries {
-		if Find(entries, e.ID) != nil {
-			return nil, fmt.Errorf("entry %q is listed twice", e.ID)
+	for {
+		var doc document
+		if err := decoder.Decode(&doc); errors.Is(err, io.EOF) {
+			return entries, nil
+		} else if err != nil {
+			return nil, explain(data, err)
 		}
-		if err := e.complete(); err != nil {
-			return nil, fmt.Errorf("entry %q: %w", e.ID, err)
+		for _, e := range doc.Entries {
+			if Find(entries, e.ID) != nil {
+				return nil, fmt.Errorf("entry %q is listed twice", e.ID)
+			}
+			if err := e.complete(); err != nil {
+				return nil, fmt.Errorf("entry %q: %w", e.ID, err)
+			}
+			entries = append(entries, e)
 		}
-		entries = append(entries, e)
 	}
-	return entries, nil
 }
 
 // explain adds a hint to a YAML error if data contains a tab or a no-break space, which commonly cause such

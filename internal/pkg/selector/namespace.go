@@ -53,5 +53,5 @@ func listsNamespace(list, namespace string) bool {
 // It ignores letter case.
 func refersTo(attribute, value, namespace, have string) bool {
 	in, rest := Split(attribute, value)
-	return strings.EqualFold(rest, have) && (in == "" || strings.EqualFold(in, namespace))
+	return strings.EqualFold(value, have) || strings.EqualFold(rest, have) && strings.EqualFold(in, namespace)
 }

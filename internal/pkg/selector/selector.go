@@ -93,7 +93,7 @@ func MatchesEntry(namespace, name, value string, attributes map[string]string, p
 	if Exact(name) {
 		have, ok := attributes[name]
 		if in, pool := Split(name, value); in != "" {
-			return ok && in == namespace && have == pool
+			return ok && (in == namespace && have == pool || have == value)
 		}
 		return ok && have == value || placeholder.Accepts(placeholders, name, value)
 	}
