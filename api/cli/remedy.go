@@ -21,7 +21,7 @@ func (c *Connection) Explain(err error) error {
 	case errors.Is(err, client.ErrUnauthorized):
 		return fmt.Errorf("%s rejected the token in %s; check --%s: %w", c.URL, c.TokenFile, flagTokenFile, err)
 	case errors.Is(err, client.ErrForbidden):
-		return fmt.Errorf("the token in %s lacks the required scope; check --%s: %w", c.TokenFile, flagTokenFile, err)
+		return fmt.Errorf("the token in %s lacks the required scope or namespace; check --%s: %w", c.TokenFile, flagTokenFile, err)
 	case errors.Is(err, fs.ErrNotExist) && c.TokenFile != "":
 		return fmt.Errorf("%w; check --%s", err, flagTokenFile)
 	}
