@@ -76,6 +76,8 @@ test_stages = test
 verify_stages = lint race devserver node
 test: gate ## install the test dependencies and run the Go tests; STAGES, PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
 verify: gate ## run lint, the race detector, the devserver module's tests, and the tests that require root
+test verify:
+	@:
 
 # `make test verify` is a single run, so that the stages of both can overlap.
 gate:
