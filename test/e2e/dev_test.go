@@ -146,6 +146,9 @@ func (s *stack) cleanup() {
 	if s.running() {
 		s.stop()
 	}
+	if s.t.Failed() && s.out != nil {
+		s.t.Logf("fairlead dev printed:\n%s", s.out)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), downTimeout)
 	defer cancel()
 	if err := stopProxies(ctx, s.dir); err != nil {
