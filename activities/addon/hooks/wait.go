@@ -160,7 +160,7 @@ func (r *Runner) watchUntil(ctx context.Context, o *unstructured.Unstructured, c
 		}
 		return check(nil)
 	}
-	_, err = watchtools.UntilWithSync(ctx, r.watch(o, stop), &unstructured.Unstructured{}, checkAbsent, func(e watch.Event) (bool, error) {
+	_, err = watchtools.UntilWithSync(ctx, r.watch(ctx, o, stop), &unstructured.Unstructured{}, checkAbsent, func(e watch.Event) (bool, error) {
 		live, ok := e.Object.(*unstructured.Unstructured)
 		if !ok || e.Type == watch.Deleted {
 			live = nil
@@ -175,7 +175,7 @@ func (r *Runner) watchUntil(ctx context.Context, o *unstructured.Unstructured, c
 
 // watch returns a ListerWatcher for o alone. It calls stop on a Forbidden error, which client-go's reflector
 // would otherwise retry forever.
-func (r *Runner) watch(o *unstructured.Unstructured, stop context.CancelCauseFunc) toolscache.ListerWatcher {
+func (r *Runner) watch(ctx context.Context, o *unstructured.Unstructured, stop context.CancelCauseFunc) toolscache.ListerWatcher {
 	list := func() *unstructured.UnstructuredList {
 		l := &unstructured.UnstructuredList{}
 		l.SetGroupVersionKind(o.GroupVersionKind())
@@ -188,17 +188,29 @@ func (r *Runner) watch(o *unstructured.Unstructured, stop context.CancelCauseFun
 		return err
 	}
 	only := []client.ListOption{client.InNamespace(o.GetNamespace()), client.MatchingFields{"metadata.name": o.GetName()}}
+	// The informer's own context lacks the caller's values, which include the add-on's identity.
+	values := context.WithoutCancel(ctx)
 	return &toolscache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, raw metav1.ListOptions) (runtime.Object, error) {
+		ListWithContextFunc: func(informer context.Context, raw metav1.ListOptions) (runtime.Object, error) {
 			l := list()
-			return l, check(r.Client.List(ctx, l, append(only, &client.ListOptions{Raw: &raw})...))
+			return l, check(r.Client.List(withValues{informer, values}, l, append(only, &client.ListOptions{Raw: &raw})...))
 		},
-		WatchFuncWithContext: func(ctx context.Context, raw metav1.ListOptions) (watch.Interface, error) {
-			w, err := r.Client.Watch(ctx, list(), append(only, &client.ListOptions{Raw: &raw})...)
+		WatchFuncWithContext: func(informer context.Context, raw metav1.ListOptions) (watch.Interface, error) {
+			w, err := r.Client.Watch(withValues{informer, values}, list(), append(only, &client.ListOptions{Raw: &raw})...)
 			return w, check(err)
 		},
 	}
 }
+
+// withValues is a context that takes its values from another one.
+type withValues struct {
+	context.Context
+
+	values context.Context
+}
+
+// Value implements context.Context.
+func (c withValues) Value(key any) any { return c.values.Value(key) }
 
 // waitDeleted waits until o is deleted or replaced.
 func (r *Runner) waitDeleted(ctx context.Context, o *unstructured.Unstructured) error {
