@@ -4,7 +4,8 @@ version: "2"
 
 run:
   build-tags: [gcp, node, soak]
-  timeout: 15m
+  # A first run shares the cores with the tests.
+  timeout: 1h
 
 issues:
   # Report every issue, so that one run is enough to fix them all.
@@ -289,6 +290,9 @@ linters:
       - linters: [forbidigo] # commands and the local stack print to standard output
         path: ^([^/]+\.go|deploy/local/.*|temporal/devserver/main\.go)$
         text: standard output
+      - linters: [depguard] # the local stack's internal packages are not production code
+        path: ^deploy/local/internal/
+        text: production-code
       - linters: [gosec] # tests run programs, write files and listen on loopback
         path: _test\.go$
       - linters: [gocyclo] # all subtests of a test count as one function

@@ -69,7 +69,7 @@ func TestNothingDerivedFromASecretIsShown(t *testing.T) { checkDerivedValues(t, 
 // checkDerivedValues takes one add-on through a series of random changes, each with a new secret. Nothing that is
 // shown may have a value derived from the current secret, or from an earlier one.
 func checkDerivedValues(t *testing.T, seed uint64, changes int) {
-	w := &leakWorld{world: newWorld(t, addons.AddonSpec{Prune: true}), dice: rand.New(rand.NewPCG(seed, 0)), repo: t.TempDir(), key: sopstest.NewKey(t)} //nolint:gosec // seeded
+	w := &leakWorld{world: newWorld(t, addons.AddonSpec{Prune: true}), dice: rand.New(rand.NewPCG(seed, 0)), repo: t.TempDir(), key: sopstest.NewKey(t)}
 	sources := &source.Sources{
 		Git: &git.Reader{Dir: t.TempDir()}, Renderer: rendertest.InProcess{}, Cluster: w.Look.Cluster, Client: w.admin, Namespace: w.ns, Hash: w.Store.Hash,
 	}

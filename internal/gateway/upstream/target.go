@@ -38,9 +38,10 @@ func (p *Pool) startTargetTLS(ctx context.Context, c *Conn, deadline time.Time) 
 	r := &c.route
 	// TLS session resumption is deliberately not enabled. If a TLS session were resumed through another proxy, the
 	// target could tell that both exit addresses belong to the same client.
-	config := &tls.Config{ // #nosec G402 -- VerifyConnection verifies the certificate, unless the operator turned that off
+	config := &tls.Config{
 		MinVersion: tls.VersionTLS12, CipherSuites: targetSuites, Renegotiation: tls.RenegotiateFreelyAsClient,
-		ServerName: r.ServerName, NextProtos: []string{"http/1.1"}, InsecureSkipVerify: true,
+		ServerName: r.ServerName, NextProtos: []string{"http/1.1"},
+		InsecureSkipVerify: true, //nolint:gosec // VerifyConnection verifies the certificate, unless the operator turned that off
 	}
 	if !r.SkipVerify {
 		config.VerifyConnection = func(s tls.ConnectionState) error { return p.verify(r.ServerName, s.PeerCertificates) }
