@@ -12,6 +12,7 @@ import (
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
@@ -132,7 +133,9 @@ func (o operator) finishJobs() {
 	o.Cleanup(running.Wait)
 	running.Go(func() {
 		wait.UntilWithContext(o.Context(), func(ctx context.Context) {
-			changes, err := o.client.Watch(ctx, &batchv1.JobList{}, client.InNamespace(o.name))
+			// Without a resource version, the watch waits for the API server's cache to catch up with etcd. An etcd
+			// without progress notifications does that only at the next change of a Job.
+			changes, err := o.client.Watch(ctx, &batchv1.JobList{}, &client.ListOptions{Namespace: o.name, Raw: &metav1.ListOptions{ResourceVersion: "0"}})
 			if err != nil {
 				return // the next watch lists every Job again
 			}
