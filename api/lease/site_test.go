@@ -1,6 +1,7 @@
 package lease_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -113,9 +114,7 @@ func TestSlowdownHonoursRetryAfterWithinItsNamespace(t *testing.T) {
 	other := candidate("other", region("us"))
 	other.Key = "crawl-2/other"
 	w := newFixture(t, candidate("a"), candidate("b"), other)
-	w.reportBan(w.acquire(target("shop"), inRegion("eu")))
-	w.observe(w.acquire(target("shop"), inRegion("eu")), reservation.Observation{Refused: true, SlowDown: true, Forbidden: true, RetryAfterSeconds: 120})
-	w.assertEqual("the ban that the rate limit explains", 0, len(w.facts("a").Cooldowns))
+	w.observe(w.acquire(target("shop"), inRegion("eu")), reservation.Observation{Refused: true, SlowDown: true, RetryAfterSeconds: 120})
 	w.advance(time.Minute)
 	w.assertLimited("shop", "slowDown", time.Minute, inRegion("eu"))
 	w.assertEqual("proxy", other.Key, w.acquire(target("shop")).Proxy.Key)
@@ -123,4 +122,22 @@ func TestSlowdownHonoursRetryAfterWithinItsNamespace(t *testing.T) {
 	_, err := w.ClearTarget(t.Context(), "shop")
 	w.must(err)
 	paused.granted()
+}
+
+func TestSlowdownReplacesOnlyTheCooldownsThatItExplains(t *testing.T) {
+	names := []string{"old-ban", "new-ban", "guessed", "stated", "last"}
+	var fleet []lease.Candidate
+	for _, name := range names {
+		fleet = append(fleet, candidate(name, region(name)))
+	}
+	w := newFixture(t, fleet...)
+	on := func(name string) lease.Lease { return w.acquire(target("shop"), inRegion(name)) }
+	w.reportBan(on("old-ban"))
+	w.advance(time.Minute)
+	w.reportBan(on("new-ban"))
+	w.report(on("guessed"), lease.Report{Result: lease.ResultRateLimited})
+	w.report(on("stated"), lease.Report{Result: lease.ResultRateLimited, RetryAfter: 20 * time.Second})
+	w.observe(on("last"), reservation.Observation{Refused: true, SlowDown: true, Forbidden: true})
+	cooling := slices.DeleteFunc(names, func(name string) bool { return len(w.facts(name).Cooldowns) == 0 })
+	w.assertEqual("cooling down", []string{"old-ban", "stated"}, cooling)
 }
