@@ -115,7 +115,12 @@ list_packages() {
   go list -e "$@" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed -E 's|^example.com/fairlead$|.|; s|^example.com/fairlead/||'
 }
 
-untagged() { echo "$slow_packages" && list_packages | grep -vxF "$slow_packages"; }
+# worker starts halfway, so that it does not run alone at the end.
+untagged() {
+  local others
+  others=$(list_packages | grep -vxF -e "$slow_packages" -e worker)
+  echo "$slow_packages" && grep '^activities/' <<< "$others" && echo worker && grep -v '^activities/' <<< "$others"
+}
 
 # containing PREFIX: prints the packages that have a test with this prefix.
 containing() {
