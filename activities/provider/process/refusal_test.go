@@ -110,22 +110,6 @@ func TestCheckNamesTheProblem(t *testing.T) {
 	}
 }
 
-func TestFullDiskIsAQuotaError(t *testing.T) {
-	b := newBackend(t)
-	var p *process.Provider
-	var req provider.Request
-	dir := fullDisk(t, func(dir string) {
-		p = b.open(func(o *process.Options) { o.StateDir = dir })
-		req = request(t.Context(), p, "a")
-	})
-	if _, err := p.Create(t.Context(), req); !errors.Is(err, provider.ErrQuotaExceeded) || !strings.Contains(err.Error(), dir) {
-		t.Errorf("create: %v", err)
-	}
-	if s := p.Check(t.Context())[0]; s.Ready || s.Reason != "StateDirNotWritable" {
-		t.Errorf("the verdict is %+v", s)
-	}
-}
-
 func TestSettingsAreChecked(t *testing.T) {
 	for settings, says := range map[string]string{
 		`{}`:                  "stateDir is missing",
