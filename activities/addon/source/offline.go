@@ -103,7 +103,8 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 	if len(p.folder.Ignored) > 0 {
 		p.warn("ignored because the folder has no kustomization: %s", strings.Join(p.folder.Ignored, ", "))
 	}
-	if out.Warnings = p.warnings; !o.ShowSecrets && (p.hasSecrets || len(in.secrets) > 0) {
+	out.Warnings = p.warnings
+	if !o.ShowSecrets && (p.hasSecrets || len(in.secrets) > 0) {
 		out.maskSecrets(mask.New(in.secrets))
 	}
 	return out, nil
