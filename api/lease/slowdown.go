@@ -3,10 +3,10 @@ package lease
 import (
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -91,8 +91,7 @@ func (e *Engine) slowDown(p *proxy, o reservation.Observation, now instant) {
 		if len(e.slowdowns) >= maxSlowdowns {
 			return
 		}
-		namespace, _, _ := strings.Cut(p.Key, "/")
-		s = &slowdown{host: o.Target, namespace: namespace, grants: o.Served, countedFrom: now - o.ServedWithin(), minPerMinute: 120}
+		s = &slowdown{host: o.Target, namespace: team.NamespaceOf(p.Key), grants: o.Served, countedFrom: now - o.ServedWithin(), minPerMinute: 120}
 		s.turn.alarm.handler, s.end.alarm.handler, s.end.slowdown = s, &s.end, s
 		e.slowdowns[s.host] = append(e.slowdowns[s.host], s)
 	}
@@ -130,10 +129,7 @@ func (e *Engine) slowdownOf(host string, p *proxy) *slowdown {
 	return nil
 }
 
-func (s *slowdown) covers(p *proxy) bool {
-	name, found := strings.CutPrefix(p.Key, s.namespace)
-	return found && strings.HasPrefix(name, "/")
-}
+func (s *slowdown) covers(p *proxy) bool { return team.NamespaceOf(p.Key) == s.namespace }
 
 func (s *slowdown) setPace(e *Engine, pace reservation.Pace, now instant) {
 	s.pace, s.since = pace, now
