@@ -15,8 +15,10 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
 # At the default GOGC, the compiler spends much of a cold build collecting garbage.
+# With one compiler per core, further threads in each only compete.
 build: ## build .bin/fairlead
-	GOGC=$(or $(GOGC),400) GOMEMLIMIT=$(or $(GOMEMLIMIT),4GiB) go build -ldflags '-s -w -X main.version=$(VERSION)' -o "$(BIN)/fairlead" .
+	cores=$$(getconf _NPROCESSORS_ONLN); GOMAXPROCS=$$(((cores + 1) / 2)) GOGC=$(or $(GOGC),400) GOMEMLIMIT=$(or $(GOMEMLIMIT),4GiB) \
+	  go build -p $$cores -ldflags '-s -w -X main.version=$(VERSION)' -o "$(BIN)/fairlead" .
 
 dev: build ## run the local stack; NODE=1 adds a node for pods, KVM=1 a libvirt host, GCP=1 a GCE emulator; ARGS=--clean starts empty
 	@$(if $(NODE),deploy/images/build.sh)

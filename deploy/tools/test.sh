@@ -45,7 +45,8 @@ activities/provider/kvm
 test/install'
 
 # Dozens of servers run at once, and each wastes CPU time waking a thread per core. The tests themselves use all cores.
-fewer_threads=(-exec "env GOMAXPROCS=$(((cores + 1) / 2))" -cpu "$cores" -parallel "$cores")
+# The same goes for the compiler and the linker. All of them inherit GOMAXPROCS from go test.
+test_on_fewer_threads() { GOMAXPROCS=$(((cores + 1) / 2)) go_test -cpu "$cores" -parallel "$cores" "$@"; }
 
 # Packages are installed while fairlead compiles.
 stage_setup() {
@@ -57,18 +58,18 @@ stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
 # Most tests wait for servers, so run more packages at once than there are cores. Within a package, keep the default
 # of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
 stage_test() {
-  local code=0 elsewhere=$sharing_packages flags=(-p "${JOBS:-$((cores + 1))}" "${fewer_threads[@]}")
+  local code=0 elsewhere=$sharing_packages flags=(-p "${JOBS:-$((cores + 1))}")
   [[ " ${stages[*]} " != *' race '* ]] || elsewhere+=$'\n'$race_packages
-  untagged | grep -vxF "$elsewhere" | go_test "${flags[@]}" || code=1
-  stage=test-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' go_test "${flags[@]}" <<< "$sharing_packages" && return $code
+  untagged | grep -vxF "$elsewhere" | test_on_fewer_threads "${flags[@]}" || code=1
+  stage=test-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' test_on_fewer_threads "${flags[@]}" <<< "$sharing_packages" && return $code
 }
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
 stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
   local code=0
   deploy/images/build.sh || return
-  containing TestNode | grep -vxF "$concurrent_node_packages" | go_test "${fewer_threads[@]}" -p 1 -tags node -run '^TestNode' || code=1
-  stage=node-concurrent go_test "${fewer_threads[@]}" -p 3 -parallel 6 -tags node -run '^TestNode' <<< "$concurrent_node_packages" && return $code
+  containing TestNode | grep -vxF "$concurrent_node_packages" | test_on_fewer_threads -p 1 -tags node -run '^TestNode' || code=1
+  stage=node-concurrent test_on_fewer_threads -p 3 -parallel 6 -tags node -run '^TestNode' <<< "$concurrent_node_packages" && return $code
 }
 
 stage_soak() {
