@@ -12,7 +12,10 @@ import (
 // +kubebuilder:resource:scope=Cluster,shortName=radd,categories=fairlead
 // +kubebuilder:printcolumn:name="Phase",type=string,JSONPath=`.status.phase`
 // +kubebuilder:printcolumn:name="Namespace",type=string,JSONPath=`.spec.namespace`
-// +kubebuilder:printcolumn:name="Revision",type=string,JSONPath=`.status.revision`
+// +kubebuilder:printcolumn:name="Revision",type=string,JSONPath=`.status['summary.running','revision']`
+// +kubebuilder:printcolumn:name="Pending",type=string,JSONPath=`.status.summary.pending`
+// +kubebuilder:printcolumn:name="Waiting",type=string,JSONPath=`.status.summary.waitingFor`
+// +kubebuilder:printcolumn:name="Until",type=string,JSONPath=`.status.summary.until`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 // +kubebuilder:printcolumn:name="Health",type=string,JSONPath=`.status.health.status`,priority=1
 // +kubebuilder:printcolumn:name="Message",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`,priority=1
@@ -69,7 +72,7 @@ const (
 // Remediation controls what happens when an upgrade fails.
 type Remediation struct {
 	// rollback returns to the last healthy release when an upgrade fails or is not healthy within
-	// timeout. The failed upgrade is not retried until the source changes or someone syncs.
+	// timeout. The failed upgrade is not retried until the definition changes or someone syncs.
 	// +optional
 	Rollback bool `json:"rollback,omitempty"`
 	// timeout is how long an applied upgrade may take to become healthy, such as 90s or 1h30m.
@@ -164,7 +167,7 @@ type AddonSpec struct {
 	// and in values, parameters, patches and images.
 	// +optional
 	Substitute *Substitute `json:"substitute,omitempty"`
-	// decryption decrypts files that SOPS encrypted with age.
+	// decryption decrypts files that SOPS encrypted.
 	// +optional
 	Decryption *Decryption `json:"decryption,omitempty"`
 
@@ -210,6 +213,19 @@ type AddonSpec struct {
 	// +optional
 	DependsOn []Dependency `json:"dependsOn,omitempty"`
 
+	// healthChecks decide the health of kinds that Fairlead does not know, such as custom resources.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	HealthChecks []HealthCheck `json:"healthChecks,omitempty"`
+	// test runs the chart's test hooks once an install or upgrade is healthy. A failure fails the release.
+	// +optional
+	Test bool `json:"test,omitempty"`
+	// windows allow changes only while one of them is open. The windows of the add-on's GitSync apply as well.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=atomic
+	// +optional
+	Windows []Window `json:"windows,omitempty"`
 	// remediation controls what happens when an upgrade fails.
 	// +optional
 	Remediation *Remediation `json:"remediation,omitempty"`

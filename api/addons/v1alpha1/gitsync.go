@@ -20,6 +20,9 @@ const (
 	AnnotationCommitSubject = "rendimiento.ai/commit-subject"
 )
 
+// AnnotationPrevious on an Addon gives the commits at which its previous definition was current, as first..last.
+const AnnotationPrevious = "rendimiento.ai/previous-commits"
+
 // Reasons of a GitSync's Ready condition when the sync did not complete. With GitSyncApplyFailed, some Addons
 // may still have been updated.
 const (
@@ -47,6 +50,12 @@ func (g *GitSync) PollInterval() time.Duration {
 		return 3 * time.Minute
 	}
 	return g.Spec.Interval.Duration
+}
+
+// SoakTime returns spec.soak, or zero if it is not set.
+func (g *GitSync) SoakTime() time.Duration {
+	soak, _ := time.ParseDuration(g.Spec.Soak) // the API server validates the field
+	return soak
 }
 
 // ProblemOf returns the error that may prevent the named Addon from matching git, or "". If the sync did not

@@ -38,12 +38,14 @@ type GitSyncList struct {
 }
 
 // GitSyncSpec locates the definition files.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.soak) || has(self.follow) && size(self.follow) > 0",message="soak requires follow"
 type GitSyncSpec struct {
 	// repo is an https:// or ssh:// URL, user@host:path, owner/name (on github.com), or the
 	// absolute path of a local repository.
 	// +kubebuilder:validation:MaxLength=2048
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')",message="repo must be an https:// or ssh:// URL, user@host:path, owner/name or an absolute path"
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@')",message="repo must not contain credentials; use credentialsSecretRef"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@') || self.matches('^https?://[A-Za-z0-9._-]{1,50}@(bitbucket[.]org/|[^/@]+/(.*/)?_git/)')",message="repo must not contain credentials; use credentialsSecretRef"
 	// +required
 	Repo string `json:"repo"`
 	// branch is the branch to follow and commit to. Defaults to the repository's default branch.
@@ -82,6 +84,22 @@ type GitSyncSpec struct {
 	// cannot name another account, or take over an Addon that has another account or none.
 	// +optional
 	ServiceAccountRef *ServiceAccountRef `json:"serviceAccountRef,omitempty"`
+	// follow names the clusters that must run a change to an add-on before this cluster applies it.
+	// +kubebuilder:validation:MaxItems=8
+	// +listType=map
+	// +listMapKey=name
+	// +optional
+	Follow []FollowedCluster `json:"follow,omitempty"`
+	// soak is how long each followed cluster must have run a change while healthy, such as 2h. Defaults to 0s.
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s)){1,3}$')",message="soak must be a duration in hours, minutes and seconds, such as 48h or 1h30m"
+	// +optional
+	Soak string `json:"soak,omitempty"`
+	// windows allow changes to this GitSync's add-ons only while one of them is open.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=atomic
+	// +optional
+	Windows []Window `json:"windows,omitempty"`
 	// approveRemoval approves the Addon deletions that are listed in status.pendingRemoval. Set it to the value of
 	// status.pendingRemoval.hash.
 	// +kubebuilder:validation:MaxLength=64

@@ -40,6 +40,9 @@ type ReleaseRecord struct {
 	// healthy is true if the revision's objects became healthy.
 	// +optional
 	Healthy bool `json:"healthy,omitempty"`
+	// provenance is what the clusters that follow this one judge the release by.
+	// +optional
+	Provenance Provenance `json:"provenance,omitzero"`
 	// at is the completion time.
 	// +optional
 	At *metav1.Time `json:"at,omitempty"`

@@ -119,6 +119,9 @@ type ValuesSource struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	TargetPath string `json:"targetPath,omitempty"`
+	// literal sets the value at targetPath to the key's content byte for byte, as helm --set-literal does.
+	// +optional
+	Literal bool `json:"literal,omitempty"`
 }
 
 // ValuesRef selects a key that holds values as YAML text, or a single value if targetPath is set.

@@ -51,6 +51,10 @@ type AddonStatus struct {
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
 
+	// hold is set while the plan or an uninstall waits for a followed cluster, a window or the end of a freeze.
+	// +optional
+	Hold *Hold `json:"hold,omitempty"`
+
 	// revision is the source revision: a chart's name and version, such as longhorn-1.10.2, or a commit. While a
 	// plan is pending, it is the revision that the plan would apply.
 	// +kubebuilder:validation:MaxLength=512
@@ -201,6 +205,10 @@ type Resolved struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Digest string `json:"digest,omitempty"`
+	// commit is the commit of source.git that was read by the last reconcile that found the add-on Synced.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Commit string `json:"commit,omitempty"`
 }
 
 // HealthStatus is the health of applied objects.
