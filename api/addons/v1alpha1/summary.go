@@ -1,0 +1,82 @@
+package v1alpha1
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// What a change can wait for, besides the reason of a Hold.
+const (
+	WaitingForApproval     = "Approval"
+	WaitingForDependencies = "Dependencies"
+	WaitingForHealth       = "Health"
+	WaitingForResume       = "Resume"
+	WaitingForRetry        = "Retry"
+)
+
+// Summary is an add-on's line in a list. It is derived from the other fields of the status.
+type Summary struct {
+	// running is the source revision whose objects were last applied. It is empty before the first install.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Running string `json:"running"`
+	// pending is the source revision that the pending plan would apply. It equals running if the plan only changes
+	// values or corrects drift.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Pending string `json:"pending,omitempty"`
+	// waitingFor is Approval, Dependencies, Health, Resume, Retry, or the reason of status.hold.
+	// +optional
+	WaitingFor string `json:"waitingFor,omitempty"`
+	// until is when the wait ends, if that is known.
+	// +optional
+	Until *metav1.Time `json:"until,omitempty"`
+}
+
+// Summarize derives status.summary from the other fields.
+func (s *AddonStatus) Summarize() Summary {
+	out := Summary{Running: s.runningRevision()}
+	applied := s.Sync != nil && s.Sync.Applied && out.Running == s.Revision
+	if s.Plan != nil && s.Plan.Hash != "" && !applied {
+		out.Pending = s.Revision
+	}
+	out.WaitingFor, out.Until = s.waitingFor(out.Pending != "")
+	return out
+}
+
+func (s *AddonStatus) runningRevision() string {
+	if s.Phase == PhaseSynced {
+		return s.Revision
+	}
+	// A first install records its render before it applies anything.
+	applied := s.Sync != nil && s.Sync.Applied
+	if s.Sets == nil || !s.Adopted && !applied {
+		return ""
+	}
+	// Match by render, not by outcome: an upgrade whose post hook failed is running, and one whose pre hook failed is not.
+	for _, r := range slices.Backward(s.ReleaseHistory()) {
+		if r.Render == s.Sets.Render {
+			return r.Revision
+		}
+	}
+	return s.Revision // the sync in progress has applied its objects, and has no record yet
+}
+
+func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time) {
+	switch {
+	case s.Hold != nil:
+		return string(s.Hold.Reason), s.Hold.Until
+	case s.NextTry != nil:
+		return WaitingForRetry, s.NextTry
+	case s.Phase == PhasePending:
+		return WaitingForDependencies, nil
+	case s.Phase == PhaseSyncing && s.Sync != nil && s.Sync.HealthyBy != nil:
+		return WaitingForHealth, s.Sync.HealthyBy
+	case s.Phase == PhaseOutOfSync && pending:
+		return WaitingForApproval, nil
+	case s.Phase == PhaseSuspended && pending:
+		return WaitingForResume, nil
+	}
+	return "", nil
+}
