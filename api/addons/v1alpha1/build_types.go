@@ -173,11 +173,17 @@ type VariablesSource struct {
 }
 
 // Decryption configures SOPS.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.secretRef) || has(self.keyService) && self.keyService",message="set decryption.secretRef, decryption.keyService or both"
 type Decryption struct {
 	// secretRef names a Secret that holds age identities (private keys). Every entry of the Secret is read,
 	// whatever its name.
-	// +required
-	SecretRef DataRef `json:"secretRef"`
+	// +optional
+	SecretRef DataRef `json:"secretRef,omitzero"`
+	// keyService decrypts with the worker's SOPS key service, which can use cloud KMS, Vault, PGP and age keys.
+	// The identities in secretRef are tried first.
+	// +optional
+	KeyService bool `json:"keyService,omitempty"`
 }
 
 // DataRef names a Secret or ConfigMap.

@@ -1,5 +1,10 @@
 package v1alpha1
 
+// AnnotationPruneWaitsFor on an Addon lists definition files, one on each line, that changed together with its source
+// and that its GitSync could not apply. The Addon prunes nothing meanwhile, because its objects may be moving to those
+// add-ons.
+const AnnotationPruneWaitsFor = "rendimiento.ai/prune-waits-for"
+
 // AddonSource is a Helm chart, a git folder, or both.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.helm) || has(self.git)",message="set source.helm, source.git or both"
@@ -62,7 +67,7 @@ type HelmSource struct {
 // GitSource is a folder in a git repository.
 //
 // +kubebuilder:validation:XValidation:rule="self.repo.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')",message="source.git.repo must be owner/name, a URL that begins with https://, http:// or file:///, or an absolute path; for SSH, use ssh://user@host/path or user@host:path"
-// +kubebuilder:validation:XValidation:rule="!self.repo.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@')",message="source.git.repo must not contain a user name or password: put them in a Secret and name it in source.git.credentialsSecretRef"
+// +kubebuilder:validation:XValidation:rule="!self.repo.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@') || self.repo.matches('^https?://[A-Za-z0-9._-]{1,50}@(bitbucket[.]org/|[^/@]+/(.*/)?_git/)')",message="source.git.repo must not contain a user name or password: put them in a Secret and name it in source.git.credentialsSecretRef"
 // +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.startsWith('/')",message="source.git.path must be relative to the repository root: remove the leading slash"
 // +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)')",message="source.git.path must not leave the repository: remove the .. segments"
 // +kubebuilder:validation:XValidation:rule="!has(self.manifests) || !self.manifests.matches('^/|(^|/)[.][.](/|$)')",message="source.git.manifests must be relative to the repository root, without .. segments"
@@ -92,6 +97,33 @@ type GitSource struct {
 	// password, or token. They are sent only to the repository's host.
 	// +optional
 	CredentialsSecretRef *SecretRef `json:"credentialsSecretRef,omitempty"`
+	// dependencies configures the download of the charts that the folder refers to: the dependencies in a
+	// Chart.yaml, and the charts that a kustomization names.
+	// +optional
+	Dependencies *ChartDependencies `json:"dependencies,omitempty"`
+}
+
+// ChartDependencies configures the download of the charts that a git folder refers to.
+type ChartDependencies struct {
+	// credentials are the logins for private chart repositories. A chart uses the entry with the longest repo
+	// that matches its repository. Without a match, it is downloaded anonymously.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=atomic
+	// +optional
+	Credentials []ChartCredentials `json:"credentials,omitempty"`
+}
+
+// ChartCredentials is the login for a Helm repository or an OCI registry.
+type ChartCredentials struct {
+	// repo is a URL such as oci://registry.example.com or https://charts.example.com/team. It matches the
+	// repositories that have the same scheme, host and port, and that are at or below its path.
+	// +kubebuilder:validation:MaxLength=2048
+	// +kubebuilder:validation:Pattern=`^(https?|oci)://[^/@?#\s]+(/[^?#\s]*)?$`
+	// +required
+	Repo string `json:"repo"`
+	// secretRef names a Secret with the same keys as that of source.helm.credentialsSecretRef.
+	// +required
+	SecretRef SecretRef `json:"secretRef"`
 }
 
 // SecretRef names a Secret in the namespace that Fairlead runs in. For an Addon with serviceAccountRef, a Secret
