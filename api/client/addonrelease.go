@@ -18,6 +18,10 @@ type AddonRelease struct {
 	Outcome     string    `json:"outcome"`
 	Healthy     bool      `json:"healthy"`
 	At          time.Time `json:"at"`
+	// HealthySince is the time since which the release has been healthy. It is zero unless the release is running.
+	HealthySince time.Time `json:"healthySince,omitzero"`
+	// Tests is Pending, Passed or Failed, or empty if the chart's tests were not requested.
+	Tests string `json:"tests,omitempty"`
 }
 
 // AddonRollback describes a rollback of an add-on to an earlier release. After such a rollback, the add-on differs
@@ -26,12 +30,16 @@ type AddonRollback struct {
 	// Revision is the number of the restored release.
 	Revision int `json:"revision"`
 	// Automatic is true if spec.remediation started the rollback. The Reason field then gives the cause.
+	// A requested rollback has a Reason only if it failed.
 	Automatic bool   `json:"automatic"`
 	Reason    string `json:"reason"`
+	// Unrestored names the objects that the cluster would not take back.
+	Unrestored string `json:"unrestored,omitempty"`
 }
 
 // PlanRollback requests a plan that restores the release whose AddonRelease.Number is `revision`. Approve the plan
-// with Sync. If the result `current` is false, the plan is not ready yet; repeat the call.
+// with Sync. If the result `current` is false, the plan is not ready yet; repeat the call. If the rollback
+// cannot be planned, the request is withdrawn and the error gives the cause.
 func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (current bool, err error) {
 	var reply struct {
 		Current bool `json:"current"`
@@ -52,7 +60,8 @@ func (c *Client) CancelRollback(ctx context.Context, name string) error {
 }
 
 // EjectAddon starts handing a release over to Helm. The add-on is deleted once Helm's release record is
-// written. For an add-on defined in git, EjectAddon commits the removal of the definition.
+// written. For an add-on defined in git, EjectAddon commits the removal of the definition. If a dry run of the
+// record fails, EjectAddon returns an error and changes nothing.
 func (c *Client) EjectAddon(ctx context.Context, name string) (r Removal, err error) {
 	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/eject", timeout: gitTimeout}, &r); err != nil {
 		err = fmt.Errorf("eject add-on %s: %w", name, err)

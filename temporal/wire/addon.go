@@ -48,6 +48,7 @@ const (
 	ActivityAddonTidy    = "TidyHooks"
 	ActivityAddonSettle  = "AwaitHealth"
 	ActivityAddonVerify  = "VerifyUpgrade"
+	ActivityAddonTest    = "RunTests"
 	ActivityAddonEject   = "EjectToHelm"
 	ActivityAddonRemove  = "RemoveObjects"
 	ActivityAddonRelease = "ReleaseAddon"
@@ -91,6 +92,8 @@ type AddonClaim struct {
 	Approver    Approver `json:"approver,omitzero"`
 	// HookTimeout limits the duration of each hook.
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
+	// Test is true if the chart's tests run once a release is healthy.
+	Test bool `json:"test,omitempty"`
 	// RollbackRequest is the Helm release revision that a user asked to roll back to, or zero.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
 	// RollbackAfter is how long an upgrade may take to become healthy; zero disables automatic rollback.
@@ -147,9 +150,33 @@ type AddonStatus struct {
 	AppliedSyncRequest int64     `json:"appliedSyncRequest,omitempty"`
 	// Sync is the progress of an unfinished sync or uninstall, or nil.
 	Sync *AddonSync `json:"sync,omitempty"`
-	// Rollback is set from the start of a rollback until the source changes or is synced again.
+	// Rollback is set from the start of a rollback until the definition changes or the source is synced again.
 	Rollback AddonRollback `json:"rollback,omitzero"`
+	// Definition is the AddonPreview.Definition of the last sync of the source. A rollback does not change it.
+	Definition string `json:"definition,omitempty"`
+	// Tests is the state of the applied release's tests.
+	Tests AddonTests `json:"tests,omitzero"`
+	// EjectRefusal explains why a requested eject would fail.
+	EjectRefusal string `json:"ejectRefusal,omitempty"`
 }
+
+// AddonTests is the state of a release's tests. The zero value means that none are requested.
+type AddonTests struct {
+	// Result is TestsPending, TestsPassed or TestsFailed. Message describes a failure.
+	Result  string `json:"result,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Run distinguishes this run of the tests from earlier ones.
+	Run int64 `json:"run,omitempty"`
+	// RollsBack is true if the run follows an upgrade, so that a failure can start an automatic rollback.
+	RollsBack bool `json:"rollsBack,omitempty"`
+}
+
+// Results of a release's tests. They match those of the API type.
+const (
+	TestsPending = "Pending"
+	TestsPassed  = "Passed"
+	TestsFailed  = "Failed"
+)
 
 // AddonRollback describes a rollback. The zero value means none.
 type AddonRollback struct {
@@ -158,8 +185,11 @@ type AddonRollback struct {
 	// SourceHash identifies the source content that the rollback undid.
 	SourceHash string `json:"sourceHash,omitempty"`
 	// Automatic is true if a failed upgrade triggered the rollback. Reason then describes that failure.
+	// A requested rollback has a Reason only if it failed.
 	Automatic bool   `json:"automatic,omitempty"`
 	Reason    string `json:"reason,omitempty"`
+	// Unrestored names the objects that the cluster would not take back.
+	Unrestored string `json:"unrestored,omitempty"`
 }
 
 // AddonCounts are the numbers of objects that a sync would act on.

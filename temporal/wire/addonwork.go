@@ -17,6 +17,9 @@ type AddonPreview struct {
 	Digest   string `json:"digest,omitempty"`
 	// Hash identifies the rendered content.
 	Hash string `json:"hash"`
+	// Definition identifies the spec and the files in git, without the Secrets and ConfigMaps that they refer to.
+	// It is empty for a rollback.
+	Definition string `json:"definition,omitempty"`
 	// ReleaseRevision is the Helm revision of the render; zero for a folder of manifests.
 	ReleaseRevision int32 `json:"releaseRevision,omitempty"`
 	// Render and Plan are the digests under which the rendered objects and the plan are stored (see AddonSets).
@@ -45,9 +48,11 @@ type AddonPreview struct {
 	Waits string `json:"waits,omitempty"`
 	// Rollback is set if the plan restores an earlier release revision instead of applying the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
-	// Held is true if the source still has exactly the content that a rollback undid. Applying that content again
-	// needs approval. Any change to the content lifts the hold.
+	// Held is true if the source still has the revision that a rollback undid. Applying that revision again needs
+	// approval. A change to the definition lifts the hold.
 	Held bool `json:"held,omitempty"`
+	// EjectRefusal explains why a requested eject would fail.
+	EjectRefusal string `json:"ejectRefusal,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
 	// may still use them.
 	Retired bool `json:"retired,omitempty"`
@@ -135,6 +140,10 @@ type AddonApplied struct {
 	Moved string `json:"moved,omitempty"`
 	// Failed describes the changes that failed, if any.
 	Failed string `json:"failed,omitempty"`
+	// Refused describes the writes that the cluster refused during a return to an earlier release. They do not fail
+	// the sync. Unrestored names their objects, together with those that the plan had skipped.
+	Refused    string `json:"refused,omitempty"`
+	Unrestored string `json:"unrestored,omitempty"`
 	// Inventory is the digest of the list of objects that the add-on has after the apply. It is empty unless the
 	// whole plan was applied.
 	Inventory string `json:"inventory,omitempty"`
@@ -197,6 +206,22 @@ type AddonVerifyInput struct {
 	Addon     AddonRef  `json:"addon"`
 	Inventory string    `json:"inventory"`
 	Deadline  time.Time `json:"deadline"`
+}
+
+// AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.
+type AddonTestInput struct {
+	Addon AddonRef `json:"addon"`
+	// Generation is as in AddonPreviewInput. Run is AddonTests.Run.
+	Generation int64 `json:"generation"`
+	Run        int64 `json:"run"`
+}
+
+// AddonTested is the result of ActivityAddonTest.
+type AddonTested struct {
+	// Ran lists the last hooks that ran.
+	Ran []AddonHookRun `json:"ran,omitempty"`
+	// Failed is the error of the hook that failed, or empty if the tests passed.
+	Failed string `json:"failed,omitempty"`
 }
 
 // AddonRemoveInput is the input of ActivityAddonRemove.

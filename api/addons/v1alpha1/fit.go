@@ -97,7 +97,12 @@ func (s *AddonStatus) fitReleases() {
 	}
 	if s.Rollback != nil {
 		s.Rollback.Reason = truncate(s.Rollback.Reason, messageBytes)
+		s.Rollback.Unrestored = truncate(s.Rollback.Unrestored, messageBytes)
 	}
+	if s.Tests != nil {
+		s.Tests.Message = truncate(s.Tests.Message, messageBytes)
+	}
+	s.EjectRefusal = truncate(s.EjectRefusal, messageBytes)
 }
 
 func (s *AddonStatus) fitHooks() {

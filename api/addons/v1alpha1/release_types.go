@@ -10,8 +10,8 @@ import (
 // Annotations that act on an Addon's release. A GitSync preserves them when it updates the Addon from git.
 const (
 	// AnnotationRollbackTo requests a rollback. Its value is the number of a revision in status.releases. The
-	// rollback waits for approval of its plan. The annotation is removed when the rollback succeeds; until then,
-	// the add-on does not sync its source.
+	// rollback waits for approval of its plan. The annotation is removed when the rollback succeeds or one of its
+	// hooks fails; until then, the add-on does not sync its source.
 	AnnotationRollbackTo = "rendimiento.ai/rollback-to"
 	// AnnotationEject, if set to "true", hands the release over to Helm when the Addon is deleted.
 	AnnotationEject = "rendimiento.ai/eject"
@@ -37,12 +37,19 @@ type ReleaseRecord struct {
 	// outcome is the result of the sync.
 	// +required
 	Outcome Outcome `json:"outcome"`
-	// healthy is true if the revision's objects became healthy.
+	// healthy is true if the revision's objects became healthy, and it passed any tests.
 	// +optional
 	Healthy bool `json:"healthy,omitempty"`
 	// provenance is what the clusters that follow this one judge the release by.
 	// +optional
 	Provenance Provenance `json:"provenance,omitzero"`
+	// healthySince is the time since which every check has found the revision's objects healthy. Only the running
+	// revision has it.
+	// +optional
+	HealthySince *metav1.Time `json:"healthySince,omitempty"`
+	// tests is the result of the chart's tests. It is empty if they were not requested.
+	// +optional
+	Tests TestResult `json:"tests,omitempty"`
 	// at is the completion time.
 	// +optional
 	At *metav1.Time `json:"at,omitempty"`
@@ -55,6 +62,35 @@ type ReleaseRecord struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`
+}
+
+// TestResult is the result of a chart's tests. A chart without test hooks passes.
+//
+// +kubebuilder:validation:Enum=Pending;Passed;Failed
+type TestResult string
+
+// The results of a chart's tests.
+const (
+	TestsPending TestResult = "Pending"
+	TestsPassed  TestResult = "Passed"
+	TestsFailed  TestResult = "Failed"
+)
+
+// TestStatus is the state of the applied release's tests.
+type TestStatus struct {
+	// result is Pending until the release is healthy and its tests have run.
+	// +required
+	Result TestResult `json:"result"`
+	// message describes the failure.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Message string `json:"message,omitempty"`
+	// run distinguishes this run of the tests from earlier ones.
+	// +optional
+	Run int64 `json:"run,omitempty"`
+	// rollsBack is true if the run follows an upgrade, so that spec.remediation applies to a failure.
+	// +optional
+	RollsBack bool `json:"rollsBack,omitempty"`
 }
 
 // RollbackStatus describes the add-on's current rollback, which applies an earlier revision instead of the source.
@@ -70,10 +106,15 @@ type RollbackStatus struct {
 	// automatic is true if spec.remediation started the rollback.
 	// +optional
 	Automatic bool `json:"automatic,omitempty"`
-	// reason is the failure that caused an automatic rollback.
+	// reason is the failure that caused an automatic rollback, or that ended a requested one.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Reason string `json:"reason,omitempty"`
+	// unrestored names the objects that the cluster would not take back, such as a volume claim that has grown.
+	// status.warning gives the causes.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Unrestored string `json:"unrestored,omitempty"`
 }
 
 // ReleaseHistory returns a copy of status.releases. That list is empty if the add-on was last synced by a
@@ -103,6 +144,21 @@ func (s *AddonStatus) FindRelease(number int32) (ReleaseRecord, bool) {
 		}
 	}
 	return ReleaseRecord{}, false
+}
+
+// CurrentRelease returns the entry of status.releases for the last completed sync, or nil if there is none.
+func (s *AddonStatus) CurrentRelease() *ReleaseRecord {
+	for i, r := range slices.Backward(s.Releases) {
+		if r.Hash == s.AppliedHash && (r.Outcome == OutcomeSucceeded || r.Tests == TestsFailed) {
+			return &s.Releases[i]
+		}
+	}
+	return nil
+}
+
+// FailedTests reports whether failed tests are the cause of the phase Error. A sync request then runs them again.
+func (s *AddonStatus) FailedTests() bool {
+	return s.Phase == PhaseError && s.NextTry == nil && s.Tests != nil && s.Tests.Result == TestsFailed
 }
 
 // LastHealthy returns the number of the newest revision that became healthy, or 0.

@@ -60,6 +60,9 @@ type AddonStatus struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`
+	// summary shows the running revision, the pending one, and what that waits for.
+	// +optional
+	Summary *Summary `json:"summary,omitempty"`
 	// releaseRevision is the Helm revision (.Release.Revision) of the last completed sync.
 	// +optional
 	ReleaseRevision int32 `json:"releaseRevision,omitempty"`
@@ -133,11 +136,24 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	Releases []ReleaseRecord `json:"releases,omitempty"`
-	// rollback is set when a rollback starts. It is cleared when the source changes or the add-on is synced
+	// rollback is set when a rollback starts. It is cleared when the definition changes or the add-on is synced
 	// again.
 	// +optional
 	Rollback *RollbackStatus `json:"rollback,omitempty"`
-	// conditions holds Ready, which is True when the add-on is Synced and Healthy.
+	// definitionHash identifies the spec and the files in git at the last sync of the source. It does not cover
+	// referenced Secrets and ConfigMaps, so that rotating one does not end a rollback.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	DefinitionHash string `json:"definitionHash,omitempty"`
+	// tests is the state of the applied release's tests, if spec.test is set.
+	// +optional
+	Tests *TestStatus `json:"tests,omitempty"`
+	// ejectRefusal explains why Helm's release record could not be written. It is set only while the Addon has the
+	// annotation rendimiento.ai/eject.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	EjectRefusal string `json:"ejectRefusal,omitempty"`
+	// conditions holds Ready, which is True when the add-on is Synced and Healthy, and has passed any tests.
 	// +kubebuilder:validation:MaxItems=8
 	// +listType=map
 	// +listMapKey=type
