@@ -17,7 +17,7 @@ import (
 // annotationPin is set on an Addon whose source is in the GitSync's own repository. Its value is digest@commit: a
 // hash of the files that the add-on renders, and the commit that the source is pinned to. A source that names a
 // branch or tag is not pinned; see followPrefix for the value in that case.
-const annotationPin = "rendimiento.ai/pin"
+const annotationPin = addons.AnnotationPin
 
 // pin fills in the repository, credentials and revision of a source in the GitSync's own repository. A source
 // without a revision is pinned to a commit, normally the tip of the branch. The previously pinned commit is kept

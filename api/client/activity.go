@@ -20,6 +20,7 @@ const (
 	ActionScale        = "scale"
 	ActionImport       = "import"
 	ActionNotification = "notification"
+	ActionFreeze       = "freeze"
 )
 
 // Activity is one entry of the timeline.
@@ -28,7 +29,7 @@ type Activity struct {
 	Action string    `json:"action"`
 	// Outcome is Succeeded, Failed or Stopped, or empty for an action without a result.
 	Outcome string `json:"outcome,omitempty"`
-	// Kind is Addon, GitSync, Proxy, ProxyPool or Provider.
+	// Kind is Addon, GitSync, Proxy, ProxyPool or Provider, or Cluster for a freeze.
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace,omitempty"`
 	// Name is empty if the entry summarizes several proxies. Count is then the number of proxies.

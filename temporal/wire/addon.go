@@ -103,6 +103,8 @@ type AddonClaim struct {
 	// Hooks lists the pre-delete and then the post-delete hooks of the applied render. It is set only during an
 	// uninstall.
 	Hooks []AddonHook `json:"hooks,omitempty"`
+	// Holds is what holds back an uninstall.
+	Holds AddonHolds `json:"holds,omitzero"`
 
 	Stored AddonStatus `json:"stored"`
 }
@@ -126,6 +128,8 @@ type AddonStatus struct {
 	Warning string `json:"warning,omitempty"`
 	// NextTry is the time of the next retry, in whole seconds, or zero if none is scheduled.
 	NextTry time.Time `json:"nextTry,omitzero"`
+	// Hold is set while the plan or an uninstall is held.
+	Hold AddonHold `json:"hold,omitzero"`
 
 	Revision string `json:"revision,omitempty"`
 	// ReleaseRevision is the Helm revision of the last completed sync.
@@ -133,6 +137,8 @@ type AddonStatus struct {
 	// Version and Digest identify the exact source.
 	Version string `json:"version,omitempty"`
 	Digest  string `json:"digest,omitempty"`
+	// Commit is the commit of source.git that the add-on was last found to match.
+	Commit string `json:"commit,omitempty"`
 
 	// PlanHash and Counts describe the pending plan. The hash is empty if there are no changes.
 	PlanHash string      `json:"planHash,omitempty"`

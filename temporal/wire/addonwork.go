@@ -56,6 +56,10 @@ type AddonPreview struct {
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
 	// may still use them.
 	Retired bool `json:"retired,omitempty"`
+	// Commit is the commit of source.git that was read, if the add-on has such a source.
+	Commit string `json:"commit,omitempty"`
+	// Holds is what holds back the plan, if it has work to do.
+	Holds AddonHolds `json:"holds,omitzero"`
 	// Warning describes problems that do not prevent the sync.
 	Warning string `json:"warning,omitempty"`
 	// Lifecycle is the kind of the next sync, such as LifecycleInstall or LifecycleUpgrade. Hooks lists that sync's

@@ -20,6 +20,10 @@ const (
 	AnnotationCommitSubject = "rendimiento.ai/commit-subject"
 )
 
+// AnnotationPin is set on an Addon whose source is in its GitSync's own repository. Its value is digest@commit if
+// the GitSync pinned the source to that commit.
+const AnnotationPin = "rendimiento.ai/pin"
+
 // AnnotationPrevious on an Addon gives the commits at which its previous definition was current, as first..last.
 const AnnotationPrevious = "rendimiento.ai/previous-commits"
 
@@ -58,6 +62,12 @@ func (g *GitSync) SoakTime() time.Duration {
 	return soak
 }
 
+// Incomplete reports whether the last sync failed before it had applied every valid definition.
+func (s *GitSyncStatus) Incomplete() bool {
+	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
+	return ready != nil && slices.Contains([]string{GitSyncFetchFailed, GitSyncPathNotFound, GitSyncApplyFailed}, ready.Reason)
+}
+
 // ProblemOf returns the error that may prevent the named Addon from matching git, or "". If the sync did not
 // complete, its error is returned for every Addon. Two other problems are returned only for the Addons that they
 // affect: an invalid definition file, and a removal that awaits approval.
@@ -66,8 +76,7 @@ func (s *GitSyncStatus) ProblemOf(addon string) string {
 	if ready == nil {
 		return ""
 	}
-	if slices.Contains([]string{GitSyncFetchFailed, GitSyncPathNotFound, GitSyncApplyFailed}, ready.Reason) ||
-		s.PendingRemoval != nil && slices.Contains(s.PendingRemoval.Addons, addon) {
+	if s.Incomplete() || s.PendingRemoval != nil && slices.Contains(s.PendingRemoval.Addons, addon) {
 		return ready.Message
 	}
 	if i := slices.IndexFunc(s.Invalid, func(f InvalidFile) bool { return f.Addon == addon }); i >= 0 {
@@ -85,3 +94,6 @@ func (a *Addon) DefinedIn() (file, commit string) {
 	}
 	return source, ""
 }
+
+// SourcePinned reports whether the Addon's GitSync chose the commit of source.git.
+func (a *Addon) SourcePinned() bool { return strings.Contains(a.Annotations[AnnotationPin], "@") }

@@ -1,0 +1,33 @@
+package wire
+
+// ActivityAddonHold polls until an add-on's holds change. Its input is an AddonHolds, and so is its result.
+const ActivityAddonHold = "AwaitHold"
+
+// HoldFreeze is the reason of the hold that also interrupts a running sync. It matches the API type.
+const HoldFreeze = "Freeze"
+
+// AddonHold is one reason why a plan or an uninstall waits. The zero value means none.
+type AddonHold struct {
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+	// Since and Until are Unix times. Since is set only in a status, and Until only if the end is known.
+	Since int64 `json:"since,omitempty"`
+	Until int64 `json:"until,omitempty"`
+}
+
+// AddonHolds describes a plan or an uninstall, and what holds it back.
+type AddonHolds struct {
+	Addon AddonRef `json:"addon,omitzero"`
+	// Scheduled is true if windows apply. Otherwise, as for drift and automatic rollbacks, only a freeze does.
+	Scheduled bool `json:"scheduled,omitempty"`
+	// Revision is set if the followed clusters must run it first, together with Commit, the commit of source.git.
+	Revision string `json:"revision,omitempty"`
+	Commit   string `json:"commit,omitempty"`
+
+	// Follow is the wait for the followed clusters, which an approval overrides.
+	Follow AddonHold `json:"follow,omitzero"`
+	// Schedule is a freeze or the wait for a window, which no approval overrides.
+	Schedule AddonHold `json:"schedule,omitzero"`
+	// Note says what the followed clusters could not vouch for, if they do not hold the plan.
+	Note string `json:"note,omitempty"`
+}
