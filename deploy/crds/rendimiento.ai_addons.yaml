@@ -25,8 +25,17 @@ spec:
     - jsonPath: .spec.namespace
       name: Namespace
       type: string
-    - jsonPath: .status.revision
+    - jsonPath: .status['summary.running','revision']
       name: Revision
+      type: string
+    - jsonPath: .status.summary.pending
+      name: Pending
+      type: string
+    - jsonPath: .status.summary.waitingFor
+      name: Waiting
+      type: string
+    - jsonPath: .status.summary.until
+      name: Until
       type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
@@ -103,8 +112,13 @@ spec:
                   modified.
                 type: boolean
               decryption:
-                description: decryption decrypts files that SOPS encrypted with age.
+                description: decryption decrypts files that SOPS encrypted.
                 properties:
+                  keyService:
+                    description: |-
+                      keyService decrypts with the worker's SOPS key service, which can use cloud KMS, Vault, PGP and age keys.
+                      The identities in secretRef are tried first.
+                    type: boolean
                   secretRef:
                     description: |-
                       secretRef names a Secret that holds age identities (private keys). Every entry of the Secret is read,
@@ -124,9 +138,10 @@ spec:
                     required:
                     - name
                     type: object
-                required:
-                - secretRef
                 type: object
+                x-kubernetes-validations:
+                - message: set decryption.secretRef, decryption.keyService or both
+                  rule: has(self.secretRef) || has(self.keyService) && self.keyService
               dependsOn:
                 description: |-
                   dependsOn names add-ons that must be Synced and healthy before this one syncs. A rollback or a deletion
@@ -177,6 +192,47 @@ spec:
                     description: recurse reads subfolders too.
                     type: boolean
                 type: object
+              healthChecks:
+                description: healthChecks decide the health of kinds that Fairlead
+                  does not know, such as custom resources.
+                items:
+                  description: |-
+                    HealthCheck decides the health of a kind of object with CEL expressions, as an entry of Flux's healthCheckExprs
+                    does. The expressions are evaluated in the order inProgress, failed, current, and the first that is true decides.
+                  properties:
+                    apiVersion:
+                      description: apiVersion names the API group of the objects,
+                        such as cert-manager.io/v1. The version is ignored.
+                      maxLength: 317
+                      minLength: 1
+                      type: string
+                    current:
+                      description: current is true for a healthy object.
+                      maxLength: 4096
+                      minLength: 1
+                      type: string
+                    failed:
+                      description: failed is true for an object that has failed.
+                      maxLength: 4096
+                      type: string
+                    inProgress:
+                      description: inProgress is true for an object that is still
+                        being reconciled.
+                      maxLength: 4096
+                      type: string
+                    kind:
+                      description: |-
+                        kind is the kind of the objects. Without it, the check covers the kinds of the group that have no check of
+                        their own.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - apiVersion
+                  - current
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               helmVersion:
                 description: |-
                   helmVersion is the version that the chart sees as .Capabilities.HelmVersion, such as v4.0.0.
@@ -607,7 +663,7 @@ spec:
                   rollback:
                     description: |-
                       rollback returns to the last healthy release when an upgrade fails or is not healthy within
-                      timeout. The failed upgrade is not retried until the source changes or someone syncs.
+                      timeout. The failed upgrade is not retried until the definition changes or someone syncs.
                     type: boolean
                   timeout:
                     description: |-
@@ -676,6 +732,46 @@ spec:
                         required:
                         - name
                         type: object
+                      dependencies:
+                        description: |-
+                          dependencies configures the download of the charts that the folder refers to: the dependencies in a
+                          Chart.yaml, and the charts that a kustomization names.
+                        properties:
+                          credentials:
+                            description: |-
+                              credentials are the logins for private chart repositories. A chart uses the entry with the longest repo
+                              that matches its repository. Without a match, it is downloaded anonymously.
+                            items:
+                              description: ChartCredentials is the login for a Helm
+                                repository or an OCI registry.
+                              properties:
+                                repo:
+                                  description: |-
+                                    repo is a URL such as oci://registry.example.com or https://charts.example.com/team. It matches the
+                                    repositories that have the same scheme, host and port, and that are at or below its path.
+                                  maxLength: 2048
+                                  pattern: ^(https?|oci)://[^/@?#\s]+(/[^?#\s]*)?$
+                                  type: string
+                                secretRef:
+                                  description: secretRef names a Secret with the same
+                                    keys as that of source.helm.credentialsSecretRef.
+                                  properties:
+                                    name:
+                                      description: name is the name of the Secret.
+                                      maxLength: 253
+                                      minLength: 1
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                              required:
+                              - repo
+                              - secretRef
+                              type: object
+                            maxItems: 16
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        type: object
                       manifests:
                         description: |-
                           manifests is a folder of additional manifests, for use when source.git.path is a Helm chart. They are
@@ -711,7 +807,8 @@ spec:
                       rule: self.repo.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')
                     - message: 'source.git.repo must not contain a user name or password:
                         put them in a Secret and name it in source.git.credentialsSecretRef'
-                      rule: '!self.repo.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'')'
+                      rule: '!self.repo.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'')
+                        || self.repo.matches(''^https?://[A-Za-z0-9._-]{1,50}@(bitbucket[.]org/|[^/@]+/(.*/)?_git/)'')'
                     - message: 'source.git.path must be relative to the repository
                         root: remove the leading slash'
                       rule: '!has(self.path) || !self.path.startsWith(''/'')'
@@ -877,6 +974,10 @@ spec:
                 format: int64
                 minimum: 0
                 type: integer
+              test:
+                description: test runs the chart's test hooks once an install or upgrade
+                  is healthy. A failure fails the release.
+                type: boolean
               title:
                 description: title is a display name.
                 maxLength: 1024
@@ -935,6 +1036,10 @@ spec:
                       required:
                       - name
                       type: object
+                    literal:
+                      description: literal sets the value at targetPath to the key's
+                        content byte for byte, as helm --set-literal does.
+                      type: boolean
                     secretRef:
                       description: secretRef names a Secret.
                       properties:
@@ -978,6 +1083,37 @@ spec:
                 maxItems: 16
                 type: array
                 x-kubernetes-list-type: atomic
+              windows:
+                description: windows allow changes only while one of them is open.
+                  The windows of the add-on's GitSync apply as well.
+                items:
+                  description: Window is a recurring period in which changes are allowed.
+                  properties:
+                    cron:
+                      description: cron gives the times at which the window opens,
+                        in five fields, such as "0 22 * * MON-THU".
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    duration:
+                      description: duration is how long the window stays open, such
+                        as 90m or 2h.
+                      maxLength: 18
+                      minLength: 2
+                      pattern: ^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$
+                      type: string
+                    timeZone:
+                      description: timeZone is the IANA time zone of cron, such as
+                        Europe/Berlin. Defaults to UTC.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - cron
+                  - duration
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
             required:
             - namespace
             - source
@@ -1002,7 +1138,7 @@ spec:
                 type: integer
               conditions:
                 description: conditions holds Ready, which is True when the add-on
-                  is Synced and Healthy.
+                  is Synced and Healthy, and has passed any tests.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1062,6 +1198,18 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              definitionHash:
+                description: |-
+                  definitionHash identifies the spec and the files in git at the last sync of the source. It does not cover
+                  referenced Secrets and ConfigMaps, so that rotating one does not end a rollback.
+                maxLength: 128
+                type: string
+              ejectRefusal:
+                description: |-
+                  ejectRefusal explains why Helm's release record could not be written. It is set only while the Addon has the
+                  annotation rendimiento.ai/eject.
+                maxLength: 1024
+                type: string
               health:
                 description: health is the aggregate health of the applied objects.
                 properties:
@@ -1147,6 +1295,33 @@ spec:
                 maxItems: 10
                 type: array
                 x-kubernetes-list-type: atomic
+              hold:
+                description: hold is set while the plan or an uninstall waits for
+                  a followed cluster, a window or the end of a freeze.
+                properties:
+                  message:
+                    description: message gives the details.
+                    maxLength: 1024
+                    type: string
+                  reason:
+                    description: reason is what the plan waits for.
+                    enum:
+                    - Follow
+                    - Window
+                    - Freeze
+                    type: string
+                  since:
+                    description: since is when the plan began to wait for this reason.
+                    format: date-time
+                    type: string
+                  until:
+                    description: until is when the hold is expected to end, if that
+                      is known.
+                    format: date-time
+                    type: string
+                required:
+                - reason
+                type: object
               hookRuns:
                 description: hookRuns lists up to 20 of the most recently finished
                   hooks, oldest first.
@@ -1498,8 +1673,14 @@ spec:
                       type: string
                     healthy:
                       description: healthy is true if the revision's objects became
-                        healthy.
+                        healthy, and it passed any tests.
                       type: boolean
+                    healthySince:
+                      description: |-
+                        healthySince is the time since which every check has found the revision's objects healthy. Only the running
+                        revision has it.
+                      format: date-time
+                      type: string
                     number:
                       description: number identifies the revision. As in Helm, failed
                         upgrades and rollbacks get a number too.
@@ -1512,6 +1693,32 @@ spec:
                       - Failed
                       - Stopped
                       type: string
+                    provenance:
+                      description: provenance is what the clusters that follow this
+                        one judge the release by.
+                      properties:
+                        firstCommit:
+                          description: |-
+                            firstCommit and lastCommit bound the commits of the GitSync's branch at which the release matched its
+                            definition. lastCommit is set once the definition has changed.
+                          maxLength: 64
+                          type: string
+                        healthySeconds:
+                          description: |-
+                            healthySeconds is how long the release had been healthy when an upgrade replaced it. It is cleared if a
+                            rollback undoes the release.
+                          format: int64
+                          type: integer
+                        lastCommit:
+                          description: lastCommit is described under firstCommit.
+                          maxLength: 64
+                          type: string
+                        sourceCommit:
+                          description: sourceCommit is the commit of source.git that
+                            the release was last found to match.
+                          maxLength: 64
+                          type: string
+                      type: object
                     render:
                       description: |-
                         render is the digest of the revision's rendered manifests, which are stored so that a rollback can restore
@@ -1524,6 +1731,14 @@ spec:
                         or a commit.
                       maxLength: 512
                       type: string
+                    tests:
+                      description: tests is the result of the chart's tests. It is
+                        empty if they were not requested.
+                      enum:
+                      - Pending
+                      - Passed
+                      - Failed
+                      type: string
                   required:
                   - number
                   - outcome
@@ -1535,6 +1750,11 @@ spec:
                 description: resolved is the exact source version found by the last
                   reconcile.
                 properties:
+                  commit:
+                    description: commit is the commit of source.git that was read
+                      by the last reconcile that found the add-on Synced.
+                    maxLength: 64
+                    type: string
                   digest:
                     description: digest is the digest of the chart archive, or the
                       commit for a git source.
@@ -1554,7 +1774,7 @@ spec:
                 type: string
               rollback:
                 description: |-
-                  rollback is set when a rollback starts. It is cleared when the source changes or the add-on is synced
+                  rollback is set when a rollback starts. It is cleared when the definition changes or the add-on is synced
                   again.
                 properties:
                   automatic:
@@ -1562,7 +1782,8 @@ spec:
                       rollback.
                     type: boolean
                   reason:
-                    description: reason is the failure that caused an automatic rollback.
+                    description: reason is the failure that caused an automatic rollback,
+                      or that ended a requested one.
                     maxLength: 1024
                     type: string
                   revision:
@@ -1575,6 +1796,12 @@ spec:
                       sourceHash identifies the source content that the rollback undid. That content is applied again only on
                       approval.
                     maxLength: 128
+                    type: string
+                  unrestored:
+                    description: |-
+                      unrestored names the objects that the cluster would not take back, such as a volume claim that has grown.
+                      status.warning gives the causes.
+                    maxLength: 1024
                     type: string
                 required:
                 - revision
@@ -1604,6 +1831,30 @@ spec:
                     description: render is the digest of the rendered manifests that
                       were last applied.
                     maxLength: 64
+                    type: string
+                type: object
+              summary:
+                description: summary shows the running revision, the pending one,
+                  and what that waits for.
+                properties:
+                  pending:
+                    description: |-
+                      pending is the source revision that the pending plan would apply. It equals running if the plan only changes
+                      values or corrects drift.
+                    maxLength: 512
+                    type: string
+                  running:
+                    description: running is the source revision whose objects were
+                      last applied. It is empty before the first install.
+                    maxLength: 512
+                    type: string
+                  until:
+                    description: until is when the wait ends, if that is known.
+                    format: date-time
+                    type: string
+                  waitingFor:
+                    description: waitingFor is Approval, Dependencies, Health, Resume,
+                      Retry, or the reason of status.hold.
                     type: string
                 type: object
               sync:
@@ -1670,6 +1921,34 @@ spec:
                     type: string
                 required:
                 - id
+                type: object
+              tests:
+                description: tests is the state of the applied release's tests, if
+                  spec.test is set.
+                properties:
+                  message:
+                    description: message describes the failure.
+                    maxLength: 1024
+                    type: string
+                  result:
+                    description: result is Pending until the release is healthy and
+                      its tests have run.
+                    enum:
+                    - Pending
+                    - Passed
+                    - Failed
+                    type: string
+                  rollsBack:
+                    description: rollsBack is true if the run follows an upgrade,
+                      so that spec.remediation applies to a failure.
+                    type: boolean
+                  run:
+                    description: run distinguishes this run of the tests from earlier
+                      ones.
+                    format: int64
+                    type: integer
+                required:
+                - result
                 type: object
               warning:
                 description: |-

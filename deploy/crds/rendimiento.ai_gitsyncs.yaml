@@ -88,6 +88,49 @@ spec:
                 required:
                 - name
                 type: object
+              follow:
+                description: follow names the clusters that must run a change to an
+                  add-on before this cluster applies it.
+                items:
+                  description: FollowedCluster is another Fairlead installation that
+                    must run a change first.
+                  properties:
+                    name:
+                      description: name identifies the cluster in messages, such as
+                        staging.
+                      maxLength: 63
+                      pattern: ^[a-zA-Z0-9]([-._a-zA-Z0-9]*[a-zA-Z0-9])?$
+                      type: string
+                    tokenSecretRef:
+                      description: |-
+                        tokenSecretRef names a Secret in Fairlead's namespace. Its key token is an API token of that cluster with
+                        the read scope. Its optional key ca.crt is the CA of that cluster's certificate.
+                      properties:
+                        name:
+                          description: name is the name of the Secret.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    url:
+                      description: url is the address of that cluster's HTTP API.
+                      maxLength: 2048
+                      type: string
+                      x-kubernetes-validations:
+                      - message: url must begin with https:// or http://, and have
+                          no credentials or query
+                        rule: self.matches('^https?://[^/@?#]+(/[^?#]*)?$')
+                  required:
+                  - name
+                  - url
+                  type: object
+                maxItems: 8
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               interval:
                 default: 3m
                 description: interval is the time between polls of the repository.
@@ -121,7 +164,8 @@ spec:
                     owner/name or an absolute path
                   rule: self.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')
                 - message: repo must not contain credentials; use credentialsSecretRef
-                  rule: '!self.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'')'
+                  rule: '!self.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'') ||
+                    self.matches(''^https?://[A-Za-z0-9._-]{1,50}@(bitbucket[.]org/|[^/@]+/(.*/)?_git/)'')'
               serviceAccountRef:
                 description: |-
                   serviceAccountRef confines every Addon of this GitSync to the permissions of a ServiceAccount. A definition
@@ -143,6 +187,15 @@ spec:
                 - name
                 - namespace
                 type: object
+              soak:
+                description: soak is how long each followed cluster must have run
+                  a change while healthy, such as 2h. Defaults to 0s.
+                maxLength: 32
+                type: string
+                x-kubernetes-validations:
+                - message: soak must be a duration in hours, minutes and seconds,
+                    such as 48h or 1h30m
+                  rule: self.matches('^([0-9]{1,5}(h|m|s)){1,3}$')
               webhookSecretRef:
                 description: |-
                   webhookSecretRef names a Secret in Fairlead's namespace whose key "token" authenticates
@@ -156,9 +209,43 @@ spec:
                 required:
                 - name
                 type: object
+              windows:
+                description: windows allow changes to this GitSync's add-ons only
+                  while one of them is open.
+                items:
+                  description: Window is a recurring period in which changes are allowed.
+                  properties:
+                    cron:
+                      description: cron gives the times at which the window opens,
+                        in five fields, such as "0 22 * * MON-THU".
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    duration:
+                      description: duration is how long the window stays open, such
+                        as 90m or 2h.
+                      maxLength: 18
+                      minLength: 2
+                      pattern: ^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$
+                      type: string
+                    timeZone:
+                      description: timeZone is the IANA time zone of cron, such as
+                        Europe/Berlin. Defaults to UTC.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - cron
+                  - duration
+                  type: object
+                maxItems: 16
+                type: array
+                x-kubernetes-list-type: atomic
             required:
             - repo
             type: object
+            x-kubernetes-validations:
+            - message: soak requires follow
+              rule: '!has(self.soak) || has(self.follow) && size(self.follow) > 0'
           status:
             description: status is the result of the latest sync.
             properties:
