@@ -86,6 +86,9 @@ type Rendered struct {
 	// release. Applying this render would replace them with new ones. Unlike the embedded Uncertain field, it is
 	// empty once this render has been applied.
 	Regenerates string
+	// Definition is a hash of the inputs that people write: the spec and the files in git. It does not cover the
+	// Secrets and ConfigMaps that the spec refers to, or the chart version that a range resolves to.
+	Definition string
 	// Known is an index into the stored renders that were passed to Sources.Render. It identifies the one that was
 	// reused, and is -1 if none was. A folder's stored render is reused if newer commits do not affect it.
 	// Revision then remains the commit that was originally rendered.
@@ -137,6 +140,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		return r, err
 	}
 	p, c, err := s.runPipeline(ctx, a, in, nil, known)
+	definition := s.definitionHash(&a.Spec, p) // before the chart's lookups add to p.public
 	switch {
 	case err != nil:
 	case p.chart != nil:
@@ -158,6 +162,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
 	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, nameWarnings(r.Set), plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")
+	r.Definition = definition
 	return r, nil
 }
 
