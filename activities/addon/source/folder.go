@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/giturl"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -86,18 +86,12 @@ func sameFolder(a, b kept.Render) bool {
 		slices.EqualFunc(a.Set.Objects, b.Set.Objects, func(x, y manifest.Object) bool { return x.Shared == y.Shared })
 }
 
-// ownerAndName matches a repository without a host.
-var ownerAndName = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)
-
 // repository returns the URL or path of repo, resolving owner/name against GitBase.
 func (s *Sources) repository(repo string) (string, error) {
-	if !ownerAndName.MatchString(repo) {
-		return repo, nil
-	}
-	if s.GitBase == "" {
+	if s.GitBase == "" && giturl.IsShort(repo) {
 		return "", fetch.Permanent("no --git-base-url is set for %s: write source.git.repo as https://HOST/%s", repo, repo)
 	}
-	return strings.TrimRight(s.GitBase, "/") + "/" + repo, nil
+	return giturl.Expand(repo, s.GitBase), nil
 }
 
 // ignoredWarning describes the files and folders that were not read, or returns "".

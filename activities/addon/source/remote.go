@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
+	"example.com/fairlead/internal/pkg/giturl"
 )
 
 const maxRedirects = 10
@@ -92,16 +94,10 @@ func (r remote) Repository(ctx context.Context, address, revision string) (fs.FS
 	return c.files, err
 }
 
-// repositoryURL parses a URL or user@host:path. For an invalid address it returns a URL without a host.
+// repositoryURL returns the URL of a repository, which has no host if the address is local or invalid.
 func repositoryURL(address string) *url.URL {
-	if !strings.Contains(address, "://") {
-		address = "ssh://" + strings.Replace(address, ":", "/", 1)
-	}
-	u, err := url.Parse(address)
-	if err != nil {
-		return &url.URL{}
-	}
-	return u
+	at, _ := giturl.Parse(address)
+	return cmp.Or(at.URL, &url.URL{Path: at.Path})
 }
 
 // allow returns an error unless the host of u matches an entry of r.hosts. An entry has the form name, name:port,

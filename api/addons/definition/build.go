@@ -43,8 +43,12 @@ func (p *problems) build(spec *addons.AddonSpec) {
 	if spec.Substitute != nil {
 		p.substitute(spec.Substitute)
 	}
-	if spec.Decryption != nil {
-		p.dataRef("decryption.secretRef", spec.Decryption.SecretRef)
+	switch d := spec.Decryption; {
+	case d == nil:
+	case d.SecretRef != addons.DataRef{}:
+		p.dataRef("decryption.secretRef", d.SecretRef)
+	case !d.KeyService:
+		p.add("decryption", "decryption.secretRef.name is missing: set it, or set decryption.keyService")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/giturl"
 )
 
 // These rules mirror the validation of the Addon CRD, using the field paths of a definition
@@ -22,6 +23,8 @@ const (
 	maxText    = 64 << 10
 	maxValues  = 512 << 10
 	maxTimeout = 86_400
+
+	maxChartLogins = 16
 )
 
 var (
@@ -33,6 +36,7 @@ var (
 	gitRepoForm     = regexp.MustCompile(`^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$`)
 	revisionForm    = regexp.MustCompile(`^[^\s-]\S*$`)
 	credentialsForm = regexp.MustCompile(`^((https?|oci)://[^/]*|ssh://[^/]*:[^/]*)@`)
+	loginScopeForm  = regexp.MustCompile(`^(https?|oci)://[^/@?#\s]+(/[^?#\s]*)?$`)
 	digestForm      = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 	semverForm      = regexp.MustCompile(`^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
 	metadataForm    = regexp.MustCompile(`^[-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*$`)
@@ -135,7 +139,7 @@ func (p *problems) git(s *addons.GitSource) {
 	case s.Repo == "" || !p.required("git.repo", s.Repo, maxURL):
 	case !gitRepoForm.MatchString(s.Repo):
 		p.add("git.repo", "git.repo must be owner/name, a URL that begins with https://, http:// or file:///, or an absolute path; for SSH, use ssh://user@host/path or user@host:path")
-	case credentialsForm.MatchString(s.Repo):
+	case credentialsForm.MatchString(s.Repo) && !giturl.NamesAccount(s.Repo):
 		p.add("git.repo", "git.repo must not contain a user name or password: put them in a Secret and name it in git.credentialsSecretRef")
 	}
 	p.repositoryPath("git.path", s.Path)
@@ -144,6 +148,17 @@ func (p *problems) git(s *addons.GitSource) {
 		p.matches("git.revision", s.Revision, maxName, revisionForm, "write a commit, a branch or a tag")
 	}
 	p.credentials("git.credentialsSecretRef", s.CredentialsSecretRef)
+	if s.Dependencies != nil {
+		eachItem(p, "git.dependencies.credentials", s.Dependencies.Credentials, maxChartLogins, p.chartLogin)
+	}
+}
+
+func (p *problems) chartLogin(field string, c addons.ChartCredentials) {
+	// The value is not quoted, because it may contain a password.
+	if p.required(field+".repo", c.Repo, maxURL) && !loginScopeForm.MatchString(c.Repo) {
+		p.add(field+".repo", "%s.repo must be a URL that begins with https://, http:// or oci://, without a user name or query", field)
+	}
+	p.credentials(field+".secretRef", &c.SecretRef)
 }
 
 func (p *problems) repositoryPath(field, value string) {

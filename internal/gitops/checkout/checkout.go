@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/giturl"
 )
 
 // UninstallTrailer is the commit message trailer that asks for an add-on's objects to be deleted
@@ -88,7 +89,7 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 	}
 	s.once.Do(func() { s.guesses = lru.New(cachedGuesses) })
 	c := &Checkout{Layout: LayoutOf(g), guesses: s.guesses}
-	if c.Repo, err = s.Git.Open(ctx, s.location(g.Spec.Repo), access); err != nil {
+	if c.Repo, err = s.Git.Open(ctx, giturl.Expand(g.Spec.Repo, s.BaseURL), access); err != nil {
 		return nil, err
 	}
 	if c.Tip, err = c.Repo.Tip(ctx, g.Spec.Branch); err != nil {
