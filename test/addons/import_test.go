@@ -6,12 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
@@ -45,7 +45,7 @@ spec:
 const importedApps = `
 {apiVersion: v1, kind: Secret, metadata: {name: variables}, stringData: {DOMAIN: canary.example}}
 ---
-{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: git}, spec: {url: "https://git.example/a"}}
+{apiVersion: source.toolkit.fluxcd.io/v1, kind: GitRepository, metadata: {name: git}, spec: {interval: 1h, url: "https://git.example/a"}}
 ---
 {apiVersion: source.toolkit.fluxcd.io/v1, kind: HelmRepository, metadata: {name: charts}, spec: {url: "CHARTS", secretRef: {name: login}}}
 ---
@@ -54,13 +54,14 @@ const importedApps = `
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata: {name: apps}
-spec: {prune: true, sourceRef: {kind: GitRepository, name: git}, postBuild: {substituteFrom: [{kind: Secret, name: variables}]}}
-status: {inventory: {entries: [{id: NAMESPACE_flux_helm.toolkit.fluxcd.io_HelmRelease}]}}
+spec: {interval: 1h, prune: true, sourceRef: {kind: GitRepository, name: git}, postBuild: {substituteFrom: [{kind: Secret, name: variables}]}}
+status: {inventory: {entries: [{id: NAMESPACE_flux_helm.toolkit.fluxcd.io_HelmRelease, v: v2}]}}
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
 metadata: {name: flux}
 spec:
+  interval: 1h
   chart: {spec: {chart: store, version: 1.0.0, sourceRef: {kind: HelmRepository, name: charts}}}
   values: {host: "${HOME}.$$.canary.example"}
 ---
@@ -68,6 +69,7 @@ apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata: {name: argo, finalizers: [resources-finalizer.argocd.argoproj.io]}
 spec:
+  project: default
   destination: {namespace: NAMESPACE}
   source: {repoURL: "CHARTS", chart: store, targetRevision: 1.0.0, helm: {releaseName: argo}}
   syncPolicy: {automated: {selfHeal: true}}
@@ -92,22 +94,8 @@ func importsRunningApps(o operator) {
 	o.run("helm", "upgrade", "plain", "charts/store", "--set", "replicas=2")
 	o.run("helm", "install", "private", "charts/store", "--set", "phrase=canary-phrase,host=shop")
 	o.run("helm", "install", "flux", "charts/store", "--set", "host=${HOME}.$$.canary.example")
-	var crds string
-	for _, kind := range []string{
-		"GitRepository gitrepositories source.toolkit.fluxcd.io v1", "HelmRepository helmrepositories source.toolkit.fluxcd.io v1",
-		"Kustomization kustomizations kustomize.toolkit.fluxcd.io v1", "HelmRelease helmreleases helm.toolkit.fluxcd.io v2",
-		"Application applications argoproj.io v1alpha1",
-	} {
-		f := strings.Fields(kind)
-		crds += fmt.Sprintf(`---
-{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: %[2]s.%[3]s}, spec: {group: %[3]s, scope: Namespaced,
- names: {kind: %[1]s, plural: %[2]s}, versions: [{name: %[4]s, served: true, storage: true,
- schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]}}
-`, f[0], f[1], f[2], f[3])
-	}
-	o.run("kubectl", "apply", "-f", write("crds.yaml", crds))
-	o.run("kubectl", "wait", "--for=condition=Established", "--timeout=2m", "-f", filepath.Join(dir, "crds.yaml"))
-	o.run("kubectl", "-n", o.name, "apply", "-f", write("apps.yaml", strings.NewReplacer("CHARTS", server.URL, "NAMESPACE", o.name).Replace(importedApps)))
+	o.installGitOpsCRDs()
+	o.createAll(strings.ReplaceAll(importedApps, "CHARTS", server.URL))
 	state := func() (all []string) {
 		for _, name := range []string{"plain", "private", "flux"} {
 			all = append(all, o.field("Deployment.v1.apps", name, "metadata", "uid"), o.field("Deployment.v1.apps", name, "metadata", "generation"),
@@ -119,23 +107,13 @@ func importsRunningApps(o operator) {
 
 	repo := gittest.New(o, map[string]string{"addons/.gitkeep": "\n"})
 	out := filepath.Join(repo.Git("rev-parse", "--show-toplevel"), "addons")
-	shell := func(script string) string {
-		o.Helper()
-		cmd := o.command("sh", "-ec", script)
-		cmd.Env = append(cmd.Env, "PATH="+filepath.Dir(localtest.Fairlead(o))+":"+filepath.Dir(localtest.Program(o, "kubectl"))+":"+os.Getenv("PATH"))
-		text, err := cmd.CombinedOutput()
-		if err != nil {
-			o.Fatalf("%s\n%v\n%s", script, err, text)
-		}
-		return string(text)
-	}
-	report := shell(fmt.Sprintf("fairlead addon import --out %s %[2]s/plain %[2]s/private %[2]s/apps %[2]s/argo", out, o.name))
+	report := o.shell(fmt.Sprintf("fairlead addon import --out %s %[2]s/plain %[2]s/private %[2]s/apps %[2]s/argo", out, o.name))
 	_, script, _ := strings.Cut(report, "# Hand-over")
 	prepare, remove, _ := strings.Cut("#"+script, "#    fairlead addon list")
 	if !strings.Contains(report, "4 ready, 0 blocked, 1 skipped") {
 		o.Fatal(report)
 	}
-	shell(prepare)
+	o.shell(prepare)
 	repo.Push("Import", nil)
 	if text := report + repo.Git("show"); strings.Contains(text, "canary") {
 		o.Errorf("a secret is in the report or in the commit:\n%s", text)
@@ -151,9 +129,15 @@ func importsRunningApps(o operator) {
 			return o.field(addonKind, name, "status", "phase") == "Synced", o.field(addonKind, name, "status", "message")
 		})
 	}
-	shell(remove)
+	o.shell(remove)
 	if diff := cmp.Diff(before, state()); diff != "" {
 		o.Errorf("the hand-over changed objects (-before +after):\n%s", diff)
 	}
-	o.wantEqual("old records", shell("kubectl -n "+o.name+" get -o name applications,kustomizations,helmreleases; kubectl -n "+o.name+" get -o name secrets -l owner=helm"), "")
+	o.wantEqual("old records", o.shell("kubectl -n "+o.name+" get -o name applications,kustomizations,helmreleases; kubectl -n "+o.name+" get -o name secrets -l owner=helm"), "")
+
+	o.Run("hand-over", func(t *testing.T) {
+		o := operator{o.subtest(t, "r-hand-over"), o.apiURL}
+		t.Cleanup(o.awaitDeleted)
+		handsOverSafely(o)
+	})
 }

@@ -28,6 +28,7 @@ type options struct {
 func Command() *cobra.Command {
 	var o options
 	var chartRepos []string
+	var verify bool
 	cmd := &cobra.Command{
 		Use:   "import [[NAMESPACE/]NAME...] --out DIR [-f PATH]",
 		Short: "Write definitions for the apps of Argo CD, Flux and Helm",
@@ -42,12 +43,16 @@ The import changes nothing in the cluster, overwrites no file, and keeps secret 
 definitions. It fails only if no app can be imported.`,
 		Example: `  fairlead addon import -f . --out addons
   fairlead addon import --out addons
-  fairlead addon import monitoring/grafana --out addons --chart-repo grafana=https://grafana.github.io/helm-charts`,
+  fairlead addon import monitoring/grafana --out addons --chart-repo grafana=https://grafana.github.io/helm-charts
+  fairlead addon import --verify --out addons`,
 		RunE: func(cmd *cobra.Command, names []string) error {
+			o.parse(names, chartRepos)
+			if verify {
+				return o.verify(cmd.Context(), cmd.OutOrStdout())
+			}
 			if o.out == "" {
 				return errors.New("pass --" + flagOut + " with the directory for the definitions")
 			}
-			o.parse(names, chartRepos)
 			return o.run(cmd.Context(), cmd.InOrStdin(), cmd.OutOrStdout())
 		},
 	}
@@ -60,6 +65,7 @@ definitions. It fails only if no app can be imported.`,
 			"repeatable (default: the repositories of helm repo list)")
 	f.StringVar(&o.systemNamespace, "system-namespace", "fairlead-system", "`namespace` that Fairlead runs in, for copies of credentials")
 	f.BoolVar(&o.printSecrets, flagPrintSecrets, false, "write no file; print the Secrets with the values that the definitions leave out, for kubectl apply")
+	f.BoolVar(&verify, "verify", false, "write nothing; report for each app whether Argo CD, Flux or Helm can still sync or delete it, and fail if so")
 	return cmd
 }
 

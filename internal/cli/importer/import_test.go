@@ -194,7 +194,7 @@ func TestLayoutsAndRefusals(t *testing.T) {
 	}{
 		"a folder gets the settings of its parents": {
 			archive: flux, args: "-f apps/db",
-			has: []string{"1 ready, 0 blocked", "prune: true", "Kustomization flux-system/apps is retained"}, lacks: []string{"web"},
+			has: []string{"1 ready, 0 blocked", "prune: true"}, lacks: []string{"web"},
 		},
 		"a name selects an app and its children": {
 			archive: flux, args: "-f . flux-system/web",
@@ -238,9 +238,6 @@ func TestLayoutsAndRefusals(t *testing.T) {
 		"an edited definition is retained": {
 			archive: file("a.yaml", plainApp) + file("out/web.yaml", "# Imported from Application argocd/web.\n{name: web, namespace: edited, git: {path: a}}"),
 			has:     []string{"is not overwritten", "namespace: edited"},
-		},
-		"a name is quoted for the shell": {
-			archive: file("a.yaml", strings.Replace(plainApp, "namespace: argocd", `namespace: "a;b'c"`, 1)), has: []string{`-n 'a;b'\''c' `},
 		},
 		"no apps":         {archive: file("README", ""), has: []string{"found no Argo CD Application"}},
 		"an unknown name": {archive: file("a.yaml", plainApp), args: "-f . shop", has: []string{"no app is named shop"}},

@@ -163,7 +163,7 @@ func (a *app) decodeSource(o object, namespace string, spec any, access *sourceA
 		}
 	}
 	if !slices.Contains([]string{"", "generic", "github"}, access.Provider) {
-		a.note("%s signs in to %s; set credentialsSecretRef instead", o.ref(), access.Provider)
+		return a.cloudCredentials(o, namespace, access.Provider)
 	}
 	return ref{kindSecret, namespace, access.SecretRef.Name}
 }

@@ -8,13 +8,19 @@ import (
 	"slices"
 	"strings"
 
+	"helm.sh/helm/v3/pkg/release"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/cluster"
+)
+
+const (
+	kindResourceSet  = "ResourceSet"
+	kindFluxInstance = "FluxInstance"
+	kindNamespace    = "Namespace"
 )
 
 // liveKinds are the kinds that an import reads from the cluster, each in the cluster's preferred API version.
@@ -24,37 +30,47 @@ var liveKinds = []schema.GroupKind{
 	{Group: groupSource, Kind: kindGitRepository}, {Group: groupSource, Kind: kindOCIRepository},
 	{Group: groupSource, Kind: "HelmRepository"}, {Group: groupSource, Kind: "HelmChart"},
 	{Group: groupArtifacts, Kind: "ArtifactGenerator"},
+	{Group: groupFluxOperator, Kind: kindResourceSet}, {Group: groupFluxOperator, Kind: kindFluxInstance},
 }
 
 // live is what an import reads from a cluster.
 type live struct {
+	// Cluster is nil if the objects are `saved`, as by kubectl get -o yaml.
 	*cluster.Cluster
+	saved   []object
 	objects map[ref]object
 	// repositories are Argo CD's repository Secrets.
 	repositories []object
+	// unserved holds the kinds that the cluster lacks.
+	unserved map[string]bool
+
+	// apps includes the Helm releases that no HelmRelease manages, and the Flux Operator objects that deploy apps.
+	apps []*app
+	// byRef finds an app by any name that a mark may use for it.
+	byRef map[ref]*app
+	// listedBy maps apps and Namespaces to the apps whose inventories have them, even if they no longer exist.
+	listedBy map[ref][]*app
+	// strangers holds the marks that name none of the apps.
+	strangers map[*app][]mark
+	// records holds the newest record of each Helm release among the apps.
+	records map[*app]*release.Release
+	// tokens holds the credentials that expire.
+	tokens map[ref]bool
 }
 
 // discoverCluster finds the apps in the cluster, such as Argo CD Applications and Flux Kustomizations, and
 // converts them to add-ons. An app that is deployed by another app becomes a child of that app. Only the apps
 // without a parent are returned.
 func (im *importer) discoverCluster(ctx context.Context) ([]*app, error) {
-	apps, err := im.live.read(ctx)
-	if err != nil {
+	if err := im.live.read(ctx); err != nil {
 		return nil, err
 	}
-	for _, a := range apps {
-		a.selected, a.contents = true, inventory(a.object)
+	if im.live.Cluster == nil && !slices.ContainsFunc(im.live.saved, func(o object) bool { return len(o.GetManagedFields()) > 0 }) {
+		im.remarks = append(im.remarks, "the objects were saved without --show-managed-fields, so parents such as Terraform cannot be recognized")
 	}
-	var roots []*app
-	for _, a := range apps {
-		i := slices.IndexFunc(apps, func(parent *app) bool { return deploys(parent, a) && !slices.Contains(a.tree(), parent) })
-		if i < 0 {
-			roots = append(roots, a)
-			continue
-		}
-		a.parent, apps[i].children = apps[i], append(apps[i].children, a)
-	}
+	roots := slices.DeleteFunc(slices.Clone(im.live.apps), (*app).attach)
 	for _, a := range flatten(roots) {
+		a.selected = true
 		a.hideSecretVariables()
 		im.convert(ctx, a)
 		if len(a.addons) == 1 {
@@ -67,36 +83,92 @@ func (im *importer) discoverCluster(ctx context.Context) ([]*app, error) {
 	return roots, nil
 }
 
-func (l *live) read(ctx context.Context) (apps []*app, err error) {
-	l.objects = map[ref]object{}
+// finishCluster runs once the apps are selected and converted. It converts the Helm releases, and applies the rules
+// that depend on an app's parents and children.
+func (im *importer) finishCluster(ctx context.Context) error {
+	for _, a := range im.live.apps {
+		switch {
+		case a.kind == kindFluxInstance:
+			a.skipped = "it only runs Flux"
+		case a.kind == kindResourceSet && !im.live.onlyDeploysApps(a):
+			a.skipped = "its objects other than apps stay with the Flux Operator"
+		case im.live.onlyDeploysApps(a) && !a.isMerged():
+			a.addons, a.skipped = nil, cmp.Or(a.skipped, "it only deploys other apps and their sources")
+		case a.selected && im.live.records[a] != nil:
+			im.convertRelease(a, im.live.records[a])
+		}
+		a.omitReplaced()
+	}
+	im.blockStrangers()
+	for _, a := range appsWhere(im.live.apps, (*app).imported) {
+		if err := im.live.findTokens(ctx, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *live) read(ctx context.Context) (err error) {
+	l.objects, l.unserved, l.byRef = map[ref]object{}, map[string]bool{}, map[ref]*app{}
+	l.records, l.tokens = map[*app]*release.Release{}, map[ref]bool{}
+	for _, o := range l.saved {
+		l.objects[o.ref()] = o
+	}
 	for _, kind := range liveKinds {
 		objects, err := l.list(ctx, kind)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, o := range objects {
-			if l.objects[o.ref()] = o; o.isApp() {
-				apps = append(apps, newApp(o, o, nil))
-			}
+			l.add(o)
 		}
 	}
-	for _, a := range apps {
+	for _, a := range l.apps {
 		if err := l.readVariables(ctx, a); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	if slices.ContainsFunc(apps, func(a *app) bool { return a.kind == kindApplication }) {
+	if err := l.readReleases(ctx); err != nil {
+		return err
+	}
+	l.link()
+	if slices.ContainsFunc(l.apps, func(a *app) bool { return a.kind == kindApplication }) {
 		l.repositories, err = l.list(ctx, schema.GroupKind{Kind: kindSecret}, client.HasLabels{argoSecretType})
 	}
-	return apps, err
+	return err
+}
+
+func (l *live) add(o object) {
+	l.objects[o.ref()] = o
+	if !o.isApp() && o.group() != groupFluxOperator {
+		return
+	}
+	a := newApp(o, o, nil)
+	a.contents = inventory(o)
+	l.apps, l.byRef[a.ref] = append(l.apps, a), a
+	switch a.kind {
+	case kindApplication: // marks omit the namespace of Argo CD itself
+		if cmp.Or(o.stringAt("status", "controllerNamespace"), a.namespace) == a.namespace {
+			l.byRef[ref{kindApplication, "", a.name}] = a
+		}
+	case kindHelmRelease: // marks name the release's target namespace, and its records may be in another
+		var spec helmReleaseSpec
+		(&app{}).decode(o, &spec)
+		a.release = ref{kindRelease, cmp.Or(spec.StorageNamespace, a.namespace), spec.release(a.name)}
+		l.byRef[a.release], l.byRef[ref{kindRelease, cmp.Or(spec.TargetNamespace, a.namespace), a.release.name}] = a, a
+	}
 }
 
 // list returns the objects of a kind in all namespaces. A kind that is not installed in the cluster yields no
-// objects and no error.
+// objects and no error. The options do not apply to saved objects.
 func (l *live) list(ctx context.Context, kind schema.GroupKind, options ...client.ListOption) (all []object, err error) {
+	if l.Cluster == nil {
+		return slices.DeleteFunc(slices.Clone(l.saved), func(o object) bool { return o.GroupVersionKind().GroupKind() != kind }), nil
+	}
 	var list unstructured.UnstructuredList
 	mapping, err := l.Mapper.RESTMapping(kind)
 	if meta.IsNoMatchError(err) {
+		l.unserved[kind.Kind] = true
 		return nil, nil
 	}
 	if err == nil {
@@ -117,18 +189,26 @@ func (l *live) readVariables(ctx context.Context, a *app) error {
 	var spec kustomizationSpec
 	(&app{}).decode(a.object, &spec)
 	for _, from := range spec.PostBuild.SubstituteFrom {
-		source, o := from.resolve(a.namespace), &unstructured.Unstructured{}
-		if _, known := l.objects[source]; known {
-			continue
+		if err := l.readObject(ctx, from.resolve(a.namespace)); err != nil {
+			return err
 		}
-		o.SetGroupVersionKind(schema.GroupVersionKind{Version: "v1", Kind: source.kind})
-		err := l.Client.Get(ctx, client.ObjectKey{Namespace: source.namespace, Name: source.name}, o)
-		if client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("read %s: %w", source, err)
-		}
-		if err == nil {
-			l.objects[source] = object{Unstructured: o}
-		}
+	}
+	return nil
+}
+
+// readObject adds an object of the core group to l.objects, if it exists.
+func (l *live) readObject(ctx context.Context, r ref) error {
+	if _, known := l.objects[r]; known || l.Cluster == nil || r.name == "" {
+		return nil
+	}
+	o := &unstructured.Unstructured{}
+	o.SetGroupVersionKind(schema.GroupVersionKind{Version: "v1", Kind: r.kind})
+	err := l.Client.Get(ctx, client.ObjectKey{Namespace: r.namespace, Name: r.name}, o)
+	if client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("read %s: %w", r, err)
+	}
+	if err == nil {
+		l.objects[r] = object{Unstructured: o}
 	}
 	return nil
 }
@@ -153,32 +233,11 @@ func inventory(o object) (contents []object) {
 	}
 	for _, entry := range status.Inventory.Entries {
 		if id := strings.Split(entry.ID, "_"); len(id) >= 4 { // namespace_name_group_kind; the name may contain "_"
-			add(id[0], strings.Join(id[1:len(id)-2], "_"), id[len(id)-2], id[len(id)-1])
+			name := strings.Join(id[1:len(id)-2], "_")
+			add(id[0], strings.ReplaceAll(name, "__", ":"), id[len(id)-2], id[len(id)-1]) // as in RBAC names, such as system:web
 		}
 	}
 	return contents
-}
-
-// deploys reports whether parent deploys child, according to owner references, the tracking labels and
-// annotations of Argo CD and Flux, or the parent's inventory.
-func deploys(parent, child *app) bool {
-	labels := child.object.GetLabels()
-	switch parent.kind {
-	case kindApplicationSet:
-		return parent.namespace == child.namespace && slices.ContainsFunc(child.object.GetOwnerReferences(), func(r metav1.OwnerReference) bool {
-			return r.Kind == parent.kind && r.Name == parent.name
-		})
-	case kindApplication:
-		owner, _, _ := strings.Cut(child.object.GetAnnotations()["argocd.argoproj.io/tracking-id"], ":")
-		if owner = cmp.Or(owner, labels["app.kubernetes.io/instance"]); owner == parent.name || owner == parent.namespace+"_"+parent.name {
-			return true
-		}
-	default:
-		if group := appGroups[parent.kind]; labels[group+"/name"] == parent.name && labels[group+"/namespace"] == parent.namespace {
-			return true
-		}
-	}
-	return slices.ContainsFunc(parent.contents, func(o object) bool { return o.ref() == child.ref })
 }
 
 // hideSecretVariables keeps secret values out of the add-on definitions that the import writes for an app.

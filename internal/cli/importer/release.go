@@ -15,40 +15,65 @@ import (
 	"helm.sh/helm/v3/pkg/helmpath"
 	"helm.sh/helm/v3/pkg/release"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// helmReleases converts the Helm releases in the cluster that none of the apps manages.
-func (im *importer) helmReleases(ctx context.Context, apps []*app) (all []*app, err error) {
+// readReleases adds the Helm releases that no HelmRelease manages to l.apps. The object of such an app is the
+// metadata of its newest record, which has the marks of any tool that runs Helm.
+func (l *live) readReleases(ctx context.Context) error {
+	if l.Cluster == nil {
+		return nil
+	}
 	var secrets metav1.PartialObjectMetadataList
 	secrets.APIVersion, secrets.Kind = "v1", "SecretList"
-	if err := im.live.Client.List(ctx, &secrets, client.MatchingLabels{"owner": "helm"}); err != nil {
-		return nil, fmt.Errorf("list Helm's release Secrets: %w", err)
+	if err := l.Client.List(ctx, &secrets, client.MatchingLabels{"owner": "helm"}); err != nil {
+		return fmt.Errorf("list Helm's release Secrets: %w", err)
 	}
-	seen := map[ref]bool{}
-	for _, a := range apps {
-		seen[a.release] = true
-	}
+	slices.SortFunc(secrets.Items, func(a, b metav1.PartialObjectMetadata) int {
+		x, y := a.Labels["version"], b.Labels["version"]
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Labels["name"], b.Labels["name"]), len(y)-len(x), cmp.Compare(y, x))
+	})
 	for _, secret := range secrets.Items {
 		id := ref{kindRelease, secret.Namespace, secret.Labels["name"]}
-		if seen[id] {
+		if known := l.byRef[id]; known != nil && known.release == id {
 			continue
 		}
-		seen[id] = true
-		a := &app{ref: id, release: id, selected: im.named(id)}
-		all = append(all, a)
-		if !a.selected {
-			continue
+		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&secret)
+		if err != nil {
+			return fmt.Errorf("read %s: %w", id, err)
 		}
-		if record, err := im.live.HelmRelease(ctx, id.namespace, id.name); err != nil {
-			a.refuse("%v", err)
-		} else if record != nil {
-			im.convertRelease(a, record)
+		a := &app{ref: id, release: id, object: object{Unstructured: &unstructured.Unstructured{Object: fields}}}
+		l.apps, l.byRef[id] = append(l.apps, a), a
+	}
+	for _, a := range l.apps {
+		if a.release.name != "" && len(a.contents) == 0 && a.deploysHere() { // only newer HelmReleases have an inventory
+			l.readRecord(ctx, a)
 		}
 	}
-	return all, nil
+	return nil
+}
+
+// readRecord takes an app's contents from the manifest of its Helm release.
+func (l *live) readRecord(ctx context.Context, a *app) {
+	record, err := l.HelmRelease(ctx, a.release.namespace, a.release.name)
+	if err == nil && record != nil && record.Info.Status != release.StatusUninstalled {
+		var rendered manifest.Set
+		rendered, err = source.HelmObjects(record, l.Scope())
+		for _, o := range rendered.Objects {
+			a.contents = append(a.contents, object{Unstructured: o.Unstructured})
+		}
+	}
+	if err != nil {
+		a.refuse("%v", err)
+	} else if a.kind == kindRelease {
+		l.records[a] = record
+	}
 }
 
 func (im *importer) convertRelease(a *app, record *release.Release) {

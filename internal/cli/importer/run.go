@@ -79,8 +79,7 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 	if im.live == nil {
 		return apps, nil
 	}
-	releases, err := im.helmReleases(ctx, apps)
-	return append(apps, releases...), err
+	return apps, im.finishCluster(ctx)
 }
 
 func (im *importer) connect() error {
@@ -159,7 +158,7 @@ func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app)
 	counts := summarize(&b, apps)
 	_, _ = fmt.Fprintf(&b, "\n%d ready, %d blocked, %d skipped\n", counts["ready"], counts["blocked"], counts["skipped"])
 	for _, dir := range slices.Sorted(maps.Keys(clusters)) {
-		if script := (&handover{options: im.options, apps: clusters[dir]}).script(); script != "" {
+		if script := im.handoverScript(dir, clusters[dir]); script != "" {
 			_, _ = fmt.Fprintf(&b, "\n%s\n%s", comment("Hand-over of the add-ons in %s", dir), script)
 		}
 	}

@@ -32,7 +32,7 @@ func (a *app) format() {
 			a.refuse("%v", err)
 			continue
 		}
-		header := comment("Imported from %s.", a) + "\n"
+		header := a.origin()
 		for _, note := range a.notes {
 			header += comment("Note: %s.", note) + "\n"
 		}

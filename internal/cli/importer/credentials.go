@@ -1,0 +1,94 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+)
+
+// kindToken is the kind of credentials that Flux gets from a cloud's workload identity, so that there is no Secret
+// to copy.
+const kindToken = "token"
+
+// shortLived matches the hosts and user names that go with the registry tokens of AWS, Google and Azure, and the
+// installation tokens of GitHub Apps. All expire within 12 hours.
+var shortLived = regexp.MustCompile(`\.dkr\.ecr[.-]|^AWS$|oauth2accesstoken|00000000-0000-0000-0000-000000000000|^ghs_`)
+
+// credentialsName is the name of a Secret's copy in Fairlead's namespace.
+func credentialsName(secret ref) string { return secret.namespace + "-" + secret.name }
+
+// cloudCredentials returns the Secret that replaces the workload identity of the Flux source o.
+func (a *app) cloudCredentials(o object, namespace, provider string) ref {
+	a.note("%s signs in to %s with a workload identity, which Fairlead cannot use; keep a current token in the Secret of credentialsSecretRef", o.ref(), provider)
+	return ref{kindToken, namespace, o.GetName() + "-token"}
+}
+
+// findTokens records in l.tokens which of an app's credentials expire, so that a copy would stop working.
+func (l *live) findTokens(ctx context.Context, a *app) error {
+	for _, secret := range a.credentials {
+		if secret.kind == kindToken {
+			continue
+		}
+		if err := l.readObject(ctx, secret); err != nil {
+			return err
+		}
+		var signs []string
+		if l.has(secret) {
+			signs = slices.Collect(maps.Values(dataOf(l.objects[secret])))
+		}
+		for _, d := range a.addons {
+			if helm := d.Spec.Source.Helm; helm != nil && helm.CredentialsSecretRef != nil && helm.CredentialsSecretRef.Name == credentialsName(secret) {
+				signs = append(signs, helm.Repo)
+			}
+		}
+		if slices.ContainsFunc(signs, shortLived.MatchString) {
+			l.tokens[secret] = true
+			a.note("%s holds a token that expires; keep a current one in the Secret of credentialsSecretRef", secret)
+		}
+	}
+	return nil
+}
+
+// secrets returns the commands that create the Secrets of the imported apps, in the cluster that they deploy to.
+func (h *handover) secrets(imported []*app) (commands []string) {
+	target := func(namespace string, args ...string) string {
+		if h.cluster != "" {
+			args = append([]string{"--context=" + h.cluster}, args...)
+		}
+		return h.kubectl(namespace, args...)
+	}
+	if slices.ContainsFunc(imported, (*app).hasPrivateValues) {
+		rerun := shell(append([]string{"fairlead", "addon", "import", "--" + flagPrintSecrets}, h.arguments...))
+		commands = append(commands, rerun+" | "+target("", "apply", "--server-side", "-f", "-"))
+	}
+	var secrets []ref
+	for _, a := range imported {
+		for _, secret := range a.credentials {
+			secrets = appendNew(secrets, secret)
+		}
+	}
+	for _, secret := range secrets {
+		name := credentialsName(secret)
+		if secret.kind == kindToken || h.live.tokens[secret] {
+			commands = append(commands,
+				comment("%s needs a token that expires, so it is not copied. Have a job or an operator keep it current, and check that it exists:", name),
+				target(h.systemNamespace, "get", "secret", name))
+			continue
+		}
+		rename := fmt.Sprintf(`[{"op":"replace","path":"/metadata","value":{"name":%q}}]`, name)
+		commands = append(commands,
+			comment("The copy does not follow %s. Whatever rotates the original must also update %s.", secret, name),
+			h.kubectl(secret.namespace, "patch", "secret", secret.name, "--dry-run=client", "-o", "json", "--type=json", "-p", rename)+
+				" | "+target(h.systemNamespace, "create", "-f", "-"))
+	}
+	if h.cluster != "" && len(commands) > 0 {
+		commands = slices.Insert(commands, 0, comment("Set --context to your kubeconfig's name for the cluster %s.", h.cluster))
+	}
+	return commands
+}
+
+func (a *app) hasPrivateValues() bool {
+	return slices.ContainsFunc(a.addons, func(d *addon) bool { return len(d.private) > 0 })
+}
