@@ -15,6 +15,8 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/healthcheck"
 )
 
 // parallelReads bounds the load on the API server, and how many objects are in memory.
@@ -33,7 +35,8 @@ type Owned struct {
 
 // Check returns the health of the least healthy object. The message comes from the object's controller, so it
 // may be long and contain secrets; see Brief. An object is Unknown, not Missing, if its API is unavailable or
-// reading it is forbidden. An API server outage is returned as an error.
+// reading it is forbidden. An API server outage is returned as an error. The add-on's spec.healthChecks, which
+// ctx carries, replace the built-in rules for their kinds.
 //
 // reader must read from the API server, not from a cache. mapper is queried once per kind. If it returns an API
 // version that is no longer served, the objects of that kind are Unknown.
@@ -48,7 +51,9 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 // Progress is a cheaper version of Check, meant for polling. It reads no pods. It also skips the kinds for which
 // Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
 func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
-	sum, err := summarize(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), func(o Owned) bool { return Static(o.GroupKind) }))
+	checks := account.HealthChecks(ctx)
+	static := func(o Owned) bool { return Static(o.GroupKind) && !healthcheck.Applies(checks, o.GroupKind) }
+	sum, err := summarize(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static))
 	if err != nil {
 		return "", err
 	}
@@ -61,7 +66,7 @@ func Static(kind schema.GroupKind) bool {
 }
 
 func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (*summary, error) {
-	kinds := mapKinds(mapper, objects)
+	kinds := mapKinds(ctx, mapper, objects)
 	var sum summary
 	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelReads)

@@ -13,22 +13,26 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/healthcheck"
 )
 
 // kindMapping is the REST mapping of a kind, or the error from resolving it.
 type kindMapping struct {
 	mapping *meta.RESTMapping
 	err     error
+	// check is the add-on's own health check for the kind, or nil.
+	check *healthcheck.Check
 }
 
 // mapKinds resolves each kind only once, because a mapper may repeat API discovery every time it is asked for a
 // kind that is not served.
-func mapKinds(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kindMapping {
+func mapKinds(ctx context.Context, mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kindMapping {
 	kinds := map[schema.GroupKind]kindMapping{}
 	for _, o := range objects {
 		if _, ok := kinds[o.GroupKind]; !ok {
 			mapping, err := mapper.RESTMapping(o.GroupKind)
-			kinds[o.GroupKind] = kindMapping{mapping, err}
+			kinds[o.GroupKind] = kindMapping{mapping, err, healthcheck.For(account.HealthChecks(ctx), o.GroupKind)}
 		}
 	}
 	return kinds
@@ -41,22 +45,35 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 		v, err := readErrorVerdict(k, o, k.err)
 		return v, nil, err
 	}
-	live, err := read(ctx, reader, k.mapping.GroupVersionKind, client.ObjectKey{Namespace: o.Namespace, Name: o.Name})
+	live, err := read(ctx, reader, k, client.ObjectKey{Namespace: o.Namespace, Name: o.Name})
 	switch {
 	case err != nil:
 		v, err := readErrorVerdict(k, o, err)
 		return v, nil, err
 	case o.UID != "" && live.GetUID() != o.UID:
 		return Verdict{addons.HealthMissing, "was deleted and recreated"}, nil, nil
+	case k.check != nil && live.GetDeletionTimestamp() == nil:
+		return byCheck(ctx, k.check, live), live, nil
 	default:
 		return Judge(live), live, nil
 	}
 }
 
+// byCheck judges an object by the add-on's own check. An expression gives no cause, so byCheck adds that of a Ready
+// condition.
+func byCheck(ctx context.Context, check *healthcheck.Check, live *unstructured.Unstructured) (v Verdict) {
+	v.Status, v.Message = check.Evaluate(ctx, live)
+	if c, ok := conditionOf(live, "Ready"); ok && c.status != "True" && v.Status != addons.HealthHealthy {
+		v.Message += "; " + c.describe()
+	}
+	return v
+}
+
 // read gets an object. For Secrets and ConfigMaps, whose data may be sensitive or large, it gets only the
-// metadata.
-func read(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, key client.ObjectKey) (*unstructured.Unstructured, error) {
-	if gvk.Group != "" || gvk.Kind != "Secret" && gvk.Kind != "ConfigMap" {
+// metadata, unless a health check needs the data.
+func read(ctx context.Context, reader client.Reader, k kindMapping, key client.ObjectKey) (*unstructured.Unstructured, error) {
+	gvk := k.mapping.GroupVersionKind
+	if k.check != nil || gvk.Group != "" || gvk.Kind != "Secret" && gvk.Kind != "ConfigMap" {
 		live := &unstructured.Unstructured{}
 		live.SetGroupVersionKind(gvk)
 		return live, reader.Get(ctx, key, live)

@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -48,6 +49,31 @@ spec:
 	want := addons.Health{Status: addons.HealthProgressing, Message: "Boat " + w.namespace + "/one: no crew"}
 	if diff := cmp.Diff(want, w.checkAs(oldClient, old, owned)); diff != "" {
 		t.Fatalf("health while boats are served (-want +got):\n%s", diff)
+	}
+
+	bare := object(t, "apiVersion: health.example.com/v1\nkind: Boat\nmetadata: {name: bare}\nstatus: {phase: Sinking}\n")
+	bare.SetNamespace(w.namespace)
+	w.must(w.Create(t.Context(), bare))
+	checked := &addons.Addon{Spec: addons.AddonSpec{HealthChecks: []addons.HealthCheck{
+		{APIVersion: "health.example.com/v1", Failed: "status.phase == 'Sinking'", Current: "true"},
+	}}}
+	for a, want := range map[*addons.Addon][]health.Verdict{
+		{}: {
+			{Status: addons.HealthProgressing, Message: "no crew"},
+			{Status: addons.HealthHealthy, Message: "assumed healthy: it has no Ready or Available condition, and healthChecks has no entry for its kind"},
+			{Status: addons.HealthHealthy},
+		},
+		checked: {
+			{Status: addons.HealthUnknown, Message: "healthChecks[0].failed cannot be evaluated: the field phase is missing; no crew"},
+			{Status: addons.HealthDegraded, Message: "healthChecks[0].failed is true"},
+			{Status: addons.HealthHealthy},
+		},
+	} {
+		got, err := health.Each(account.With(t.Context(), a), oldClient, old, []health.Owned{owned, {ID: manifest.IDOf(bare)}, definition})
+		w.must(err)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("verdicts with %d checks (-want +got):\n%s", len(a.Spec.HealthChecks), diff)
+		}
 	}
 
 	w.remove(definition, "apiextensions.k8s.io/v1")

@@ -26,11 +26,16 @@ type Account struct {
 	verified bool
 }
 
-type key struct{}
+type (
+	key       struct{}
+	checksKey struct{}
+)
 
 // With returns a context for working on a. It is confined to spec.serviceAccountRef if that is set, and unconfined
-// otherwise, whatever ctx was.
+// otherwise, whatever ctx was. It also carries spec.healthChecks: every read of an add-on's objects needs this
+// context, so no code can assess their health without the checks.
 func With(ctx context.Context, a *addons.Addon) context.Context {
+	ctx = context.WithValue(ctx, checksKey{}, a.Spec.HealthChecks)
 	ref := a.Spec.ServiceAccountRef
 	if ref == nil {
 		return Unconfined(ctx)
@@ -51,6 +56,12 @@ func Unconfined(ctx context.Context) context.Context {
 func From(ctx context.Context) *Account {
 	a, _ := ctx.Value(key{}).(*Account)
 	return a
+}
+
+// HealthChecks returns spec.healthChecks of the add-on that was last passed to With.
+func HealthChecks(ctx context.Context) []addons.HealthCheck {
+	checks, _ := ctx.Value(checksKey{}).([]addons.HealthCheck)
+	return checks
 }
 
 // Verify calls check, unless an earlier call for this operation succeeded.
