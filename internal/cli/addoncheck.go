@@ -14,6 +14,7 @@ import (
 func checkCommand() *cobra.Command {
 	var r renderOptions
 	var check checker.Check
+	var format string
 	cmd := &cobra.Command{
 		Use:   "check DIR [--against REF]",
 		Short: "Validate and render all definitions in a folder",
@@ -24,11 +25,19 @@ Folders are read from the working copy, including uncommitted changes. Charts an
 repositories are downloaded without credentials.
 
 --against also prints how the rendered objects differ from those of a git revision. The values of
-Secrets are masked, and values that differ in every render are left out.`,
+Secrets are masked, and values that differ in every render are left out.
+
+--format markdown prints a pull request comment of at most 65,536 characters. It names every changed
+add-on, and says which diffs were cut.`,
 		Example: `  fairlead addon check addons
-  fairlead addon check addons --against origin/main --kube-version v1.36.1`,
+  fairlead addon check addons --against origin/main --kube-version v1.36.1
+  fairlead addon check addons --against origin/main --format markdown > comment.md`,
 		Args: cli.Needs(1, "name the folder of definitions: fairlead addon check DIR"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if format != "text" && format != "markdown" {
+				return fmt.Errorf("--format is %q: use text or markdown", format)
+			}
+			check.Markdown = format == "markdown"
 			caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 			if err != nil {
 				return fmt.Errorf("--%s: %w", flagKubeVersion, err)
@@ -48,6 +57,7 @@ Secrets are masked, and values that differ in every render are left out.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&check.Against, "against", "", "git `revision` to compare the rendered objects with, such as origin/main or HEAD~1")
+	f.StringVar(&format, "format", "text", "output `format`: text or markdown")
 	f.BoolVarP(&check.Recursive, "recursive", "R", false, "read subfolders too, as a GitSync with recursive: true does")
 	f.StringVar(&check.Repo, flagRepo, "", "`directory` of the working copy that has the add-ons' folders (default: the one that contains DIR)")
 	f.StringVar(&r.cacheDir, flagCacheDir, "", "cache `directory` for downloaded charts (default: fairlead/charts in your cache directory)")

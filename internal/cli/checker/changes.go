@@ -3,7 +3,6 @@ package checker
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -37,30 +36,35 @@ func objectsOf(a *addon, output source.Output) objects {
 	return all
 }
 
-// printChanges prints a unified diff for each rendered object that differs between two versions of the repository.
-func printChanges(ctx context.Context, b *strings.Builder, previous, current *tree) {
+// change is how one add-on differs between two versions of the repository.
+type change struct {
+	name, title string
+	// diff has a unified diff for each rendered object that differs.
+	diff string
+}
+
+// changes returns the add-ons that differ, sorted by name.
+func changes(ctx context.Context, previous, current *tree) (all []change) {
 	names := map[string]bool{}
 	for _, a := range slices.Concat(previous.addons, current.addons) {
 		names[a.Name] = true
 	}
-	changed := 0
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if text := current.change(ctx, previous.find(name), current.find(name)); text != "" {
-			changed++
-			_, _ = fmt.Fprintf(b, "\n=== %s: %s", name, text)
+		if title, text := current.change(ctx, previous.find(name), current.find(name)); title != "" {
+			all = append(all, change{name, title, text})
 		}
 	}
-	_, _ = fmt.Fprintf(b, "\nadd-ons that differ from %s: %d\n", current.Against, changed)
+	return all
 }
 
-// change describes how an add-on changed, or returns "" if it did not. `old` and `a` are the add-on's previous and
+// change describes how an add-on changed, or returns no title if it did not. `old` and `a` are its previous and
 // current versions. `old` is nil if the add-on was added, and `a` is nil if it was removed.
-func (t *tree) change(ctx context.Context, old, a *addon) string {
+func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 	switch {
 	case a == nil:
-		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall\n"
+		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall", ""
 	case a.Err != nil:
-		return "not compared, because it fails\n"
+		return "not compared, because it fails", ""
 	}
 	before, after, title := objects{}, objectsOf(a, a.output), "added"
 	if old != nil && old.Err != nil {
@@ -69,7 +73,7 @@ func (t *tree) change(ctx context.Context, old, a *addon) string {
 		before, title = objectsOf(old, old.output), "changed"
 	}
 	if reflect.DeepEqual(before, after) {
-		return ""
+		return "", ""
 	}
 	if output, err := t.renderOne(ctx, a); err == nil {
 		for id, again := range objectsOf(a, output) {
@@ -77,9 +81,9 @@ func (t *tree) change(ctx context.Context, old, a *addon) string {
 		}
 	}
 	if text := diff(before, after, t.Renderer.ShowSecrets); text != "" {
-		return title + "\n" + text
+		return title, text
 	}
-	return ""
+	return "", ""
 }
 
 func diff(before, after objects, showSecrets bool) string {

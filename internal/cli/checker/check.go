@@ -17,6 +17,7 @@ import (
 
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/internal/gitops/checkout"
+	"example.com/fairlead/internal/pkg/healthcheck"
 )
 
 // Check is one run of the command.
@@ -25,8 +26,29 @@ type Check struct {
 	Dir, Repo string
 	Recursive bool
 	// Against is the git revision to compare with, or empty.
-	Against  string
+	Against string
+	// Markdown formats the report as a pull request comment.
+	Markdown bool
 	Renderer *source.Offline
+}
+
+// The states of a line in the report.
+const stateOK, stateWarning, stateError = "ok", "warning", "error"
+
+// result is what a run found.
+type result struct {
+	definitions, failed int
+	report              []line
+	// against is the revision that the changes refer to, or empty.
+	against string
+	changes []change
+}
+
+// line is an entry of the report.
+type line struct{ state, text string }
+
+func (l line) String() string {
+	return fmt.Sprintf("%-8s %s\n", l.state, strings.ReplaceAll(strings.TrimSpace(l.text), "\n", "\n         "))
 }
 
 // Run prints a report. It fails if a definition in Dir is invalid or does not render.
@@ -43,19 +65,51 @@ func (c *Check) Run(ctx context.Context, w io.Writer) error {
 		previous.render(ctx)
 	}
 	current.render(ctx)
+	current.checkHealthChecks()
 	current.checkTogether()
-	var b strings.Builder
-	failed := c.report(&b, current)
+	r := c.report(current)
 	if previous != nil {
-		printChanges(ctx, &b, previous, current)
+		r.against, r.changes = c.Against, changes(ctx, previous, current)
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if _, err := io.WriteString(w, b.String()); err != nil || failed == 0 {
+	format := plainText
+	if c.Markdown {
+		format = markdown
+	}
+	if _, err := io.WriteString(w, format(r)); err != nil || r.failed == 0 {
 		return err
 	}
-	return fmt.Errorf("%d of %d definitions failed", failed, len(current.addons))
+	return fmt.Errorf("%d of %d definitions failed", r.failed, r.definitions)
+}
+
+func plainText(r *result) string {
+	var b strings.Builder
+	for _, l := range r.report {
+		b.WriteString(l.String())
+	}
+	for _, c := range r.changes {
+		_, _ = fmt.Fprintf(&b, "\n=== %s: %s\n%s", c.name, c.title, c.diff)
+	}
+	if r.against != "" {
+		_, _ = fmt.Fprintf(&b, "\nadd-ons that differ from %s: %d\n", r.against, len(r.changes))
+	}
+	return b.String()
+}
+
+// checkHealthChecks fails the rendered definitions that have an invalid health check, and warns of unused checks.
+func (t *tree) checkHealthChecks() {
+	for _, a := range t.addons {
+		if a.Err != nil {
+			continue
+		}
+		checks := a.Definition.Spec.HealthChecks
+		a.Err = healthcheck.Validate(checks)
+		if warning := healthcheck.Unmatched(checks, a.output.Set.Objects); warning != "" && a.Err == nil {
+			a.warn("%s", warning)
+		}
+	}
 }
 
 func (c *Check) workingCopy() (*tree, error) {
@@ -124,34 +178,34 @@ func (c *Check) revision(ctx context.Context, name string) (fs.FS, error) {
 	return nil, errors.New("the working copy does not have revision " + name + "; fetch it")
 }
 
-// report prints one line per definition, followed by its warnings, and returns how many failed.
-func (c *Check) report(b *strings.Builder, t *tree) (failed int) {
-	line := func(state, format string, args ...any) {
-		text := strings.ReplaceAll(strings.TrimSpace(fmt.Sprintf(format, args...)), "\n", "\n         ")
-		_, _ = fmt.Fprintf(b, "%-8s %s\n", state, text)
+// report returns one line per definition, followed by its warnings.
+func (c *Check) report(t *tree) *result {
+	r := &result{definitions: len(t.addons)}
+	add := func(state, format string, args ...any) {
+		r.report = append(r.report, line{state, fmt.Sprintf(format, args...)})
 	}
 	for _, a := range t.addons {
 		file := filepath.Join(c.Dir, a.Path)
 		switch n := len(a.output.Set.Objects); {
 		case a.Err == nil && n == 1:
-			line("ok", "%s: 1 object", file)
+			add(stateOK, "%s: 1 object", file)
 		case a.Err == nil:
-			line("ok", "%s: %d objects", file, n)
+			add(stateOK, "%s: %d objects", file, n)
 		default:
-			failed++
+			r.failed++
 			// Each line of a syntax error starts with a path relative to c.Dir. Show the full path instead.
 			text := strings.ReplaceAll("\n"+a.Err.Error(), "\n"+a.Path+":", "\n"+file+":")
 			if !strings.HasPrefix(text, "\n"+file+":") {
 				text = file + ": " + text[1:]
 			}
-			line("error", "%s", text)
+			add(stateError, "%s", text)
 		}
 		for _, warning := range a.output.Warnings {
-			line("warning", "%s: %s", file, warning)
+			add(stateWarning, "%s: %s", file, warning)
 		}
 	}
 	for _, unread := range t.unread {
-		line("warning", "%s is not read: %s", filepath.Join(c.Dir, unread.Path), unread.Reason)
+		add(stateWarning, "%s is not read: %s", filepath.Join(c.Dir, unread.Path), unread.Reason)
 	}
-	return failed
+	return r
 }
