@@ -15,6 +15,8 @@ func (c commands) list() *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List add-ons and their pending changes",
+		Long: `Lists the add-ons. REVISION is the one that is running. PENDING is the change that is not applied yet,
+and WAITING is what it waits for. NEWER is the latest chart version, as of the last hourly check.`,
 		Example: `  fairlead addon list
   fairlead addon list -o json`,
 		Args: cobra.NoArgs,
@@ -30,7 +32,7 @@ func (c commands) list() *cobra.Command {
 				Count  int            `json:"count"`
 			}{all, len(all)})
 		}
-		t := cli.NewTable(cmd.OutOrStdout(), "NAME", "PHASE", "NAMESPACE", "REVISION", "HEALTH", "PENDING", "MESSAGE")
+		t := cli.NewTable(cmd.OutOrStdout(), "NAME", "PHASE", "NAMESPACE", "REVISION", "HEALTH", "PENDING", "WAITING", "NEWER", "MESSAGE")
 		for _, a := range all {
 			phase := a.Phase
 			if a.Deleting {
@@ -39,8 +41,31 @@ func (c commands) list() *cobra.Command {
 			if a.Uninstalling {
 				phase = "Uninstalling"
 			}
-			t.Row(cell(a.Name), phase, a.Namespace, cell(a.Revision), a.Health, summarizePlan(a.Plan), statusLine(a))
+			t.Row(cell(a.Name), phase, a.Namespace, cell(runningRevision(a)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), statusLine(a))
 		}
 		return t.Flush()
 	})
+}
+
+// runningRevision falls back to Revision for an API of version 0.3.0 or earlier, which does not report the running one.
+func runningRevision(a client.Addon) string {
+	if a.Running == "" && a.Plan.Hash == "" {
+		return a.Revision
+	}
+	return a.Running
+}
+
+// pendingChange summarizes the plan, after its revision if that differs from the running one.
+func pendingChange(a client.Addon) string {
+	if a.Pending == "" || a.Pending == a.Running {
+		return summarizePlan(a.Plan)
+	}
+	return cell(a.Pending) + ": " + summarizePlan(a.Plan)
+}
+
+func waitingFor(a client.Addon) string {
+	if a.WaitingUntil == nil {
+		return cell(a.WaitingFor)
+	}
+	return cell(a.WaitingFor) + " until " + formatTime(*a.WaitingUntil)
 }

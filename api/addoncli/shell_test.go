@@ -25,6 +25,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/outdated"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -71,7 +72,9 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	log := localtest.Quiet()
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
-		Workflows: noWorkflows{}, Addons: &server.Addons{Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s},
+		Workflows: noWorkflows{}, Addons: &server.Addons{
+			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(s.cluster, worker{}.newest, time.Now),
+		},
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -16,16 +16,20 @@ import (
 )
 
 func TestAddonsAreListed(t *testing.T) {
-	s := newShell(t, addon("demo", withPendingPlan), addon("a", func(a *addons.Addon) {
+	s := newShell(t, addon("demo", withPendingPlan, func(a *addons.Addon) {
+		a.Status.Revision, a.Status.Adopted, a.Status.Sets = "storage-2.0.0", true, &addons.Sets{Render: "r1"}
+		a.Status.Releases = []addons.ReleaseRecord{{Revision: "storage-1.2.3", Outcome: addons.OutcomeSucceeded, Render: "r1"}}
+		a.Status.Hold = &addons.Hold{Reason: "Window", Until: &metav1.Time{Time: start}}
+	}), addon("a", func(a *addons.Addon) {
 		a.DeletionTimestamp, a.Finalizers = &metav1.Time{Time: start}, []string{addons.Finalizer}
 		a.Status.Message = "two\nlines, \x1b[31mred\x1b[0m " + strings.Repeat("x", 100) + ": no such host"
 	}), addon("web", func(a *addons.Addon) {
 		a.Status.Health = &addons.Health{Status: addons.HealthProgressing, Message: "pod web-1 is not scheduled"}
 	}))
-	want := `NAME   PHASE       NAMESPACE   REVISION        HEALTH    PENDING                    MESSAGE
-a      Deleting    storage     storage-1.2.3   Healthy   -                        two lines, �[31mred�[0m ` + strings.Repeat("x", 100) + `: no such host
-demo   OutOfSync   storage     storage-1.2.3   Healthy   1 to create, 1 to prune   2 changes wait
-web    Synced      storage     storage-1.2.3   Progressing   -   all is well; pod web-1 is not scheduled
+	want := `NAME   PHASE       NAMESPACE   REVISION        HEALTH    PENDING   WAITING   NEWER   MESSAGE
+a      Deleting    storage     storage-1.2.3   Healthy   -   -   -   two lines, �[31mred�[0m ` + strings.Repeat("x", 100) + `: no such host
+demo   OutOfSync   storage     storage-1.2.3   Healthy   storage-2.0.0: 1 to create, 1 to prune   Window until 2026-03-01 12:00:00Z   -   2 changes wait
+web    Synced      storage     storage-1.2.3   Progressing   -   -   -   all is well; pod web-1 is not scheduled
 `
 	if diff := cmp.Diff(strings.Fields(want), strings.Fields(s.mustRun("list"))); diff != "" {
 		t.Errorf("%s\n(-want +got):\n%s", s.out.String(), diff)

@@ -20,6 +20,16 @@ type Addon struct {
 	Phase    string `json:"phase"`
 	Message  string `json:"message"`
 	Revision string `json:"revision"`
+	// Running is the revision that was last applied, and Pending is that of the pending plan. Either may be empty.
+	// Revision is the pending one if there is a plan.
+	Running string `json:"running"`
+	Pending string `json:"pending"`
+	// WaitingFor is Approval, Dependencies, Health, Resume, Retry, or the reason of a hold. WaitingUntil is when that
+	// wait ends, if that is known.
+	WaitingFor   string     `json:"waitingFor"`
+	WaitingUntil *time.Time `json:"waitingUntil,omitempty"`
+	// NewerVersion is the latest version of the chart, if it is newer than the running one. It can be an hour old.
+	NewerVersion string `json:"newerVersion"`
 	// Health is Healthy, Progressing, Degraded, Missing or Unknown; empty before anything was
 	// applied.
 	Health string `json:"health"`

@@ -26,6 +26,8 @@ func (s *server) activityRoutes(r chi.Router, store ActivityStore) {
 	r.Get("/v1/activity", func(w http.ResponseWriter, r *http.Request) { s.listActivity(w, r, store) })
 	r.Get("/v1/addons/{name}/objects", s.withAddons(listObjects))
 	r.Get("/v1/addons/{name}/objects/{kind}/{object}", s.withAddons(getObject))
+	r.Get("/v1/images", s.withAddons(listImages))
+	r.Get("/v1/chart-versions", s.withAddons(listChartVersions))
 }
 
 // listActivity serves the timeline. If the Addons or the store cannot be read, the response is partial and has

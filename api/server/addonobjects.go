@@ -68,7 +68,7 @@ func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx c
 		return err
 	}
 	if a.Inspector == nil {
-		return &httpError{http.StatusServiceUnavailable, "objects_unavailable", "this API server cannot read the objects of add-ons"}
+		return errNoInspector
 	}
 	extendDeadline(w, inspectTimeout)
 	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)

@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops"
+	"example.com/fairlead/internal/outdated"
 )
 
 // Addons holds the dependencies of the add-on routes. Cache, Objects and Sets are required.
@@ -28,6 +29,8 @@ type Addons struct {
 	Sets Sets
 	// Inspector reads the live objects of add-ons. Without it, their routes answer 503.
 	Inspector Inspector
+	// Charts finds newer chart versions. It may be nil.
+	Charts *outdated.Tracker
 
 	// Git commits changes to the files that define add-ons. If it is nil, add-ons defined in git cannot be changed.
 	Git gitops.Editor
@@ -153,6 +156,7 @@ func (s *server) listAddons(w http.ResponseWriter, r *http.Request, a *Addons) e
 	list := addonList{Addons: make([]addonView, len(all)), Count: len(all)}
 	for i := range all {
 		list.Addons[i] = viewOfAddon(&all[i])
+		list.Addons[i].NewerVersion = a.newerVersion(&all[i])
 	}
 	respond(w, r, http.StatusOK, list)
 	return nil
@@ -167,6 +171,7 @@ func (s *server) getAddon(w http.ResponseWriter, r *http.Request, a *Addons) err
 		return err
 	}
 	details := detailsOfAddon(addon)
+	details.NewerVersion = a.newerVersion(addon)
 	if details.Dependents, err = a.dependents(r.Context(), addon.Name); err != nil {
 		return err
 	}

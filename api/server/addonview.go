@@ -15,6 +15,13 @@ type addonView struct {
 	Phase     addons.Phase `json:"phase"`
 	Message   string       `json:"message"`
 	Revision  string       `json:"revision"`
+	// These four are status.summary.
+	Running      string       `json:"running"`
+	Pending      string       `json:"pending"`
+	WaitingFor   string       `json:"waitingFor"`
+	WaitingUntil *metav1.Time `json:"waitingUntil,omitempty"`
+	// NewerVersion is the latest version of the chart, if it is newer than the running one.
+	NewerVersion string `json:"newerVersion"`
 	// Health is the health of the applied objects. It is empty before the first sync.
 	Health        addons.HealthStatus `json:"health"`
 	HealthMessage string              `json:"healthMessage"`
@@ -92,6 +99,9 @@ func viewOfAddon(a *addons.Addon) addonView {
 		Title: a.Spec.Title, Category: a.Spec.Category, Suspended: a.Suspended(),
 		Deleting: !a.DeletionTimestamp.IsZero(), Uninstalling: !a.DeletionTimestamp.IsZero() && a.Uninstalls(),
 	}
+	// The summary is derived again, because a status that an earlier version wrote has none.
+	s := a.Status.Summarize()
+	v.Running, v.Pending, v.WaitingFor, v.WaitingUntil = s.Running, s.Pending, s.WaitingFor, s.Until
 	if h := a.Status.Health; h != nil {
 		v.Health, v.HealthMessage = h.Status, h.Message
 	}

@@ -364,7 +364,7 @@ paths:
       responses:
         "202": {description: Deletion has started., content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
-        "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress. `no_inventory`: the list of objects to uninstall is lost.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "503": {$ref: "#/components/responses/NoAddons"}
         default: {$ref: "#/components/responses/Problem"}
     put:
@@ -440,7 +440,7 @@ paths:
       responses:
         "200": {description: "Whether the status shows the plan of the rollback.", content: {application/json: {schema: {type: object, required: [current], properties: {current: {type: boolean}}}}}}
         "404": {description: "`unknown_revision`: the revision is not stored. `unknown_addon`: the add-on does not exist.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-        "409": {description: "`suspended`, `being_deleted`: the add-on cannot be rolled back in that state.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`suspended`, `being_deleted`: the add-on cannot be rolled back in that state. `cannot_roll_back`: the rollback cannot be planned, and is withdrawn.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/eject:
     parameters:
@@ -451,7 +451,7 @@ paths:
       responses:
         "202": {description: "The Addon is deleted once the record is written.", content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
-        "409": {description: "`not_a_chart`, `not_synced`, `being_deleted`, `managed_in_git`: the add-on cannot be ejected.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`not_a_chart`, `not_synced`, `cannot_eject`, `being_deleted`, `managed_in_git`: the add-on cannot be ejected.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/refresh:
     parameters:
@@ -530,6 +530,29 @@ paths:
         "404": {description: "`unknown_addon`, or `unknown_object`: the add-on has no such object.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "503": {description: "`objects_unavailable`: the worker or the cluster cannot be read.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/images:
+    get:
+      operationId: listImages
+      summary: List the container images in the objects and hooks that add-ons last applied, with secrets masked.
+      parameters:
+        - {name: addon, in: query, description: Limits the list to one add-on., schema: {type: string}}
+      responses:
+        "200":
+          description: The images of each add-on.
+          content:
+            application/json: {schema: {type: object, required: [addons], properties: {addons: {type: array, items: {$ref: "#/components/schemas/AddonImages"}}}}}
+        "404": {$ref: "#/components/responses/UnknownAddon"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/chart-versions:
+    get:
+      operationId: listChartVersions
+      summary: Query the chart repositories of the add-ons for newer versions. Takes up to 25 seconds.
+      responses:
+        "200":
+          description: An entry for each add-on that has source.helm.
+          content:
+            application/json: {schema: {type: object, required: [charts], properties: {charts: {type: array, items: {$ref: "#/components/schemas/ChartVersions"}}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/sync:
     parameters:
       - $ref: "#/components/parameters/AddonName"
@@ -571,10 +594,10 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/webhooks/{host}:
     parameters:
-      - {name: host, in: path, required: true, schema: {enum: [github, gitlab, gitea]}}
+      - {name: host, in: path, required: true, schema: {enum: [github, gitlab, gitea, bitbucket, azure]}}
     post:
       operationId: receiveWebhook
-      summary: Receive a push webhook of up to 25 MiB, authenticated by X-Hub-Signature-256, X-Gitlab-Token or X-Gitea-Signature.
+      summary: Receive a push webhook of up to 25 MiB, authenticated by X-Hub-Signature-256, X-Gitlab-Token, X-Gitea-Signature, X-Hub-Signature or X-Fairlead-Token.
       security: []
       responses:
         "202": {description: "The GitSyncs that will sync.", content: {application/json: {schema: {type: object, required: [gitSyncs], properties: {gitSyncs: {type: array, items: {type: string}}}}}}}
@@ -981,7 +1004,12 @@ components:
         namespace: {type: string, description: Default namespace for objects that do not set one.}
         phase: {enum: [Pending, Synced, OutOfSync, Blocked, Error, Suspended, Syncing, Uninstalling]}
         message: {type: string, description: Explains the phase.}
-        revision: {type: string}
+        revision: {type: string, description: "The source revision; while a plan is pending, the one that it would apply."}
+        running: {type: string, description: The revision that was last applied; empty before the first install.}
+        pending: {type: string, description: The revision of the pending plan.}
+        waitingFor: {type: string, description: "Approval, Dependencies, Health, Resume, Retry, or the reason of a hold."}
+        waitingUntil: {type: string, format: date-time, description: "When the wait ends, if that is known."}
+        newerVersion: {type: string, description: "The latest version of the chart, if it is newer than the running one. Checked hourly."}
         health: {enum: ["", Healthy, Progressing, Degraded, Missing, Unknown], description: Health of the applied objects; empty before the first sync.}
         healthMessage: {type: string, description: Why the add-on is not Healthy.}
         plan: {$ref: "#/components/schemas/AddonCounts"}
@@ -991,6 +1019,35 @@ components:
         suspended: {type: boolean}
         deleting: {type: boolean}
         uninstalling: {type: boolean, description: The add-on and its objects are being deleted.}
+    ChartVersions:
+      type: object
+      required: [addon, chart, running, wanted, inRange, latest, outdated]
+      properties:
+        addon: {type: string}
+        chart: {type: string}
+        running: {type: string, description: Empty if the chart is not installed.}
+        wanted: {type: string, description: source.helm.version.}
+        inRange: {type: string, description: The newest version that wanted allows.}
+        latest: {type: string, description: The newest version overall.}
+        outdated: {type: boolean, description: latest is newer than running.}
+        error: {type: string, description: Why the repository could not be read.}
+    AddonImages:
+      type: object
+      required: [addon, images]
+      properties:
+        addon: {type: string}
+        error: {type: string, description: Why the images could not be read.}
+        images:
+          type: array
+          items:
+            type: object
+            required: [image, object]
+            properties:
+              image: {type: string}
+              object: {$ref: "#/components/schemas/ObjectRef"}
+              container: {type: string}
+              init: {type: boolean}
+              hook: {type: boolean}
     AddonCounts:
       type: object
       description: Summary of the pending plan. The hash is empty if no plan is pending.

@@ -25,11 +25,13 @@ func (r *runner) servedAddons() *server.Addons {
 		return nil
 	}
 	sets := &addonSets{client: r.live, namespace: r.addons.system}
+	inspector := r.apiInspector(sets)
 	return &server.Addons{
 		Cache:     r.mgr.GetClient(),
 		Objects:   r.live,
 		Sets:      sets,
-		Inspector: r.apiInspector(sets),
+		Inspector: inspector,
+		Charts:    r.trackCharts(inspector),
 
 		Git:         &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Log: r.log},
 		Live:        r.live,

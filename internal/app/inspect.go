@@ -3,16 +3,22 @@ package app
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/inspect"
+	"example.com/fairlead/internal/outdated"
 )
 
 const flagWorkerURL = "worker-url"
@@ -21,10 +27,16 @@ func (s *addonSettings) addWorkerFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.workerURL, flagWorkerURL, "", "`URL` of a worker's --metrics-address, which then reads the live objects of add-ons (default: impersonate the add-on service account)")
 }
 
+// addonInspector is an inspect.Inspector or an inspect.Remote.
+type addonInspector interface {
+	server.Inspector
+	Newest(ctx context.Context, addon string) (outdated.Newest, error)
+}
+
 // apiInspector returns the Inspector with which the API reads the live objects of add-ons. With --worker-url, the
 // Inspector queries a worker. Otherwise it uses a Kubernetes client that impersonates the add-on service account.
 // apiInspector returns nil if that client cannot be created.
-func (r *runner) apiInspector(sets *addonSets) server.Inspector {
+func (r *runner) apiInspector(sets *addonSets) addonInspector {
 	if address := r.addons.workerURL; address != "" {
 		direct := &http.Client{Transport: &http.Transport{}} // ignores HTTP_PROXY, which is meant for git hosts
 		return &inspect.Remote{URL: address, Client: direct, Signer: sets.Signer}
@@ -48,10 +60,41 @@ func (r *runner) serveInspector(c *cluster.Cluster, sign func([]byte) string) er
 
 func (r *runner) inspector(c *cluster.Cluster) *inspect.Inspector {
 	sets := &addonSets{client: r.live, namespace: r.addons.system}
-	values := &source.Sources{Client: c.Client, Namespace: r.addons.system}
+	values := &source.Sources{Client: c.Client, Namespace: r.addons.system, Charts: r.temporaryCharts()}
 	// The worker's Sources also knows the derived values of renders that an earlier version stored.
 	secrets := func(ctx context.Context, a *addons.Addon) ([][]byte, error) {
 		return cmp.Or(r.sources.Load(), values).Secrets(ctx, a)
 	}
-	return inspect.New(inspect.Options{Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets})
+	versions := func(ctx context.Context, a *addons.Addon) (outdated.Newest, error) {
+		return cmp.Or(r.sources.Load(), values).Newest(ctx, a)
+	}
+	return inspect.New(inspect.Options{
+		Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets, Versions: versions,
+	})
+}
+
+// temporaryCharts returns a Fetcher for an API that has no worker's cache. Its directory is created on first use.
+func (r *runner) temporaryCharts() *charts.Fetcher {
+	dir := filepath.Join(os.TempDir(), "fairlead-charts-"+rand.Text())
+	// Add fails only if the manager is already stopping, and then there is no directory to remove.
+	_ = r.mgr.Add(anyReplica(func(ctx context.Context) error {
+		<-ctx.Done()
+		_ = os.RemoveAll(dir)
+		return nil
+	}))
+	return &charts.Fetcher{Dir: dir}
+}
+
+// trackCharts starts checking for newer chart versions in the background. It returns nil without an inspector.
+func (r *runner) trackCharts(inspector addonInspector) *outdated.Tracker {
+	if inspector == nil {
+		return nil
+	}
+	tracker := outdated.New(r.mgr.GetClient(), inspector.Newest, time.Now)
+	// Add fails only if the manager is already stopping.
+	_ = r.mgr.Add(anyReplica(func(ctx context.Context) error {
+		tracker.Run(ctx)
+		return nil
+	}))
+	return tracker
 }

@@ -76,6 +76,8 @@ var apiRoutes = []route{
 	{"GET /v1/addons/{name}/plan", "", addonReaders(200)},
 	{"GET /v1/addons/{name}/objects", "", addonReaders(503)},
 	{"GET /v1/addons/{name}/objects/{kind}/{object}", "", addonReaders(503)},
+	{"GET /v1/images", "", addonReaders(503)},
+	{"GET /v1/chart-versions", "", addonReaders(503)},
 	{"GET /v1/addons/{name}/definition", "", addonReaders(409)},
 	{"GET /v1/addons/{name}/revisions", "", addonReaders(409)},
 	{"GET /v1/catalog", "", addonReaders(200)},

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/outdated"
 	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -46,6 +47,8 @@ type Options struct {
 	OpenStore func(context.Context) (kept.Store, error)
 	// Values returns the secret values that an Addon's spec references, so that they can be masked.
 	Values func(context.Context, *addons.Addon) ([][]byte, error)
+	// Versions queries the repository of an Addon's chart.
+	Versions func(context.Context, *addons.Addon) (outdated.Newest, error)
 }
 
 // Inspector is safe for concurrent use.
@@ -67,6 +70,7 @@ type member struct {
 // release holds the stored inventory and renders of an add-on.
 type release struct {
 	addon   *addons.Addon
+	store   kept.Store
 	members []member
 	// rendered holds the add-on's recent renders. Most objects are reduced to their metadata; see outline.
 	rendered []manifest.Set
@@ -107,8 +111,17 @@ func (i *Inspector) Object(ctx context.Context, addon string, wanted api.Object)
 	})
 }
 
+// Newest returns the newest versions of an add-on's chart.
+func (i *Inspector) Newest(ctx context.Context, addon string) (outdated.Newest, error) {
+	var a addons.Addon
+	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
+		return outdated.Newest{}, err
+	}
+	return i.Versions(ctx, &a)
+}
+
 // cached calls `read` for an add-on, unless the result is already in the cache. `view` is part of the cache key:
-// it is the path of one object, or "" for the list of all objects. Concurrent callers share one call of `read`,
+// the path of one object, "/images", or "" for the list of all objects. Concurrent callers share one call of `read`,
 // which continues even if they cancel. The key also has the Addon's resourceVersion, so any change to the Addon
 // invalidates the result.
 func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {
@@ -146,11 +159,11 @@ func cached[T any](ctx context.Context, i *Inspector, addon, view string, read f
 }
 
 func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, error) {
-	r, sets := &release{addon: a}, cmp.Or(a.Status.Sets, &addons.Sets{})
 	store, err := i.OpenStore(ctx)
 	if err != nil {
 		return nil, err
 	}
+	r, sets := &release{addon: a, store: store}, cmp.Or(a.Status.Sets, &addons.Sets{})
 	inventory, err := store.Inventory(ctx, a.Name, setstore.Digest(sets.Inventory))
 	if err != nil {
 		return nil, fmt.Errorf("read the inventory: %w", err)

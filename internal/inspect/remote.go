@@ -14,6 +14,7 @@ import (
 	"time"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/outdated"
 )
 
 // Path is where a worker serves its Inspector.
@@ -48,6 +49,18 @@ func (r *Remote) Object(ctx context.Context, addon string, o api.Object) (live *
 	return live, err
 }
 
+// Images is like Inspector.Images.
+func (r *Remote) Images(ctx context.Context, addon string) (images []api.Image, err error) {
+	err = r.get(ctx, url.Values{"images": {addon}}, &images)
+	return images, err
+}
+
+// Newest is like Inspector.Newest.
+func (r *Remote) Newest(ctx context.Context, addon string) (newest outdated.Newest, err error) {
+	err = r.get(ctx, url.Values{"newest": {addon}}, &newest)
+	return newest, err
+}
+
 // Handler serves the requests of a Remote.
 func (i *Inspector) Handler(sign func([]byte) string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,9 +72,14 @@ func (i *Inspector) Handler(sign func([]byte) string) http.Handler {
 		}
 		var result any
 		var err error
-		if q.Has("kind") {
+		switch {
+		case q.Has("images"):
+			result, err = i.Images(r.Context(), q.Get("images"))
+		case q.Has("newest"):
+			result, err = i.Newest(r.Context(), q.Get("newest"))
+		case q.Has("kind"):
 			result, err = i.Object(r.Context(), q.Get("addon"), api.Object{Group: q.Get("group"), Kind: q.Get("kind"), Namespace: q.Get("namespace"), Name: q.Get("name")})
-		} else {
+		default:
 			result, err = i.Objects(r.Context(), q.Get("addon"))
 		}
 		if err != nil {

@@ -81,6 +81,19 @@ func (f *Fetcher) tags(ctx context.Context, s *session, ref *url.URL, want strin
 		tags := []string{tagOf(want), tagOf(bareVersion), tagOf("v" + bareVersion)}
 		return slices.Compact(tags), nil
 	}
+	versions, err := f.taggedVersions(ctx, s, ref)
+	if err != nil {
+		return nil, err
+	}
+	i, err := pick(versions, want)
+	if err != nil {
+		return nil, err
+	}
+	return []string{tagOf(versions[i])}, nil
+}
+
+// taggedVersions lists the tags of a repository that are versions.
+func (f *Fetcher) taggedVersions(ctx context.Context, s *session, ref *url.URL) ([]string, error) {
 	repo, err := f.repository(s, ref)
 	if err != nil {
 		return nil, err
@@ -100,11 +113,7 @@ func (f *Fetcher) tags(ctx context.Context, s *session, ref *url.URL, want strin
 	if err != nil {
 		return nil, orPermanent(err)
 	}
-	i, err := pick(versions, want)
-	if err != nil {
-		return nil, err
-	}
-	return []string{tagOf(versions[i])}, nil
+	return versions, nil
 }
 
 // tagOf returns the tag of a version. Tags cannot contain plus signs, so Helm writes underscores instead.

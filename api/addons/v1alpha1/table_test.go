@@ -3,6 +3,7 @@ package v1alpha1_test
 import (
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,26 +37,39 @@ func TestColumns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, err := r.Get().Resource("addons").Name("columns").
-		SetHeader("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io").DoRaw(t.Context())
-	if err != nil {
-		t.Fatal(err)
+	get := func() (table metav1.Table) {
+		answer, err := r.Get().Resource("addons").Name("columns").
+			SetHeader("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io").DoRaw(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := json.Unmarshal(answer, &table); err != nil || len(table.Rows) != 1 {
+			t.Fatalf("the table is %s (%v)", answer, err)
+		}
+		return table
 	}
-	var table metav1.Table
-	if err := json.Unmarshal(answer, &table); err != nil || len(table.Rows) != 1 {
-		t.Fatalf("the table is %s (%v)", answer, err)
-	}
+	table := get()
 	seen := map[int32][]string{}
 	for _, column := range table.ColumnDefinitions {
 		seen[column.Priority] = append(seen[column.Priority], column.Name)
 	}
-	if diff := cmp.Diff(map[int32][]string{0: {"Name", "Phase", "Namespace", "Revision", "Age"}, 1: {"Health", "Message"}}, seen); diff != "" {
+	if diff := cmp.Diff(map[int32][]string{0: {"Name", "Phase", "Namespace", "Revision", "Pending", "Waiting", "Until", "Age"}, 1: {"Health", "Message"}}, seen); diff != "" {
 		t.Errorf("columns by priority (-want +got):\n%s", diff)
 	}
 	cells := table.Rows[0].Cells
-	cells[4] = "any age"
-	if diff := cmp.Diff([]any{"columns", "Synced", "web", "web-1.2.3", "any age", "Progressing", "a pod waits"}, cells); diff != "" {
-		t.Errorf("row (-want +got):\n%s", diff)
+	cells[7] = "any age"
+	if diff := cmp.Diff([]any{"columns", "Synced", "web", "web-1.2.3", nil, nil, nil, "any age", "Progressing", "a pod waits"}, cells); diff != "" {
+		t.Errorf("row of a status without a summary (-want +got):\n%s", diff)
+	}
+	until := metav1.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for _, running := range []string{"web-1.0.0", ""} {
+		a.Status.Summary = &addons.Summary{Running: running, Pending: "web-1.2.3", WaitingFor: "Window", Until: &until}
+		if err := c.Status().Update(t.Context(), a); err != nil {
+			t.Fatal(err)
+		}
+		if diff := cmp.Diff([]any{running, "web-1.2.3", "Window", "2026-01-01T00:00:00Z"}, get().Rows[0].Cells[3:7]); diff != "" {
+			t.Errorf("row of a pending plan (-want +got):\n%s", diff)
+		}
 	}
 }
 
