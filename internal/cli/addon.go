@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/internal/app"
 	"example.com/fairlead/internal/cli/importer"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 const (
@@ -83,7 +84,7 @@ Secrets and ConfigMaps in the cluster are skipped with a warning.`,
 			if r.file != "" {
 				return r.runDefinition(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 			}
-			return r.runChart(cmd.Context(), cmd.OutOrStdout())
+			return r.runChart(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	r.addFlags(cmd.Flags())
@@ -130,12 +131,12 @@ func (r *renderOptions) check(f *pflag.FlagSet) error {
 	return nil
 }
 
-func (r *renderOptions) runChart(ctx context.Context, out io.Writer) error {
+func (r *renderOptions) runChart(ctx context.Context, out, errs io.Writer) error {
 	source, err := render.Open(r.chart)
 	if err != nil {
 		return fmt.Errorf("--%s: %w", flagChart, err)
 	}
-	req, err := r.request()
+	req, err := r.request(errs)
 	if err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (r *renderOptions) runChart(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-func (r *renderOptions) request() (render.Request, error) {
+func (r *renderOptions) request(errs io.Writer) (render.Request, error) {
 	caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 	if err != nil {
 		return render.Request{}, fmt.Errorf("--%s: %w", flagKubeVersion, err)
@@ -158,11 +159,17 @@ func (r *renderOptions) request() (render.Request, error) {
 		if err != nil {
 			return render.Request{}, fmt.Errorf("--%s: %w", flagValues, err)
 		}
-		values, err := render.HelmValues(text)
-		if err != nil {
-			return render.Request{}, fmt.Errorf("--%s: %s: %w", flagValues, file, err)
+		documents, ignored := helmvalues.Documents(text, helmvalues.IsHelm4(r.helmVersion))
+		for _, document := range documents {
+			values, err := render.HelmValues(document)
+			if err != nil {
+				return render.Request{}, fmt.Errorf("--%s: %s: %w", flagValues, file, err)
+			}
+			req.Values = render.Merge(req.Values, values)
 		}
-		req.Values = render.Merge(req.Values, values)
+		if ignored {
+			_, _ = fmt.Fprintf(errs, "warning: "+helmvalues.IgnoredFormat+"\n", file)
+		}
 	}
 	return req, nil
 }

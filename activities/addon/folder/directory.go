@@ -57,7 +57,7 @@ func (r *Result) read(t *tree, name string) error {
 		return nil
 	}
 	data, err := t.file(name)
-	if err != nil || bytes.Contains(data, []byte(skipMarker)) {
+	if err != nil || bytes.Contains(data, []byte(skipMarker)) || t.configuresAddon(name, data) {
 		return err
 	}
 	if err := standin.CheckFile(name, data); err != nil {
@@ -95,7 +95,7 @@ func generatedResources(t *tree, dir string, d *addons.Directory) (resources []s
 		}
 		return false, nil
 	})
-	return resources, err
+	return slices.DeleteFunc(resources, func(name string) bool { return t.fileConfiguresAddon(path.Join(dir, name)) }), err
 }
 
 // sourceIgnores reports whether name is excluded by Flux's default patterns or by a .sourceignore file in one

@@ -44,6 +44,8 @@ type Options struct {
 	// Kustomize overrides the folder's kustomization. Its CommonMetadata is ignored here, because the caller
 	// applies it after variable substitution.
 	Kustomize *addons.Kustomize
+	// ValuesFiles are the add-on's values files, by their paths in the repository. They are not read as manifests.
+	ValuesFiles []string
 	// Secrets are redacted from errors.
 	Secrets [][]byte
 	// Decrypt returns the plaintext of a file and the secrets in it. It receives every file that is read from
@@ -68,7 +70,7 @@ func Render(ctx context.Context, repository fs.FS, dir string, secrets ...[]byte
 // Build is Render with options.
 func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result, error) {
 	t := newTree(ctx, repository)
-	t.decrypt = o.Decrypt
+	t.decrypt, t.valuesFiles = o.Decrypt, o.ValuesFiles
 	result, err := render(t, path.Clean(dir), o)
 	if err != nil {
 		return Result{}, redactError(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, slices.Concat(o.Secrets, t.decrypted))

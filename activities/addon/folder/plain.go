@@ -26,7 +26,7 @@ func readPlain(t *tree, dir string, names []string) (Result, error) {
 			continue
 		}
 		if !isYAML(name) {
-			if mayBeManifest(name) {
+			if mayBeManifest(name) && !t.isValuesFile(file) {
 				result.Ignored = append(result.Ignored, file)
 			}
 			continue
@@ -50,7 +50,7 @@ func (t *tree) manifests(file string) ([]manifest.Object, error) {
 		return nil, err
 	}
 	data, err := t.file(file)
-	if err != nil {
+	if err != nil || t.configuresAddon(file, data) {
 		return nil, err
 	}
 	if err := standin.CheckFile(file, data); err != nil {
@@ -102,7 +102,7 @@ func ignoredBelow(t *tree, dir string) ([]string, error) {
 //     if `last` is true, which means that the search stops at this entry.
 //   - Otherwise, if the entry is a symlink that may lead to a folder, it returns the symlink.
 func (t *tree) ignoredFolder(dir, name string, entry fs.DirEntry, last bool) string {
-	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name)) {
+	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name) && !t.isValuesFile(name)) {
 		return parent
 	}
 	if entry.Type()&fs.ModeSymlink == 0 {

@@ -31,6 +31,8 @@ type tree struct {
 	read    map[string][]byte
 	// decrypted collects the plaintext secret values that the decrypt function returned.
 	decrypted [][]byte
+	// valuesFiles is Options.ValuesFiles.
+	valuesFiles []string
 	*usage
 }
 

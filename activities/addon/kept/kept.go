@@ -45,6 +45,11 @@ type Render struct {
 	// Uncertain names the randomly generated values, such as passwords, that could not safely be copied from the
 	// previous render. Applying this render regenerates them.
 	Uncertain string
+	// Rules is the version of the rules by which values were substituted, decrypted and merged. It is 0 if Fairlead
+	// 0.3.0 or earlier made the render.
+	Rules int
+	// Corrects names the fields that would be different under the rules of the render that this one replaces.
+	Corrects string
 }
 
 // Release is the Helm release that a chart was rendered as.
@@ -109,6 +114,8 @@ type storedRender struct {
 	Unpatched json.RawMessage `json:"unpatched,omitempty"`
 	Followed  []render.Field  `json:"followed,omitempty"`
 	Uncertain string          `json:"uncertain,omitempty"`
+	Rules     int             `json:"rules,omitempty"`
+	Corrects  string          `json:"corrects,omitempty"`
 }
 
 // PutRender stores a render and returns its digest.
@@ -134,6 +141,7 @@ func (r Render) stored() (storedRender, error) {
 	return storedRender{
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
 		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
+		Rules: r.Rules, Corrects: r.Corrects,
 	}, err
 }
 
@@ -150,7 +158,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 	return Render{
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
-		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain,
+		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain, Rules: stored.Rules, Corrects: stored.Corrects,
 	}, nil
 }
 

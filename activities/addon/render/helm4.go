@@ -6,6 +6,9 @@ import (
 	"slices"
 
 	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/chartutil"
+
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 // helm4Function matches the error for a template function that Helm 4 added.
@@ -26,6 +29,59 @@ var (
 	mentionsHelm      = regexp.MustCompile(`(?i)\bhelm\b`)
 	checksHelmVersion = regexp.MustCompile(`\.HelmVersion\b`)
 )
+
+// mergeDocuments adds the later documents of values.yaml to the defaults of c and its subcharts, as Helm 4 does.
+func mergeDocuments(c *chart.Chart) error {
+	if i := slices.IndexFunc(c.Raw, func(f *chart.File) bool { return f.Name == chartutil.ValuesfileName }); i >= 0 {
+		documents, _ := helmvalues.Documents(c.Raw[i].Data, true)
+		c.Values = nil
+		for _, document := range documents {
+			values, err := HelmValues(document)
+			if err != nil {
+				return fmt.Errorf("values.yaml of chart %s: %w", c.Name(), err)
+			}
+			c.Values = Merge(c.Values, values)
+		}
+	}
+	for _, sub := range c.Dependencies() {
+		if err := mergeDocuments(sub); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropNullDefaults removes the null defaults that Helm 4 leaves out when it merges the given values into c.
+func dropNullDefaults(c *chart.Chart, given map[string]any) {
+	defaults := withoutNulls(c.Values)
+	for key := range given {
+		// A top-level null must stay, so that a null in the given values removes the key. So must the nulls that a
+		// chart passes to a subchart, whose defaults they remove.
+		isSubchart := slices.ContainsFunc(c.Dependencies(), func(sub *chart.Chart) bool { return sub.Name() == key })
+		if value, ok := c.Values[key]; ok && (value == nil || isSubchart) {
+			defaults[key] = value
+		}
+	}
+	c.Values = defaults
+	for _, sub := range c.Dependencies() {
+		inherited, _ := Merge(defaults, given)[sub.Name()].(map[string]any)
+		dropNullDefaults(sub, inherited)
+	}
+}
+
+// withoutNulls returns a copy, because the aliases of a subchart share its values.
+func withoutNulls(values map[string]any) map[string]any {
+	out := make(map[string]any, len(values))
+	for key, value := range values {
+		if nested, ok := value.(map[string]any); ok {
+			value = withoutNulls(nested)
+		}
+		if value != nil {
+			out[key] = value
+		}
+	}
+	return out
+}
 
 // FilesMatching returns the files of a packaged chart and its subcharts whose content matches.
 func FilesMatching(archive []byte, pattern *regexp.Regexp) ([]string, error) {

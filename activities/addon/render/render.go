@@ -21,6 +21,7 @@ import (
 	"helm.sh/helm/v3/pkg/releaseutil"
 
 	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 // ErrPanic means that Helm panicked while rendering.
@@ -77,8 +78,8 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	if values == nil {
 		values = map[string]any{}
 	}
-	if err := chartutil.ProcessDependenciesWithMerge(c, values); err != nil {
-		return nil, fmt.Errorf("dependencies of chart %s: %w", c.Name(), err)
+	if err := prepareValues(c, values, req); err != nil {
+		return nil, err
 	}
 	if err := source.checkDependenciesDeep(c); err != nil {
 		return nil, err
@@ -98,6 +99,23 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	}
 	result.Answers, result.secrets, result.allHooks = recorder.answers(), mask.New(req.Secrets), req.AllHooks
 	return result, nil
+}
+
+// prepareValues removes the disabled dependencies of c, and prepares its default values for merging with `values`.
+func prepareValues(c *chart.Chart, values map[string]any, req Request) error {
+	helm4 := helmvalues.IsHelm4(req.HelmVersion) && !req.Helm3Values
+	if helm4 {
+		if err := mergeDocuments(c); err != nil {
+			return err
+		}
+	}
+	if err := chartutil.ProcessDependenciesWithMerge(c, values); err != nil {
+		return fmt.Errorf("dependencies of chart %s: %w", c.Name(), err)
+	}
+	if helm4 {
+		dropNullDefaults(c, values)
+	}
+	return nil
 }
 
 // templateContext builds and validates the top-level template context.

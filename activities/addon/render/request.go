@@ -26,8 +26,10 @@ type Request struct {
 	SkipSchemaValidation bool
 	// AllHooks makes Result.Set include the hooks that never run, such as tests.
 	AllHooks bool
-	// HelmVersion overrides .Capabilities.HelmVersion.Version.
+	// HelmVersion overrides .Capabilities.HelmVersion.Version. From version 4, the chart's default values are read
+	// as by Helm 4, unless Helm3Values is set.
 	HelmVersion string
+	Helm3Values bool
 	// Values override the chart's defaults.
 	Values map[string]any
 	Capabilities

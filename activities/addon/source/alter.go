@@ -62,7 +62,7 @@ func (p *pipeline) rerunner(name string) func(context.Context, *derived.Alterati
 // repeat runs the templates as e did, but with the chart, values and options of p.
 func (e *execution) repeat(ctx context.Context, p *pipelineOutput) (manifest.Set, error) {
 	r := *e.view.rendering
-	r.pipelineOutput, r.req.Values = p, p.values
+	r.pipelineOutput, r.req.Values, r.req.Helm3Values = p, p.values, !p.helm4
 	v := r.newView(e.view.base)
 	v.assumed = e.view.assumed
 	out, _, err := r.execute(ctx, e.release, v)
@@ -70,23 +70,23 @@ func (e *execution) repeat(ctx context.Context, p *pipelineOutput) (manifest.Set
 }
 
 // secretValues notes that an entry of spec.valuesFrom is a Secret, and returns its text for this run.
-func (u *secretUse) secretValues(t valuesText) []byte {
-	u.hasSecrets = u.hasSecrets || len(t.text) > 0
-	if u.alter == nil {
+func (p *pipelineOutput) secretValues(t valuesText) []byte {
+	p.hasSecrets = p.hasSecrets || len(t.text) > 0
+	if p.alter == nil {
 		return t.text
 	}
 	if t.targetPath != "" {
-		value, quoted := unquote(string(t.text))
+		value, quoted := t.value()
 		if quoted {
-			return []byte(`"` + u.alter.Text(value) + `"`)
+			return []byte(`"` + p.alter.Text(value) + `"`)
 		}
-		return []byte(u.alter.Text(value))
+		return []byte(p.alter.Text(value))
 	}
-	values, err := render.Values(t.text)
+	values, err := p.parseValues(t.from, t.text)
 	if err != nil {
 		return t.text // mergeTexts reports it
 	}
-	text, _ := json.Marshal(u.alter.Tree(values)) // on failure the values are empty, which also alters them
+	text, _ := json.Marshal(p.alter.Tree(values)) // on failure the values are empty, which also alters them
 	return text
 }
 

@@ -32,6 +32,10 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 		reasons = append(reasons, "the cluster changed, and the random value of "+r.Regenerates+
 			" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
 	}
+	if r.Correction != "" {
+		reasons = append(reasons, "an earlier Fairlead version read the values differently, and correcting that changes "+r.Correction+
+			"; before you approve, check that nothing depends on the running value, such as a database that has it as its password")
+	}
 	if len(reasons) > 0 {
 		secrets := mask.ForSet(r.Set, r.Secrets)
 		for i := range reasons {

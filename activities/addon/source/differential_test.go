@@ -116,7 +116,7 @@ func TestFoldersMatchFluxBuild(t *testing.T) {
 			"app/kustomization.yaml": "namespace: own\nnamePrefix: own-\nresources: [web.yaml, ../above.yaml, script.yaml]\nimages: [{name: nginx, newName: mirror/nginx, newTag: '0'}]\n" +
 				"configMapGenerator: [{name: settings, files: [../above.txt]}]\n",
 			"above.txt":       "name=${APP}\n",
-			"above.yaml":      configMapText("above", `{a: "${APP^^}-${LINES}", b: "$${APP} $APP x${UNSET}", c: "${APP:0:2}", d: "${FLAG}"}`),
+			"above.yaml":      configMapText("above", `{a: "${APP^^}-${LINES}", b: "$${APP} $APP x${UNSET}", c: "${APP:0:2}"}`) + `immutable: "${FLAG}"`,
 			"app/script.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: script, annotations: {kustomize.toolkit.fluxcd.io/substitute: disabled}}, data: {a: '${APP}'}}",
 		},
 		"a generated kustomization": {

@@ -50,6 +50,8 @@ type inputs struct {
 	skip func(field, kind, name string)
 	// incomplete is set if a source of variables was skipped.
 	incomplete bool
+
+	ruleSet
 }
 
 // valuesText is a values file or an entry of spec.valuesFrom.
@@ -60,6 +62,7 @@ type valuesText struct {
 
 	index            int
 	kind, targetPath string
+	literal          bool
 	ref              addons.ValuesRef
 	// missing is set if the cluster lacks the object or the key.
 	missing error
@@ -67,7 +70,7 @@ type valuesText struct {
 
 func (t valuesText) secrets() [][]byte {
 	if t.targetPath != "" {
-		value, _ := unquote(string(t.text))
+		value, _ := t.value()
 		return maskable([][]byte{[]byte(value)})
 	}
 	return secretsIn(t.text)
@@ -142,7 +145,7 @@ func (in *inputs) read(ctx context.Context, spec *addons.AddonSpec, get dataRead
 }
 
 func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesSource, get dataReader) error {
-	t := valuesText{index: index, kind: kindConfigMap, targetPath: from.TargetPath, ref: *cmp.Or(from.SecretRef, from.ConfigMapRef)}
+	t := valuesText{index: index, kind: kindConfigMap, targetPath: from.TargetPath, literal: from.Literal, ref: *cmp.Or(from.SecretRef, from.ConfigMapRef)}
 	if t.ref.Key = cmp.Or(t.ref.Key, "values.yaml"); from.SecretRef != nil {
 		t.kind = kindSecret
 	}
@@ -187,6 +190,7 @@ func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource
 // define sets a substitution variable. As in Flux, line breaks are removed from the value, so that substituting it
 // cannot add YAML fields to a manifest.
 func (in *inputs) define(name, value string, secret bool) error {
+	hadLineBreaks := strings.Contains(value, "\n")
 	value = strings.ReplaceAll(value, "\n", "")
 	if secret {
 		in.secrets = append(in.secrets, maskable([][]byte{[]byte(value)})...)
@@ -194,7 +198,7 @@ func (in *inputs) define(name, value string, secret bool) error {
 	if !variableName.MatchString(name) {
 		return &missingError{fmt.Sprintf("%q is not a variable name", name), "use letters, digits and underscores"}
 	}
-	in.variables[name] = variable{value, secret}
+	in.variables[name] = variable{value, secret, hadLineBreaks}
 	return nil
 }
 

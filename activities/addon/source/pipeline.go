@@ -9,17 +9,15 @@ import (
 	"slices"
 	"strings"
 
-	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/internal/sops"
-	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 // pipeline runs the stages that Sources.Render and Offline.Render share: fetch, decrypt, build, substitute and
@@ -40,6 +38,10 @@ type pipeline struct {
 	redact func(name string, ciphertext []byte)
 	// substituted counts the bytes that variables have added.
 	substituted int
+	// decrypted has the decrypted values and files of the folder as keys. For a file, the value is its ciphertext.
+	decrypted map[string][]byte
+	// unsubstituted holds the folder's objects as they were before substitution, if there was any.
+	unsubstituted []manifest.Object
 }
 
 // pipelineOutput is the result of running a pipeline.
@@ -49,6 +51,8 @@ type pipelineOutput struct {
 	// chart is nil if the add-on has only a folder of manifests.
 	chart  *Package
 	values map[string]any
+	// helm4 is set if the chart's values are read as by Helm 4.
+	helm4 bool
 	// folder is empty if the add-on has only a chart. folder.Text is the output of `kustomize build`. A stage that
 	// modifies the objects sets it to nil, because the text would no longer match them.
 	folder   folder.Result
@@ -64,6 +68,7 @@ type pipelineOutput struct {
 // run executes the stages for the named add-on. It adds the secrets that it finds to p.in.secrets.
 func (p *pipeline) run(ctx context.Context, name string) error {
 	p.rerun = p.rerunner(name)
+	p.helm4 = helmvalues.IsHelm4(p.spec.HelmVersion) && !p.in.legacy
 	chartDir, dir, err := layout(p.spec.Source, p.repository)
 	if err != nil {
 		return err
@@ -72,6 +77,9 @@ func (p *pipeline) run(ctx context.Context, name string) error {
 		return err
 	}
 	if err := p.build(ctx, dir); err != nil {
+		return err
+	}
+	if err := p.decryptSecrets(); err != nil {
 		return err
 	}
 	p.warnOfOverrides(name, chartDir, dir)
@@ -133,6 +141,7 @@ func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
 		if files["values.yaml"], _, err = p.decrypt(path.Join(dir, "values.yaml"), values); err != nil {
 			return Package{}, err
 		}
+		_, _ = p.parseValues(path.Join(dir, "values.yaml"), files["values.yaml"]) // for its warning; the render reports an error
 	}
 	return pack(ctx, p.fetcher, files)
 }
@@ -159,35 +168,6 @@ func withVersionMetadata(chart Package, metadata string) (Package, error) {
 	return chart, err
 }
 
-// decrypt returns the plaintext of a SOPS file, or placeholders if there are no keys and p.redact is set. It
-// returns any other file unchanged. Without spec.decryption it decrypts nothing, and a later stage rejects the
-// ciphertext.
-//
-// A file with a SopsSecret is also returned unchanged, because that object is decrypted in the cluster. decrypt
-// recognizes such a file by calling standin.CheckFile, which rejects all other encrypted files.
-func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
-	p.public = append(p.public, data)
-	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.CheckFile(name, data) == nil {
-		return data, nil, nil
-	}
-	if p.in.keys == nil && p.redact != nil {
-		p.redact(name, data)
-		plain, err = sops.Redact(name, data)
-		return plain, nil, err
-	}
-	alter := p.alter
-	if slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name)) {
-		alter = nil // an altered kustomization would fetch from other hosts
-	}
-	file, err := p.in.keys.DecryptAltered(name, data, alter.Text)
-	if err != nil {
-		return nil, nil, fetch.Permanent("%w", err)
-	}
-	p.hasSecrets = true
-	p.addSecrets(file.Secrets...)
-	return file.Data, maskable(file.Secrets), nil
-}
-
 // addSecrets registers secrets to be masked in this render's errors, and wherever its objects are shown later.
 func (p *pipeline) addSecrets(secrets ...[]byte) {
 	p.sensitive = append(p.sensitive, secrets...)
@@ -201,7 +181,9 @@ func (p *pipeline) build(ctx context.Context, dir string) (err error) {
 		}
 		return nil
 	}
-	options := folder.Options{Directory: p.spec.Directory, Kustomize: p.spec.Kustomize, Secrets: p.in.secrets, Decrypt: p.decrypt, Remote: p.remote}
+	options := folder.Options{
+		Directory: p.spec.Directory, Kustomize: p.spec.Kustomize, ValuesFiles: p.spec.ValuesFiles, Secrets: p.in.secrets, Decrypt: p.decrypt, Remote: p.remote,
+	}
 	if p.helm != nil {
 		options.Helm, p.helm.pipeline = p.helm, p
 	}

@@ -108,7 +108,7 @@ values: {port: "${PORT}", auth: {password: inline}}
 	first := w.mustRender(a)
 	if diff := cmp.Diff([]any{
 		[]string{"Namespace trade", "ConfigMap trade/shop", "ConfigMap trade/random", "ConfigMap trade/beside"}, "web", false, "www." + canary, nil, "1.0.0+0123abc",
-		`{"auth":{"password":"a,b"},"generated":8080,"port":8080}`, [][]byte{[]byte(canary)},
+		`{"auth":{"password":"a,b"},"generated":8080,"port":"8080"}`, [][]byte{[]byte(canary)},
 	}, []any{
 		ids(first.Set), value(t, first, "Namespace trade", "metadata", "labels", "tier"), first.Set.Objects[0].Shared, value(t, first, "ConfigMap trade/beside", "data", "host"),
 		value(t, first, "ConfigMap trade/beside", "metadata", "annotations"), value(t, first, "ConfigMap trade/shop", "data", "version"),

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 // minSecretLength is the length below which a value is not masked, because it would match many ordinary words.
@@ -27,8 +28,11 @@ func secretsIn(text []byte) [][]byte {
 			all = append(all, []byte(s))
 		}
 	}
-	if values, err := render.Values(text); err == nil {
-		walkLeaves(values, add)
+	documents, _ := helmvalues.Documents(text, true)
+	for _, document := range documents {
+		if values, err := render.Values(document); err == nil {
+			walkLeaves(values, add)
+		}
 	}
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); !strings.HasSuffix(line, ":") { // skip a key without a value

@@ -86,6 +86,8 @@ type Rendered struct {
 	// release. Applying this render would replace them with new ones. Unlike the embedded Uncertain field, it is
 	// empty once this render has been applied.
 	Regenerates string
+	// Correction is the embedded Corrects field until this render has been applied, and then empty.
+	Correction string
 	// Definition is a hash of the inputs that people write: the spec and the files in git. It does not cover the
 	// Secrets and ConfigMaps that the spec refers to, or the chart version that a range resolves to.
 	Definition string
@@ -140,13 +142,10 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		return r, err
 	}
 	p, c, err := s.runPipeline(ctx, a, in, nil, known)
-	definition := s.definitionHash(&a.Spec, p) // before the chart's lookups add to p.public
-	switch {
-	case err != nil:
-	case p.chart != nil:
-		r, err = s.chartRelease(ctx, a, in, p, known)
-	default:
-		r, err = s.renderFolder(ctx, a, p, c, known)
+	if err == nil {
+		definition := s.definitionHash(&a.Spec, p) // before the chart's lookups add to p.public
+		r, p, err = s.renderUnderRules(ctx, a, in, p, c, known)
+		r.Definition = definition
 	}
 	if err == nil {
 		err = s.markDerived(ctx, a, in, p, &r, known)
@@ -162,7 +161,6 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
 	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, nameWarnings(r.Set), plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")
-	r.Definition = definition
 	return r, nil
 }
 
@@ -198,7 +196,7 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
 		return nil, err
 	}
-	a = a.DeepCopy()
+	a, in.ruleSet = a.DeepCopy(), ruleSetOf(a, k.Rules)
 	var cached *Package
 	if from := a.Spec.Source; from.Helm != nil {
 		from.Helm.Version = k.Version

@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/fluxcd/pkg/envsubst"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/fetch"
@@ -21,6 +21,8 @@ const (
 	substituteKey = "kustomize.toolkit.fluxcd.io/substitute"
 	// maxSubstituted bounds the bytes that variables add to a render.
 	maxSubstituted = 16 << 20
+	// nextLine is a control character that kustomize turns into a space.
+	nextLine = "\u0085"
 )
 
 var (
@@ -34,60 +36,46 @@ var (
 type variable struct {
 	value  string
 	secret bool
+	// hadLineBreaks is set if line breaks were removed from the value.
+	hadLineBreaks bool
 }
 
-// substitute replaces variables in the folder's objects and in the spec.
+// substitute replaces variables in the folder's objects, and in the spec's values, patches and images.
 func (p *pipeline) substitute() (err error) {
 	if len(p.in.variables) == 0 {
 		return nil
 	}
+	p.unsubstituted = slices.Clone(p.folder.Objects)
 	for i, o := range p.folder.Objects {
 		if p.folder.Objects[i], err = p.expandObject(o); err != nil {
 			return fetch.Permanent("substitute variables in %s: %w", o.ID(), err)
 		}
 	}
 	p.spec, p.folder.Text = *p.spec.DeepCopy(), nil
-	fields := map[string]*string{"values": &p.spec.Values}
+	if p.in.unquoted {
+		p.spec.Values = withoutQuotes(p.spec.Values)
+	}
+	fields := map[string]*string{"spec.values": &p.spec.Values}
 	for i := range p.spec.Patches {
-		fields[fmt.Sprintf("patches[%d]", i)] = &p.spec.Patches[i].Patch
-	}
-	for i := range p.spec.Parameters {
-		fields[fmt.Sprintf("parameters[%d]", i)] = &p.spec.Parameters[i].Value
-	}
-	for i := range p.spec.Images {
-		fields[fmt.Sprintf("images[%d].newName", i)] = &p.spec.Images[i].NewName
-		fields[fmt.Sprintf("images[%d].newTag", i)] = &p.spec.Images[i].NewTag
+		fields[fmt.Sprintf("spec.patches[%d]", i)] = &p.spec.Patches[i].Patch
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		if *fields[name], err = p.expand(*fields[name]); err != nil {
-			return fetch.Permanent("substitute variables in spec.%s: %w", name, err)
+		if *fields[name], err = p.expandYAML(name, *fields[name], true); err != nil {
+			return fetch.Permanent("substitute variables in %s: %w", name, err)
+		}
+	}
+	return p.substituteImages()
+}
+
+func (p *pipeline) substituteImages() (err error) {
+	for i := range p.spec.Images {
+		for _, field := range []*string{&p.spec.Images[i].NewName, &p.spec.Images[i].NewTag} {
+			if *field, err = p.expand(*field); err != nil {
+				return fetch.Permanent("substitute variables in spec.images[%d]: %w", i, err)
+			}
 		}
 	}
 	return nil
-}
-
-// expandObject substitutes variables in the YAML text of o, as Flux does. A field can therefore change type:
-// "replicas: ${N}" becomes a number.
-func (p *pipeline) expandObject(o manifest.Object) (manifest.Object, error) {
-	if substitutionDisabled(o) {
-		return o, nil
-	}
-	before, err := yaml.Marshal(o.Object)
-	if err != nil {
-		return o, err
-	}
-	after, err := p.expand(string(before))
-	if err != nil || after == string(before) {
-		return o, err
-	}
-	parsed, err := manifest.Parse(o.Source, []byte(after))
-	if err != nil {
-		return o, err
-	}
-	if len(parsed) != 1 {
-		return o, errors.New("the result is not one object")
-	}
-	return parsed[0], nil
 }
 
 func substitutionDisabled(o manifest.Object) bool {
@@ -119,6 +107,12 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 		v, defined := p.in.variables[name]
 		if p.substituted += len(v.value); p.substituted > maxSubstituted {
 			return "", true
+		}
+		if v.hadLineBreaks {
+			p.warn("variable %s loses its line breaks, as in Flux: remove them, or use valuesFrom with literal: true", name)
+		}
+		if !utf8.ValidString(v.value) || strings.Contains(v.value, nextLine) {
+			p.warn("variable %s is not UTF-8 text or has U+0085, and may not arrive unchanged: store it in base64", name)
 		}
 		if v.secret {
 			p.sensitive = append(p.sensitive, []byte(v.value))

@@ -170,7 +170,7 @@ func TestErrorsGiveThePlaceButNotTheDerivedText(t *testing.T) {
 			t.Errorf("%s:\nerror %q\nwant it to end in %q", template, err, want)
 		}
 	}
-	r.commit(map[string]string{"app/db.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: '${PASSWORD}'}}"})
+	r.commit(map[string]string{"app/db.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, type: '${PASSWORD}'}"})
 	w.wantPermanentError(parseAddon(t, "git: {repo: "+r.dir+", path: app}\nsubstitute: {from: [{secretRef: {name: vars}}]}"),
 		"substitute variables in Secret db: app/db.yaml: document 1 (line 1): yaml: unknown anchor <secret>")
 }

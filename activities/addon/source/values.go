@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"helm.sh/helm/v3/pkg/strvals"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/activities/addon/folder"
@@ -21,6 +20,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 // maxValuesFiles bounds the total size of spec.valuesFiles, in bytes.
@@ -47,13 +47,12 @@ func (p *pipeline) mergeValues(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.values, err = mergeTexts(slices.Concat(files, referenced), spec.Values); err != nil {
-		return fetch.Permanent("%w", err)
+	err = p.mergeTexts(slices.Concat(files, referenced))
+	for i := 0; err == nil && i < len(spec.Parameters); i++ {
+		err = p.setParameter(i)
 	}
-	for i, v := range spec.Parameters {
-		if setValue(p.values, v.Name, v.Value, v.ForceString) != nil {
-			return fetch.Permanent("spec.parameters[%d]: cannot set %s: check its syntax, and the types of its parents", i, v.Name)
-		}
+	if err != nil {
+		return fetch.Permanent("%w", err)
 	}
 	return nil
 }
@@ -89,17 +88,18 @@ func (p *pipeline) valuesFile(ctx context.Context, name string) ([]byte, error) 
 	default:
 		data, err = folder.ReadFile(ctx, p.repository, name)
 	}
+	substitutes := !inChart && len(p.in.variables) > 0
 	if err == nil {
-		data, _, err = p.decrypt(name, data)
+		data, err = p.decryptValues(name, data, substitutes)
 	}
-	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || inChart {
+	if err = cmp.Or(err, standin.CheckFile(name, data)); err != nil || !substitutes {
 		return data, err
 	}
-	text, err := p.expand(string(data))
+	text, err := p.expandYAML(name, string(data), true)
 	if err != nil {
 		return nil, fetch.Permanent("substitute variables in %s: %w", name, err)
 	}
-	return []byte(text), nil
+	return []byte(strings.ReplaceAll(text, decryptedDollar, "$")), nil
 }
 
 func chartFile(archive []byte, name string) ([]byte, error) {
@@ -127,6 +127,7 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 			if isSecret(o) {
 				p.addSecrets(t.secrets()...)
 			}
+			p.checkOwnValues(o, t)
 		} else if t.kind == kindSecret {
 			// Store the Secret's values with the render, so that they stay masked even if the Secret changes later.
 			p.sensitive = append(p.sensitive, t.secrets()...)
@@ -144,6 +145,18 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 		}
 	}
 	return texts, nil
+}
+
+// checkOwnValues warns about the variables that YAML alters in a values file that the folder's object o holds. That
+// file was substituted as part of the object.
+func (p *pipeline) checkOwnValues(o manifest.Object, t valuesText) {
+	i := slices.IndexFunc(p.folder.Objects, func(other manifest.Object) bool { return other.Unstructured == o.Unstructured })
+	if p.unsubstituted == nil || t.targetPath != "" {
+		return
+	}
+	if before := string(dataOf(p.unsubstituted[i])[t.ref.Key]); before != string(t.text) {
+		p.checkReferences(t.from, p.mark(before), string(t.text))
+	}
 }
 
 func (p *pipeline) ownObject(t valuesText) (manifest.Object, bool) {
@@ -176,55 +189,52 @@ func dataOf(o manifest.Object) map[string][]byte {
 	return data
 }
 
-// mergeTexts merges texts and the inline spec.values in the order that mergeValues describes. Its errors do not
-// quote texts, which may be secret.
-func mergeTexts(texts []valuesText, inline string) (map[string]any, error) {
-	merged := map[string]any{}
+// mergeTexts sets p.values to texts and the inline spec.values, merged in the order that mergeValues describes.
+// Its errors do not quote texts, which may be secret.
+func (p *pipeline) mergeTexts(texts []valuesText) error {
+	var merged map[string]any
 	for _, t := range texts {
 		if t.targetPath != "" {
 			continue
 		}
-		values, err := render.Values(t.text)
+		if t.literal {
+			p.warn("spec.valuesFrom[%d]: literal is ignored because there is no targetPath", t.index)
+		}
+		values, err := p.parseValues(t.from, t.text)
 		if err != nil {
-			return nil, fmt.Errorf("%s is not a valid YAML map", t.from)
+			return fmt.Errorf("%s is not a valid YAML map", t.from)
 		}
 		merged = render.Merge(merged, values)
 	}
-	values, err := render.Values([]byte(inline))
+	values, err := p.parseValues("spec.values", []byte(p.spec.Values))
 	if err != nil {
-		return nil, fmt.Errorf("spec.values: %w", err)
+		return fmt.Errorf("spec.values: %w", err)
 	}
-	merged = render.Merge(merged, values)
+	p.values = render.Merge(merged, values)
 	for _, t := range texts {
 		if t.targetPath == "" {
 			continue
 		}
-		if value, quoted := unquote(string(t.text)); setValue(merged, t.targetPath, value, quoted) != nil {
-			return nil, fmt.Errorf("cannot set %s from %s: check its syntax, and the types of its parents", t.targetPath, t.from)
+		if err := p.setTarget(t); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// parseValues parses the documents of a values file that the add-on's Helm version reads, and warns if there are
+// others. The error may quote the text.
+func (p *pipelineOutput) parseValues(from string, text []byte) (merged map[string]any, _ error) {
+	documents, ignored := helmvalues.Documents(text, p.helm4)
+	for _, document := range documents {
+		values, err := render.Values(document)
+		if err != nil {
+			return nil, err
+		}
+		merged = render.Merge(merged, values)
+	}
+	if ignored {
+		p.warn(helmvalues.IgnoredFormat, from)
+	}
 	return merged, nil
-}
-
-// unquote removes the quotes around a value, and reports whether there were any. As in Flux, a quoted value is
-// always a string.
-func unquote(value string) (_ string, quoted bool) {
-	if len(value) >= 2 && value[0] == value[len(value)-1] && strings.Contains(`"'`, value[:1]) {
-		return strings.Trim(value, `"'`), true
-	}
-	return value, false
-}
-
-// escapeOrComma matches an escape sequence or an unescaped comma.
-var escapeOrComma = regexp.MustCompile(`(?s)\\.|,`)
-
-// setValue sets one value as `helm --set` does. As in Argo CD, commas are literal unless the value is a {list}.
-func setValue(values map[string]any, name, value string, asString bool) error {
-	if !strings.HasPrefix(value, "{") || !strings.HasSuffix(value, "}") {
-		value = escapeOrComma.ReplaceAllStringFunc(value, func(s string) string { return `\` + strings.TrimPrefix(s, `\`) })
-	}
-	if asString {
-		return strvals.ParseIntoString(name+"="+value, values)
-	}
-	return strvals.ParseInto(name+"="+value, values)
 }

@@ -2,11 +2,13 @@
 package definition
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
+	yaml3 "go.yaml.in/yaml/v3"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -78,7 +80,12 @@ func Parse(file string, data []byte) (*Definition, error) {
 		c.Git = &addons.GitSource{}
 	}
 	c.Source = addons.AddonSource{Helm: c.Helm, Git: c.Git}
-	if c.AddonSpec.Values, err = yamlOf(c.Values); err != nil {
+	// Quotes matter only if variables are substituted.
+	written := &yaml3.Node{}
+	if c.Substitute != nil {
+		written = cmp.Or(entriesOf(doc.node)["values"], written)
+	}
+	if c.AddonSpec.Values, err = yamlOf(c.Values, written); err != nil {
 		return nil, fmt.Errorf("%s: values: %w", file, err)
 	}
 	d := &Definition{Name: c.Name, Spec: c.AddonSpec}

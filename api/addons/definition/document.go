@@ -73,8 +73,8 @@ func decode(data []byte) (any, error) {
 }
 
 // yamlOf converts a JSON object to YAML with sorted keys, so that equivalent files produce the same Addon. It
-// returns "" for an empty object.
-func yamlOf(raw json.RawMessage) (string, error) {
+// returns "" for an empty object. Variables keep the quotes that they have in `written`, the object's syntax tree.
+func yamlOf(raw json.RawMessage, written *yaml3.Node) (string, error) {
 	if len(raw) == 0 {
 		return "", nil
 	}
@@ -86,8 +86,9 @@ func yamlOf(raw json.RawMessage) (string, error) {
 	if len(values) == 0 {
 		return "", nil
 	}
-	text, err := yaml2.Marshal(nativeNumbers(values))
-	return string(text), err
+	var quoted quotes
+	text, err := yaml2.Marshal(quoted.mark(nativeNumbers(values), written))
+	return quoted.restore(string(text)), err
 }
 
 // nativeNumbers replaces each json.Number in v with a Go number, in place, so that YAML encodes it as a number.

@@ -27,6 +27,8 @@ func TestParsePreservesValues(t *testing.T) {
 		"a block":                            {text: "values:\n  a: |\n    one\n    two\n", want: "a: |\n  one\n  two\n"},
 		"an anchor outside values":           {text: "title: &t Web\nvalues: {a: *t}", want: "a: Web\n"},
 		"a merge":                            {text: "values: {a: &a {b: 1, c: 2}, d: {<<: *a, b: 3}}", want: "a:\n  b: 1\n  c: 2\nd:\n  b: 3\n  c: 2\n"},
+		"quoted variables":                   {text: "substitute: {}\nvalues:\n  a: '${A}'\n  b: ${A}\n  on: [\"x\\\\${A}\", '*.${A}']", want: "a: \"${A}\"\nb: ${A}\n\"true\":\n- \"x\\\\${A}\"\n- '*.${A}'\n"},
+		"quotes without substitute":          {text: "values: {a: '${A}'}", want: "a: ${A}\n"},
 		"a control character":                {text: `values: {a: "\x7f"}`, want: "a: \"\\x7F\"\n"},
 	} {
 		t.Run(name, func(t *testing.T) {

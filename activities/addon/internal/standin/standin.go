@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"regexp"
 	"slices"
+	"strings"
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/fetch"
@@ -21,7 +22,7 @@ type Kind struct {
 var (
 	SOPS = Kind{
 		regexp.MustCompile(`ENC\[AES256_GCM,`),
-		"is encrypted with SOPS: set decryption.secretRef to a Secret with the age key; it applies to manifests, generator inputs and values files",
+		"is encrypted with SOPS: set decryption.secretRef to a Secret with the age key; it applies to manifests, the data of their Secrets, generator inputs and values files",
 	}
 	LFS = Kind{
 		regexp.MustCompile(`version https://(git-lfs|hawser)\.github\.com/spec/v1\s+(ext-\S+ \S+\s+)*oid sha256:[0-9a-f]{64}`),
@@ -33,31 +34,49 @@ var (
 // ciphertext is applied as is.
 const sopsSecret = "SopsSecret"
 
-var hasSopsSecret = regexp.MustCompile(`kind"?:\s*["']?` + sopsSecret)
+// decryptKey is the annotation that makes Flux leave an object encrypted when its value is "disabled".
+const decryptKey = "kustomize.toolkit.fluxcd.io/decrypt"
+
+var (
+	hasSopsSecret      = regexp.MustCompile(`kind"?:\s*["']?` + sopsSecret)
+	disablesDecryption = regexp.MustCompile(regexp.QuoteMeta(decryptKey) + `["']?:\s*["']?(?i:disabled)`)
+)
+
+// HasSopsSecret reports whether a file has a SopsSecret.
+func HasSopsSecret(data []byte) bool { return hasSopsSecret.Match(data) }
+
+// DisablesDecryption reports whether a file has an object whose annotation turns off decryption.
+func DisablesDecryption(data []byte) bool { return disablesDecryption.Match(data) }
+
+// StaysEncrypted reports whether an object is applied with its ciphertext.
+func StaysEncrypted(o manifest.Object) bool {
+	return o.GetKind() == sopsSecret || strings.EqualFold(o.GetAnnotations()[decryptKey], "disabled")
+}
 
 // Err returns the permanent error for a file of this kind.
 func (k Kind) Err(file string) error { return fetch.Permanent("%s %s", file, k.problem) }
 
-// CheckFile rejects a file that contains a stand-in. It accepts SOPS ciphertext if the file has a SopsSecret.
+// CheckFile rejects a file that contains a stand-in. It accepts SOPS ciphertext if the file has an object
+// that stays encrypted.
 func CheckFile(name string, data []byte) error {
 	switch {
 	case LFS.Pattern.Match(data):
 		return LFS.Err(name)
-	case SOPS.Pattern.Match(data) && !hasSopsSecret.Match(data):
+	case SOPS.Pattern.Match(data) && !HasSopsSecret(data) && !DisablesDecryption(data):
 		return SOPS.Err(name)
 	}
 	return nil
 }
 
 // Find searches rendered manifests, including their Helm hooks, and returns the first object that holds a
-// stand-in, as text or in base64. It skips SopsSecrets and CRDs.
+// stand-in, as text or in base64. It skips CRDs and the objects that stay encrypted.
 func Find(set manifest.Set) (holder manifest.Object, kind Kind, found bool) {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {
 		objects = append(objects, h.Object)
 	}
 	for _, o := range objects {
-		if o.GetKind() == sopsSecret || manifest.IsDefinition(o.ID().GroupKind) {
+		if StaysEncrypted(o) || manifest.IsDefinition(o.ID().GroupKind) {
 			continue
 		}
 		for _, k := range []Kind{SOPS, LFS} {

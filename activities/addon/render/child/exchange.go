@@ -25,6 +25,7 @@ func (e *exchange) render(ctx context.Context, archive []byte) error {
 		Release: e.req.Release, Namespace: e.req.Namespace, Values: e.req.Values, OwnAPIs: e.req.OwnAPIs, Secrets: e.req.Secrets,
 		KubeVersion: e.req.KubeVersion, APIVersions: e.req.APIVersions, Lookup: e.req.Lookup != nil, AllHooks: e.req.AllHooks,
 		Revision: e.req.Revision, Upgrade: e.req.Upgrade, SkipSchemaValidation: e.req.SkipSchemaValidation, HelmVersion: e.req.HelmVersion,
+		Helm3Values: e.req.Helm3Values,
 	}})
 	for err == nil && e.reply == nil {
 		err = e.step(ctx)

@@ -41,6 +41,7 @@ type request struct {
 	KubeVersion string   `json:"kubeVersion"`
 	APIVersions []string `json:"apiVersions"`
 	HelmVersion string   `json:"helmVersion,omitempty"`
+	Helm3Values bool     `json:"helm3Values,omitempty"`
 	OwnAPIs     bool     `json:"ownAPIs"`
 	Secrets     [][]byte `json:"secrets"`
 	// Lookup is true if the parent serves lookups.

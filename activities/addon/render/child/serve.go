@@ -66,7 +66,7 @@ func (s *server) render(r request, archive []byte) ([]byte, []render.Question, e
 	}
 	req := render.Request{
 		Release: r.Release, Namespace: r.Namespace, Values: r.Values, OwnAPIs: r.OwnAPIs, Secrets: r.Secrets, AllHooks: r.AllHooks,
-		Revision: r.Revision, Upgrade: r.Upgrade, SkipSchemaValidation: r.SkipSchemaValidation, HelmVersion: r.HelmVersion,
+		Revision: r.Revision, Upgrade: r.Upgrade, SkipSchemaValidation: r.SkipSchemaValidation, HelmVersion: r.HelmVersion, Helm3Values: r.Helm3Values,
 		Capabilities: render.Capabilities{KubeVersion: r.KubeVersion, APIVersions: r.APIVersions},
 		Hash:         func([]byte) string { return "" }, // the parent holds the hash key and computes the digests
 	}
