@@ -18,6 +18,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/storer"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/activities/internal/ratelimit"
 )
 
 // Reader fetches commits, transferring only the objects that it has not cached.
@@ -28,6 +29,8 @@ import (
 type Reader struct {
 	// Dir caches a shallow clone of each remote repository. Readers must not share it. Unrelated files in it are left alone.
 	Dir string
+	// BaseURL is the URL prefix for repositories that are written as owner/name. If it is empty, they are rejected.
+	BaseURL string
 	// MaxPack limits the size of a fetched pack in bytes; default 256 MiB.
 	MaxPack int64
 	// MaxFile limits the size of any file or directory listing in bytes; default 100 MiB.
@@ -48,6 +51,7 @@ type Reader struct {
 	key      [32]byte
 	flights  fetch.Flights[string, *tree]
 	listings fetch.Flights[string, listing]
+	waits    ratelimit.Waits
 
 	mu             sync.Mutex
 	cachedListings map[string]listing

@@ -14,6 +14,7 @@ import (
 	"github.com/bradleyfalzon/ghinstallation/v2"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/activities/internal/ratelimit"
 )
 
 // githubApp identifies a GitHub App and one of its installations. If the installation ID is zero, the installation
@@ -80,6 +81,7 @@ func (r *Reader) installation(ctx context.Context, a Access) (*ghinstallation.Tr
 	if err != nil {
 		return nil, err
 	}
+	base = ratelimit.Transport{Next: base, Waits: &r.waits, Login: a.app.key, Now: r.Now}
 	asApp, err := ghinstallation.NewAppsTransport(fetch.Listener{Transport: base, Silence: r.Silence}, a.app.id, []byte(a.app.key))
 	if err != nil {
 		return nil, fetch.Permanent("githubAppPrivateKey: %w", err)

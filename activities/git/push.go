@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
@@ -22,6 +23,10 @@ import (
 	"github.com/go-git/go-git/v5/storage/filesystem"
 	"github.com/go-git/go-git/v5/storage/memory"
 )
+
+// outcomeTimeout limits the check of a failed push. The check outlives the caller's context, whose expiry may be why
+// the response was lost.
+const outcomeTimeout = 5 * time.Second
 
 func (r *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects *memory.Storage) error {
 	update := &packp.Command{Name: plumbing.NewBranchReferenceName(tip.Branch), Old: plumbing.NewHash(tip.Commit), New: commit}
@@ -34,11 +39,16 @@ func (r *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects 
 	}
 	// Servers report a conflicting push in many ways, and a response can be lost, so read the branch to learn
 	// the outcome.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), outcomeTimeout)
+	defer cancel()
 	now, tipErr := r.Tip(ctx, tip.Branch)
 	switch {
 	case now.Commit == commit.String():
 		return nil
 	case tipErr == nil && now != tip:
+		if landed, _ := r.IsAncestor(ctx, commit.String(), now.Commit); landed {
+			return nil
+		}
 		return ErrMoved
 	case IsDenied(err):
 		return fmt.Errorf("%w: the credentials have no write access", ErrRejected)

@@ -11,6 +11,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/internal/pkg/giturl"
 )
 
 // Repo is a repository together with its credentials. Open a new one for each reconcile,
@@ -43,9 +44,12 @@ func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, e
 		}
 		c = Credentials{Token: token}
 	}
-	at, err := parse(repo, &c)
+	at, err := parse(giturl.Expand(repo, r.BaseURL), &c)
 	if err != nil {
 		return nil, err
+	}
+	if c.Token != "" && at.url != nil && strings.EqualFold(at.url.Hostname(), "bitbucket.org") {
+		c.Username = cmp.Or(c.Username, "x-token-auth") // the user name that Bitbucket requires with an access token
 	}
 	at.access = access
 	return &Repo{r, at, &c}, nil

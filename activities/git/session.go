@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing/protocol/packp"
@@ -11,6 +12,7 @@ import (
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/activities/internal/ratelimit"
 )
 
 func init() {
@@ -66,6 +68,7 @@ func (r *Reader) connectHTTP(ctx context.Context, at location, auth transport.Au
 	if err != nil {
 		return nil, err
 	}
+	base = ratelimit.Transport{Next: signInTransport{base}, Waits: &r.waits, Login: at.access.basic.Header() + at.access.app.key, Now: r.Now}
 	h := &http.Client{Transport: fetch.Listener{Transport: limitedTransport{base}, Silence: r.Silence}}
 	client := githttp.NewClientWithOptions(h, &githttp.ClientOptions{})
 	if service == transport.ReceivePackServiceName {
@@ -86,4 +89,23 @@ func (r *Reader) connectHTTP(ctx context.Context, at location, auth transport.Au
 		return resp, withoutResponse(err, auth)
 	}
 	return &session{refs: refs, upload: upload, close: func() { _ = s.Close() }}, withoutResponse(err, auth)
+}
+
+// signInTransport turns a sign-in page into the 401 that it stands for. Azure DevOps answers missing or expired
+// credentials with a redirect to that page, or with the page itself and the status 203.
+type signInTransport struct{ next http.RoundTripper }
+
+var signInPath = regexp.MustCompile(`(?i)/(_signin|sign_in|login|authorize)/?$`)
+
+func (t signInTransport) RoundTrip(req *http.Request) (*http.Response, error) {
+	resp, err := t.next.RoundTrip(req)
+	if err != nil {
+		return nil, err
+	}
+	target, err := resp.Location()
+	isPage := resp.StatusCode == http.StatusNonAuthoritativeInfo && strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html")
+	if isPage || err == nil && signInPath.MatchString(target.Path) {
+		resp.StatusCode = http.StatusUnauthorized
+	}
+	return resp, nil
 }

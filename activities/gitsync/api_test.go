@@ -164,6 +164,8 @@ func TestWebhooksAreAuthenticated(t *testing.T) {
 		{"gitea", "X-Gitea-Signature", token, "{}", 401},
 		{"gitlab", "X-Gitlab-Token", token, "{}", 202},
 		{"gitlab", "X-Gitlab-Token", "", "{}", 401},
+		{"bitbucket", "X-Hub-Signature", "sha256=" + sign("{}"), "{}", 202},
+		{"azure", "X-Fairlead-Token", token, "{}", 202},
 		{"other", "X-Gitlab-Token", token, "{}", 404},
 	} {
 		before := w.sync("Synced").ObservedInputs

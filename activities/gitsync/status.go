@@ -1,6 +1,7 @@
 package gitsync
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"example.com/fairlead/activities/internal/ratelimit"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -84,7 +86,10 @@ func (p *plan) ready() metav1.Condition {
 func (p *plan) skipped() []addons.InvalidFile { return slices.Concat(p.retained, p.invalid) }
 
 func (p *plan) pollAfter() time.Duration {
+	_, limited := errors.AsType[*ratelimit.Error](p.err)
 	switch interval := p.sync.PollInterval(); {
+	case limited: // if the server gave a later time, the git client sends no request until then
+		return max(interval, time.Minute)
 	case len(p.deleting) > 0:
 		return min(interval, deletionInterval)
 	case p.err != nil:

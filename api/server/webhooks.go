@@ -40,6 +40,9 @@ var webhookProofs = map[string]webhookProof{
 	"github": {"X-Hub-Signature-256", "sha256=", true},
 	"gitea":  {"X-Gitea-Signature", "", true},
 	"gitlab": {"X-Gitlab-Token", "", false},
+	// Bitbucket Cloud and Data Center sign alike. Azure DevOps cannot sign, but sends headers of the user's choice.
+	"bitbucket": {"X-Hub-Signature", "sha256=", true},
+	"azure":     {"X-Fairlead-Token", "", false},
 }
 
 // webhooks is the handler for git webhooks. It requests a sync of every GitSync whose secret authenticates the

@@ -1,6 +1,7 @@
 package charts
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,24 +14,58 @@ import (
 )
 
 // registryClient wraps the ORAS auth client and classifies its errors as temporary or permanent.
-type registryClient struct{ auth.Client }
+type registryClient struct {
+	auth.Client
+
+	// fallback is tried if the registry refuses a token. See tokenAsPassword.
+	fallback *registryClient
+}
 
 // registryClient returns a client for the OCI registry at the given base URL. The client gets the session's
 // credentials only if they are meant for that URL's origin. The check is needed because a Helm repository's index
 // may point to any registry, which must not receive the repository's credentials.
 func (s *session) registryClient(base *url.URL) *registryClient {
-	c := &registryClient{auth.Client{
+	c := &registryClient{Client: auth.Client{
 		Client: &http.Client{Transport: registryTransport{s.client.Transport}, CheckRedirect: s.redirect},
 		Cache:  auth.NewCache(),
 	}}
-	if fetch.OriginOf(base) == s.origin {
-		c.Credential = auth.StaticCredential(base.Host, auth.Credential{Username: s.creds.Username, Password: s.creds.Password, AccessToken: s.creds.Token})
+	if fetch.OriginOf(base) != s.origin {
+		return c
 	}
+	login := s.creds
+	if s.creds.Token != "" {
+		other := s.tokenAsPassword()
+		c.fallback, login = other.registryClient(base), other.creds
+	}
+	// ORAS answers a Basic challenge with the password, and a Bearer challenge with the token if there is one.
+	c.Credential = auth.StaticCredential(base.Host, auth.Credential{Username: login.Username, Password: cmp.Or(s.creds.Password, login.Password), AccessToken: s.creds.Token})
 	return c
 }
 
-// Do sends a request and answers the registry's authentication challenge.
+// tokenAsPassword returns a session that presents the token as a password. Some servers take a token as a Bearer
+// token, but GHCR, Docker Hub, GitLab and ECR take a personal token only this way.
+func (s *session) tokenAsPassword() *session {
+	other := *s
+	other.creds = Credentials{Username: cmp.Or(s.creds.Username, "x-access-token"), Password: s.creds.Token, CA: s.creds.CA}
+	return &other
+}
+
+// isRefused reports whether a server rejected the credentials.
+func isRefused(err error) bool {
+	failure, ok := errors.AsType[*Error](err)
+	return ok && (failure.Status == http.StatusUnauthorized || failure.Status == http.StatusForbidden)
+}
+
+// Do sends a request without a body, and answers the registry's authentication challenge.
 func (c *registryClient) Do(req *http.Request) (*http.Response, error) {
+	resp, err := c.send(req)
+	if c.fallback != nil && isRefused(err) {
+		return c.fallback.send(req)
+	}
+	return resp, err
+}
+
+func (c *registryClient) send(req *http.Request) (*http.Response, error) {
 	resp, err := c.Client.Do(req)
 	var refused *errcode.ErrorResponse
 	var network *url.Error

@@ -17,6 +17,7 @@ import (
 	"k8s.io/utils/lru"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/activities/internal/ratelimit"
 )
 
 // Source identifies a chart in a repository.
@@ -62,6 +63,7 @@ type Fetcher struct {
 
 	once       sync.Once
 	files      *store
+	waits      ratelimit.Waits
 	flights    fetch.Flights[request, string]
 	tocFlights fetch.Flights[string, map[string]*block]
 
@@ -200,7 +202,8 @@ func (f *Fetcher) sessionFor(repo *url.URL, creds *Credentials) *session {
 		repo = registryURL(repo, creds.OrNone())
 	}
 	s := &session{origin: fetch.OriginOf(repo), creds: creds.OrNone()}
-	s.client = &http.Client{Transport: fetch.Listener{Transport: f.transport(s.creds.CA), Silence: f.Limits.Silence}, CheckRedirect: s.redirect}
+	limited := ratelimit.Transport{Next: f.transport(s.creds.CA), Waits: &f.waits, Login: s.creds.Header(), Now: f.Now}
+	s.client = &http.Client{Transport: fetch.Listener{Transport: limited, Silence: f.Limits.Silence}, CheckRedirect: s.redirect}
 	return s
 }
 

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/activities/internal/ratelimit"
 )
 
 // Every error that a Fetcher returns wraps one of these, unless it comes from the caller's context.
@@ -35,7 +36,11 @@ func withURL(u *url.URL, err error) error {
 	if errors.As(err, &known) {
 		return err
 	}
-	return &Error{URL: fetch.Shown(u), err: err}
+	failure := &Error{URL: fetch.Shown(u), err: err}
+	if limit, ok := errors.AsType[*ratelimit.Error](err); ok {
+		failure.Status = limit.Status
+	}
+	return failure
 }
 
 func statusError(u *url.URL, status int) error {

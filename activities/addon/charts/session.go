@@ -59,7 +59,11 @@ func (s *session) get(ctx context.Context, u *url.URL, header http.Header) (*htt
 	if err != nil {
 		return nil, withURL(req.URL, classifyTransportError(req.Context(), err))
 	}
-	return checkResponse(ctx, resp)
+	resp, err = checkResponse(ctx, resp)
+	if s.creds.Token != "" && isRefused(err) {
+		return s.tokenAsPassword().get(ctx, u, header)
+	}
+	return resp, err
 }
 
 // checkResponse converts a status of 400 or above to an error. For any other status, it wraps the body so that

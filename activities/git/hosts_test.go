@@ -1,0 +1,102 @@
+package git_test
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/fairlead/activities/git"
+	"example.com/fairlead/activities/internal/ratelimit"
+	"example.com/fairlead/internal/gitops/gittest"
+)
+
+// inProcess serves the requests for every host, without a network.
+type inProcess http.HandlerFunc
+
+func (h inProcess) RoundTrip(req *http.Request) (*http.Response, error) {
+	recorder := httptest.NewRecorder()
+	h(recorder, req)
+	resp := recorder.Result()
+	resp.Request = req
+	return resp, nil
+}
+
+// host serves a repository at every path to requests with the given Authorization header, and calls refuse for others.
+func host(t *testing.T, authorization string, refuse func(http.ResponseWriter)) *git.Reader {
+	backend := gittest.New(t, map[string]string{"a": "a"}).Handler()
+	return &git.Reader{Dir: t.TempDir(), BaseURL: "https://bitbucket.org/", HTTP: inProcess(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != authorization {
+			refuse(w)
+			return
+		}
+		r.URL.Path = "/info/refs"
+		backend.ServeHTTP(w, r)
+	})}
+}
+
+func TestASignInPageMeansThatCredentialsAreRefused(t *testing.T) {
+	for _, status := range []int{http.StatusFound, http.StatusNonAuthoritativeInfo} {
+		reader := host(t, "Bearer "+password, func(w http.ResponseWriter) {
+			if status == http.StatusFound {
+				w.Header().Set("Location", "https://accounts.example/_signin?realm=x")
+			}
+			w.Header().Set("Content-Type", "text/html; charset=utf-8")
+			w.WriteHeader(status)
+		})
+		const repo = "https://org@azure.example/org/project/_git/name"
+		if _, err := reader.Resolve(t.Context(), repo, "main", nil); !git.IsDenied(err) || !strings.Contains(err.Error(), "check credentialsSecretRef") {
+			t.Errorf("%d without credentials: %v", status, err)
+		}
+		if _, err := reader.Resolve(t.Context(), repo, "main", &git.Credentials{Token: password}); err != nil {
+			t.Errorf("%d with a Bearer token: %v", status, err)
+		}
+	}
+}
+
+func TestBitbucketGetsItsUserNameForTokens(t *testing.T) {
+	reader := host(t, git.Credentials{Username: "x-token-auth", Password: password}.Header(), func(w http.ResponseWriter) { w.WriteHeader(http.StatusUnauthorized) })
+	for _, repo := range []string{"https://me@bitbucket.org/team/a.git", "team/b"} {
+		if _, err := reader.Resolve(t.Context(), repo, "main", &git.Credentials{Token: password}); err != nil {
+			t.Errorf("%s: %v", repo, err)
+		}
+	}
+}
+
+func TestNoRequestIsSentBeforeARateLimitEnds(t *testing.T) {
+	start := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	end := start.Add(2 * time.Minute)
+	for name, tt := range map[string]struct {
+		status int
+		header map[string]string
+	}{
+		"seconds": {header: map[string]string{"Retry-After": "120"}},
+		"a date":  {header: map[string]string{"Retry-After": end.Format(http.TimeFormat)}},
+		"GitHub":  {http.StatusForbidden, map[string]string{"X-Ratelimit-Remaining": "0", "X-Ratelimit-Reset": strconv.FormatInt(end.Unix(), 10)}},
+	} {
+		var requests atomic.Int32
+		other := git.Credentials{Username: "other", Password: password}
+		reader := host(t, other.Header(), func(w http.ResponseWriter) {
+			requests.Add(1)
+			for key, value := range tt.header {
+				w.Header().Set(key, value)
+			}
+			w.WriteHeader(cmp.Or(tt.status, http.StatusTooManyRequests))
+		})
+		for i, now := range []time.Time{start, end.Add(-time.Second), end} {
+			reader.Now = func() time.Time { return now }
+			_, err := reader.Resolve(t.Context(), "https://git.example/a", "main", nil)
+			if want := int32(1 + i/2); !errors.Is(err, git.ErrTemporary) || !errors.As(err, new(*ratelimit.Error)) || requests.Load() != want {
+				t.Errorf("%s, at %s: %v after %d requests, want a temporary error after %d", name, now, err, requests.Load(), want)
+			}
+			if _, err := reader.Resolve(t.Context(), "https://git.example/a", "main", &other); err != nil {
+				t.Errorf("%s: another account is refused: %v", name, err)
+			}
+		}
+	}
+}
