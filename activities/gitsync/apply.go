@@ -35,10 +35,12 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 			p.reverted = append(p.reverted, addon.Name)
 		}
 	}
+	a.holdPrunes(ctx, p)
 	graph, failed := p.dependencies(), map[string]bool{}
 	for _, wave := range graph.waves(p.writes) {
 		a.writeAll(ctx, p, slices.DeleteFunc(wave, func(w write) bool { return graph.reaches(w.name, failed, map[string]bool{}) }), failed)
 	}
+	a.releasePrunes(ctx, p)
 	for _, r := range p.removals {
 		if err := a.remove(ctx, r); client.IgnoreNotFound(err) != nil {
 			p.reason, p.err = reasonApplyFailed, fmt.Errorf("delete Addon %s: %w", r.addon.Name, err)

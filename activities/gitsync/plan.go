@@ -66,6 +66,8 @@ type write struct {
 	name    string
 	spec    addons.AddonSpec
 	pin     string
+	// hold lists the files for addons.AnnotationPruneWaitsFor. If it is empty, the annotation is left as it is.
+	hold []string
 }
 
 // plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
@@ -98,7 +100,9 @@ func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 	return p
 }
 
-func (p *plan) hasWork() bool { return len(p.writes)+len(p.removals)+len(p.reverts) > 0 }
+func (p *plan) hasWork() bool {
+	return len(p.writes)+len(p.removals)+len(p.reverts) > 0 || p.releasesPrunes()
+}
 
 func (p *plan) compare(ctx context.Context) (err error) {
 	if p.commit, err = p.tip.Repo.Describe(ctx, p.tip.Commit); err != nil {
@@ -204,6 +208,9 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(p.commit.Author), truncateLine(p.commit.Subject)
 	if a.Annotations[annotationPin] = w.pin; w.pin == "" {
 		delete(a.Annotations, annotationPin)
+	}
+	if len(w.hold) > 0 {
+		a.Annotations[addons.AnnotationPruneWaitsFor] = holdText(w.hold)
 	}
 	return a
 }

@@ -58,6 +58,8 @@ type setSummary struct {
 	shares map[manifest.ID]bool
 	// uids are the UIDs in an inventory.
 	uids map[manifest.ID]types.UID
+	// retired holds the objects in an inventory whose prune waits for a rollout.
+	retired map[manifest.ID]bool
 	// owners are the tools and other add-ons that own a plan's blocked objects, in the format of plan.Item.Owner.
 	owners map[string]bool
 }
@@ -200,9 +202,9 @@ func (d *Directory) summarizeRender(ctx context.Context, addon string, digest se
 
 func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	i, err := d.Store.Inventory(ctx, addon, digest)
-	summary := setSummary{uids: map[manifest.ID]types.UID{}}
+	summary := setSummary{uids: map[manifest.ID]types.UID{}, retired: map[manifest.ID]bool{}}
 	for _, o := range i {
-		summary.uids[o.ID] = o.UID
+		summary.uids[o.ID], summary.retired[o.ID] = o.UID, o.Retired
 	}
 	return summary, err
 }

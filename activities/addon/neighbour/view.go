@@ -21,6 +21,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/internal/pkg/derived"
+	"example.com/fairlead/internal/pkg/giturl"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -165,18 +166,25 @@ func takenBy(b *addons.Addon) plan.Taking {
 }
 
 // findTaker renders the given add-ons and reports which of them renders the object. If none does but a render
-// failed, the result has Doubt set.
+// failed for an add-on that changed together with v.a, the result has Doubt set.
 func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.ID) (plan.Taking, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err := v.render(ctx, all); err != nil {
 		return plan.Taking{}, err
 	}
-	var doubt plan.Taking
+	postponed, err := v.postponed(ctx, id)
+	if err != nil {
+		return plan.Taking{}, err
+	}
+	doubt := unappliedDefinitions(v.a)
 	for _, b := range all {
 		objects := v.rendered[renderKeyOf(b)]
 		if objects.has[id] {
 			return takenBy(b), nil
+		}
+		if !postponed && !changedTogether(v.a, b) {
+			continue
 		}
 		if errors.Is(objects.renderErr, context.DeadlineExceeded) {
 			note := fmt.Sprintf("waiting for add-on %s to render, in case it takes over the object", b.Name)
@@ -277,7 +285,7 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 }
 
 // worthWaitingFor reports whether v.a should postpone its deletions while b cannot be rendered. The risk is that
-// a recent change moved one of v.a's objects to b. A prune waits while any of these is true:
+// a recent change moved one of v.a's objects to b. If they changed together, a prune waits while any of these is true:
 //   - b's last edit has not been reconciled yet.
 //   - b was edited less than maxPostponement ago.
 //   - b follows the same git branch as v.a, and is ready or has been unready for less than maxPostponement.
@@ -341,8 +349,7 @@ func sameBranch(a, b *addons.Addon) bool {
 // repository returns the last element of the repository's path, which is the same in all of its URLs, such as
 // those for HTTPS and SSH.
 func repository(s *addons.GitSource) string {
-	url := strings.ReplaceAll(s.Repo, ":", "/") // in git@host:name, a colon precedes the path
-	return strings.ToLower(path.Base(strings.TrimSuffix(strings.TrimRight(url, "/"), ".git")))
+	return strings.ToLower(strings.TrimSuffix(path.Base(giturl.Identity(s.Repo)), ".git"))
 }
 
 // branch returns the revision without a prefix such as refs/heads/ or refs/tags/, or "" for HEAD.

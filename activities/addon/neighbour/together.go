@@ -1,0 +1,75 @@
+package neighbour
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-git/go-git/v5/plumbing"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/plan"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+// This file decides which other add-ons and definitions a prune waits for.
+
+// sameChange is how much earlier another add-on may have changed, if no common GitSync shows what belongs together.
+// It covers separate kubectl commands, and the delay until a push is noticed.
+const sameChange = 5 * time.Minute
+
+// unappliedDefinitions postpones a prune while the add-on's GitSync reports definitions that may take the object over.
+func unappliedDefinitions(a *addons.Addon) plan.Taking {
+	files := a.Annotations[addons.AnnotationPruneWaitsFor]
+	if files == "" || a.DeletionTimestamp != nil {
+		return plan.Taking{}
+	}
+	return plan.Taking{Doubt: true, Note: fmt.Sprintf(
+		"it may be moving to %s, which changed with this add-on and which GitSync %s cannot apply; fix or delete the definition, or remove the annotation %s to prune now",
+		text.Head(strings.ReplaceAll(files, "\n", ", "), maxReason, "…"), a.Labels[addons.LabelGitSync], addons.AnnotationPruneWaitsFor)}
+}
+
+// postponed reports whether an earlier sync already dropped the object from v.a and retained it. The time of that
+// change is unknown, so every add-on that changed recently may belong to it.
+func (v *view) postponed(ctx context.Context, id manifest.ID) (bool, error) {
+	applied, ok, err := v.d.applied(ctx, v.a)
+	if !ok || applied.owns[id] {
+		return false, err
+	}
+	inventory, _, err := v.d.inventory(ctx, v.a)
+	return !inventory.retired[id], err
+}
+
+// changedTogether reports whether b changed with, or after, the change of a that is being planned.
+func changedTogether(a, b *addons.Addon) bool {
+	if name := a.Labels[addons.LabelGitSync]; name != "" && name == b.Labels[addons.LabelGitSync] && !followsBranch(a) {
+		_, ours := a.DefinedIn()
+		_, theirs := b.DefinedIn()
+		return ours == theirs || lastEdit(b).After(changeBegan(a))
+	}
+	changed := lastEdit(b)
+	if sameBranch(a, b) {
+		changed = slices.MaxFunc([]time.Time{changed, notReadySince(b)}, time.Time.Compare)
+	}
+	return !observed(b) || !changed.Before(changeBegan(a).Add(-sameChange))
+}
+
+// changeBegan returns the time of the oldest change of a that is not applied yet, as far as it is known.
+func changeBegan(a *addons.Addon) time.Time {
+	times := []time.Time{time.Now()}
+	if !observed(a) {
+		times = append(times, lastEdit(a))
+	}
+	if a.Status.Phase != addons.PhaseSynced {
+		times = append(times, notReadySince(a))
+	}
+	return slices.MinFunc(times, time.Time.Compare)
+}
+
+// followsBranch reports whether a can render a new commit before its GitSync has recorded that commit.
+func followsBranch(a *addons.Addon) bool {
+	return a.Spec.Source.Git != nil && !plumbing.IsHash(a.Spec.Source.Git.Revision)
+}

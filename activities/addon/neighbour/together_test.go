@@ -1,0 +1,55 @@
+package neighbour_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// In each case, the other add-on cannot be rendered.
+func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
+	now := time.Now()
+	byHand := func(name string, ago time.Duration) *addons.Addon {
+		a := addonOf(name, "main")
+		a.Spec.Source.Git.Repo, a.CreationTimestamp = "https://git.test/"+name, metav1.NewTime(now.Add(-ago))
+		a.Status.ObservedGeneration = map[string]int64{"shop": 1, "web": 2}[name] // shop's edit is being planned
+		return a
+	}
+	fromGit := func(name, commit string, ago time.Duration) *addons.Addon {
+		a := byHand(name, ago)
+		a.Spec.Source.Git.Revision = strings.Repeat(commit, 40)
+		a.Labels, a.Annotations = map[string]string{addons.LabelGitSync: "main"}, map[string]string{addons.AnnotationSource: "a.yaml@" + commit}
+		return a
+	}
+	for name, tt := range map[string]struct {
+		me, other *addons.Addon
+		waits     bool
+	}{
+		"the same commit":     {fromGit("shop", "2", 0), fromGit("web", "2", time.Minute), true},
+		"an earlier commit":   {fromGit("shop", "2", 0), fromGit("web", "1", 0), false},
+		"a later commit":      {fromGit("shop", "2", time.Minute), fromGit("web", "3", 0), true},
+		"a later edit":        {byHand("shop", time.Hour), byHand("web", 30*time.Minute), true},
+		"an edit just before": {byHand("shop", 0), byHand("web", time.Minute), true},
+		"an older edit":       {byHand("shop", 0), byHand("web", 10*time.Minute), false},
+	} {
+		tt.other.Status.Phase = addons.PhaseError
+		got, err := othersOf(t, tt.me, &fixedSource{fail: errors.New("no such chart")}, tt.other).Takes(t.Context(), settingsID)
+		if got.Doubt != tt.waits || err != nil {
+			t.Errorf("%s: %+v, %v; want Doubt = %t", name, got, err, tt.waits)
+		}
+	}
+}
+
+func TestPruneWaitsForUnappliedDefinitions(t *testing.T) {
+	me := addonOf("shop", "main")
+	me.Annotations = map[string]string{addons.AnnotationPruneWaitsFor: "addons/a.yaml\naddons/b.yaml"}
+	got, err := othersOf(t, me, &fixedSource{}).Takes(t.Context(), settingsID)
+	if !got.Doubt || !strings.Contains(got.Note, "addons/a.yaml, addons/b.yaml") || err != nil {
+		t.Errorf("%+v, %v; want a doubt that names the files", got, err)
+	}
+}
