@@ -34,6 +34,9 @@ func (s *session) planReplacement(ctx context.Context, t *target, immutable []st
 	switch {
 	case err == nil, apierrors.IsAlreadyExists(err):
 	case strings.Contains(err.Error(), quotaExceeded):
+		if err := s.checkQuota(ctx, t, err, []*unstructured.Unstructured{t.live}); err != nil {
+			return forecast{}, fmt.Errorf("its replacement is refused, so it is not deleted: %w", err)
+		}
 		f.unverified = "the object that it replaces still counts against a ResourceQuota"
 	default:
 		if f.unverified = s.unverifiedReason(err, t.id, caveat); f.unverified == "" {
@@ -50,19 +53,23 @@ func (s *session) planAfterBlockers(ctx context.Context, t *target, blockers []*
 	f := forecast{planned: s.predict(t)}
 	probe := *t
 	probe.Unstructured = t.DeepCopy()
+	var deleted []*unstructured.Unstructured
 	for _, l := range blockers {
 		if item := s.leftoverItem(l); item.Action != Prune {
 			return forecast{}, fmt.Errorf("it conflicts with %s, which is retained (%s): delete that object first", l.ID, item.Note)
 		}
-		f.after = append(f.after, l.ID)
+		f.after, deleted = append(f.after, l.ID), append(deleted, l.live)
 		releaseAddresses(probe.Unstructured, l.live)
 	}
 	f.unverified = f.after[0].String() + " is deleted first"
-	if refusal == nil || t.id.GroupKind != serviceKind {
-		return f, nil
+	if refusal != nil && t.id.GroupKind == serviceKind {
+		_, refusal = s.dryRun(ctx, &probe)
+		if refusal != nil && !strings.Contains(refusal.Error(), quotaExceeded) {
+			return forecast{}, explainRejection(refusal)
+		}
 	}
-	if _, err := s.dryRun(ctx, &probe); err != nil && !strings.Contains(err.Error(), quotaExceeded) {
-		return forecast{}, explainRejection(err)
+	if err := s.checkQuota(ctx, t, refusal, deleted); err != nil {
+		return forecast{}, fmt.Errorf("it is refused, so %s is not deleted: %w", f.after[0], err)
 	}
 	return f, nil
 }
@@ -87,10 +94,8 @@ func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
 	}
 	message := refusal.Error()
 	if strings.Contains(message, quotaExceeded) {
-		// Assume that the quota limits the number of objects, so deleting the existing object lets the new one fit.
-		// Do not assume this for Pods and PersistentVolumeClaims. Their quota may be on CPU, memory or storage, and
-		// the new object may need more than the deletion frees.
-		return other.Namespace == refused.Namespace && other.Kind != "Pod" && other.GroupKind != claimKind
+		// checkQuota decides whether the deletion frees enough. A PersistentVolumeClaim is never deleted.
+		return other.Namespace == refused.Namespace && other.GroupKind != claimKind
 	}
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]
 }
