@@ -35,7 +35,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		return wire.Claim{}, err
 	}
 	claim := wire.Claim{ClusterID: id, InstanceName: provider.InstanceName(ref.UID), Run: runID(ctx)}
-	p, found, err := a.get(ctx, ref)
+	p, found, err := a.getOrRecreate(ctx, ref)
 	if err != nil || !found {
 		claim.Gone = true
 		return claim, err

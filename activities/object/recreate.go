@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"go.temporal.io/sdk/activity"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
@@ -15,15 +17,15 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/origin"
+	"example.com/fairlead/temporal/wire"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=create
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get
 
-// recreateTimeout limits how long the recreate method tries to create the copy of a Proxy. The method keeps
-// trying even if the activity is canceled, because the original Proxy is already deleted and a later attempt
-// would have nothing to copy.
-const recreateTimeout = 2 * time.Minute
+// recreateTimeout limits one attempt to create the copy of a Proxy. The attempt continues if the activity is
+// canceled, because the original Proxy is already deleted.
+const recreateTimeout = time.Minute
 
 var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, Factor: 2}
 
@@ -73,22 +75,51 @@ func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration
 		}),
 	}}
 	r.record(next, p)
+	next.Status = p.Status
+	next.Status.ObservedInputs = ""
+	// Once p is gone, the heartbeat is the only durable record of it. A retry of the activity finds it there.
+	if activity.IsActivity(ctx) {
+		activity.RecordHeartbeat(ctx, next)
+	}
 	if err := a.setFinalizers(ctx, p, nil); err != nil {
 		return err
 	}
+	return a.createCopy(ctx, next)
+}
+
+// getOrRecreate is get. If the Proxy is gone because an earlier attempt of the activity began to recreate it,
+// getOrRecreate first creates the copy.
+func (a *Activities) getOrRecreate(ctx context.Context, ref wire.ProxyRef) (*crawl.Proxy, bool, error) {
+	p, found, err := a.get(ctx, ref)
+	if err != nil || found || !activity.IsActivity(ctx) || !activity.HasHeartbeatDetails(ctx) {
+		return p, found, err
+	}
+	var next crawl.Proxy
+	if err := activity.GetHeartbeatDetails(ctx, &next); err != nil {
+		return nil, false, fmt.Errorf("read the copy of Proxy %s from the heartbeat: %w", ref, err)
+	}
+	return nil, false, a.createCopy(ctx, &next)
+}
+
+func (a *Activities) createCopy(ctx context.Context, next *crawl.Proxy) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recreateTimeout)
 	defer cancel()
-	err := retry.OnError(recreateBackoff, func(err error) bool { return !apierrors.IsAlreadyExists(err) }, func() error {
+	// The copy is not needed if the name is taken, or if the namespace is being deleted.
+	needless := func(err error) bool {
+		return apierrors.IsAlreadyExists(err) || apierrors.IsNotFound(err) || apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause)
+	}
+	status := *next.Status.DeepCopy()
+	err := retry.OnError(recreateBackoff, func(err error) bool { return !needless(err) }, func() error {
 		return a.Client.Create(ctx, next, kube.FieldOwner)
 	})
-	if err != nil {
-		return client.IgnoreAlreadyExists(fmt.Errorf("recreate Proxy %s/%s without its stale owner reference: %w", p.Namespace, p.Name, err))
-	}
-	if len(p.Status.Instances) > 0 {
-		next.Status = p.Status
-		next.Status.ObservedInputs = ""
+	switch {
+	case needless(err):
+	case err != nil:
+		return fmt.Errorf("recreate Proxy %s/%s without its stale owner reference: %w", next.Namespace, next.Name, err)
+	case len(status.Instances) > 0:
+		next.Status = status
 		// Ignore the error. Even if the copy has no status, its instance can be found through the origin
-		// annotation, which r.record set above.
+		// annotation.
 		_ = a.Client.Status().Update(ctx, next, kube.FieldOwner)
 	}
 	return nil

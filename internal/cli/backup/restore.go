@@ -179,12 +179,15 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	return f, nil
 }
 
-// dropUnusedKey removes the Secret setstore.KeySecret from the backup if the backup has no other Secret of type
-// storeType. A running worker switches to a restored key only after that key has verified a stored render, plan or
+// dropUnusedKey removes the Secret setstore.KeySecret from the backup if the backup has no set (a release history
+// is not one). A running worker switches to a restored key only after that key has verified a stored render, plan or
 // inventory. With nothing to verify, the worker would keep its own key and report the restored one as wrong.
 func (f *file) dropUnusedKey() {
 	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
-	if !slices.ContainsFunc(f.Objects, func(o *object) bool { return secretType(o) == storeType && !isKey(o) }) {
+	isSet := func(o *object) bool {
+		return secretType(o) == storeType && !isKey(o) && o.GetLabels()[setstore.LabelHistory] == ""
+	}
+	if !slices.ContainsFunc(f.Objects, isSet) {
 		f.Objects = slices.DeleteFunc(f.Objects, isKey)
 	}
 }
