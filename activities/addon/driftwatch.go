@@ -61,7 +61,7 @@ type DriftWatcher struct {
 
 // Run watches until ctx ends.
 func (w *DriftWatcher) Run(ctx context.Context) {
-	ctx = account.Unconfined(ctx) // the watches serve all add-ons and read only metadata; a check is confined
+	ctx = account.Unconfined(ctx) // the watches serve all add-ons and report only metadata; a check is confined
 	w.mu.Lock()
 	w.queue = workqueue.NewTypedDelayingQueue[string]()
 	w.retries = workqueue.NewTypedItemExponentialFailureRateLimiter[string](time.Second, 5*time.Minute)
@@ -71,7 +71,7 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 	for range driftWorkers {
 		workers.Go(func() { w.work(ctx) })
 	}
-	kinds := &watch.Kinds{Client: w.Look.Cluster.Metadata, Mapper: w.Look.Cluster.Mapper, Changed: func(addon string, id manifest.ID) {
+	kinds := &watch.Kinds{Client: w.Look.Cluster.Metadata, Mapper: w.Look.Cluster.Mapper, Secrets: w.Look.Cluster.WatchSecrets, Changed: func(addon string, id manifest.ID) {
 		w.scheduleCheck(addon, driftDebounce, id.String())
 	}}
 	var known inventories

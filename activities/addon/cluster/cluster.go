@@ -13,6 +13,7 @@ import (
 	typed "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/hooks"
@@ -31,6 +32,8 @@ type Cluster struct {
 
 	discovery *discoveryCache
 	core      typed.CoreV1Interface
+	// deletedSecrets is filled by WatchSecrets.
+	deletedSecrets *lru.Cache
 }
 
 // Open returns clients that impersonate the user `identity`. If that is empty, the clients impersonate nobody. Open
@@ -53,7 +56,7 @@ func Open(config *rest.Config, identity string) (*Cluster, error) {
 }
 
 func open(config *rest.Config) (*Cluster, error) {
-	c := &Cluster{}
+	c := &Cluster{deletedSecrets: lru.New(maxDeletedSecrets)}
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return confiner{next, c} })
 	httpClient, err := rest.HTTPClientFor(config)
 	if err != nil {

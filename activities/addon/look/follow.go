@@ -46,7 +46,9 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
 	var changed []manifest.ID
 	for _, item := range p.Items {
-		if item.Action == plan.Update || item.Action == plan.Replace || item.Failed != "" {
+		// A Secret may have been changed just before it was deleted.
+		deletedSecret := item.Action == plan.Create && item.ID.GroupKind.String() == "Secret"
+		if item.Action == plan.Update || item.Action == plan.Replace || item.Failed != "" || deletedSecret {
 			changed = append(changed, item.ID)
 		}
 	}

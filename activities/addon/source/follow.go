@@ -89,7 +89,7 @@ func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, cha
 		if o.CRD || !slices.Contains(changed, o.ID()) || !installed && !LookedUp(k, o.ID()) {
 			continue
 		}
-		live, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: o.GetAPIVersion(), Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName()})
+		live, err := s.lastState(ctx, o, applied)
 		if err != nil {
 			return nil, fmt.Errorf("read %s: %w", o.ID(), err)
 		}
@@ -98,6 +98,21 @@ func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, cha
 		}
 	}
 	return out, nil
+}
+
+// deletedSecrets is implemented by a Cluster that records the last state of deleted Secrets.
+type deletedSecrets interface {
+	DeletedSecret(namespace, name string) map[string]any
+}
+
+// lastState returns the live object, or nil. For an applied Secret that was deleted, it returns the state at that
+// moment if it is known. Otherwise a password that was rotated just before would be replaced by the stored one.
+func (s *Sources) lastState(ctx context.Context, o manifest.Object, applied bool) (map[string]any, error) {
+	live, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: o.GetAPIVersion(), Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName()})
+	if deleted, ok := s.Cluster.(deletedSecrets); ok && err == nil && live == nil && applied && isSecret(o) {
+		return deleted.DeletedSecret(o.GetNamespace(), o.GetName()), nil
+	}
+	return live, err
 }
 
 // LookedUp reports whether the templates of k looked up the object.

@@ -25,6 +25,8 @@ import (
 type Kinds struct {
 	Client metadata.Interface
 	Mapper meta.RESTMapper
+	// Secrets, if set, replaces Client for the watch of Secrets. Its events must hold only metadata.
+	Secrets cache.WatchFuncWithContext
 	// Changed is called, concurrently, when an object is edited, deleted or loses its label.
 	Changed func(addon string, id manifest.ID)
 
@@ -78,6 +80,10 @@ func (k *Kinds) start(ctx context.Context, kind schema.GroupKind, resource metad
 			k.Changed(o.GetLabels()[addons.LabelAddon], manifest.ID{GroupKind: kind, Namespace: o.GetNamespace(), Name: o.GetName()})
 		}
 	}
+	watch := resource.Watch
+	if kind.String() == "Secret" && k.Secrets != nil {
+		watch = k.Secrets
+	}
 	i := &informer{}
 	_, i.Controller = cache.NewInformerWithOptions(cache.InformerOptions{
 		ListerWatcher: &cache.ListWatch{
@@ -87,7 +93,7 @@ func (k *Kinds) start(ctx context.Context, kind schema.GroupKind, resource metad
 			},
 			WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (apiwatch.Interface, error) {
 				o.LabelSelector = addons.LabelAddon
-				return resource.Watch(ctx, o)
+				return watch(ctx, o)
 			},
 		},
 		ObjectType: &metav1.PartialObjectMetadata{},
