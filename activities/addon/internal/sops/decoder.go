@@ -10,13 +10,9 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
-
-	"filippo.io/age"
-	"filippo.io/age/armor"
 )
 
 const (
@@ -26,13 +22,9 @@ const (
 
 var (
 	valueForm = regexp.MustCompile(`^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(\w+)\]$`)
-	keyEntry  = regexp.MustCompile(`^(?:key_groups__list_(\d+)__map_)?(\w+?)__list_\d+__map_(\w+)$`)
 
 	errMAC = errors.New("MAC mismatch: the file was changed without sops; restore it, or edit it with sops")
 
-	services = map[string]string{
-		"kms": "AWS KMS", "gcp_kms": "GCP KMS", "azure_kv": "Azure Key Vault", "hc_vault": "HashiCorp Vault", "hckms": "Huawei Cloud KMS", "pgp": "PGP",
-	}
 	placeholders = map[string]string{"int": "0", "float": "0", "bool": "False", "time": "1970-01-01T00:00:00Z", typeComment: ""}
 
 	// publicPaths are the fields that identify an object. Their values are not treated as secrets even if they
@@ -68,7 +60,7 @@ func (d *decoder) begin(meta metadata) error {
 	if d.redact {
 		return nil
 	}
-	key, err := d.dataKey()
+	key, err := d.keys.dataKey(meta)
 	if err == nil {
 		d.block, err = aes.NewCipher(key)
 	}
@@ -77,41 +69,6 @@ func (d *decoder) begin(meta metadata) error {
 
 func (d *decoder) onlyEncrypted() bool {
 	return strings.EqualFold(d.meta["mac_only_encrypted"], "true")
-}
-
-func (d *decoder) dataKey() ([]byte, error) {
-	var wrapped, recipients, others []string
-	for _, name := range slices.Sorted(maps.Keys(d.meta)) {
-		switch m := keyEntry.FindStringSubmatch(name); {
-		case m == nil:
-		case m[1] != "" && m[1] != "0":
-			return nil, errors.New("several key groups (Shamir sharing) are not supported; encrypt the file for one group")
-		case m[2] != "age":
-			others = append(others, services[m[2]])
-		case m[3] == "enc":
-			wrapped = append(wrapped, d.meta[name])
-		case m[3] == "recipient":
-			recipients = append(recipients, d.meta[name])
-		}
-	}
-	if len(wrapped) == 0 {
-		return nil, fmt.Errorf("it is encrypted for %s, and only age is supported; add an age recipient with `sops updatekeys`", strings.Join(slices.Compact(others), " and "))
-	}
-	if key := d.unwrap(wrapped); key != nil {
-		return key, nil
-	}
-	return nil, fmt.Errorf("no age key matches its recipients %s", strings.Join(recipients, ", "))
-}
-
-func (d *decoder) unwrap(wrapped []string) []byte {
-	for _, text := range wrapped {
-		if plain, err := age.Decrypt(armor.NewReader(strings.NewReader(text)), d.keys...); err == nil {
-			if key, err := io.ReadAll(io.LimitReader(plain, dataKeyBytes+1)); err == nil && len(key) == dataKeyBytes {
-				return key
-			}
-		}
-	}
-	return nil
 }
 
 // value returns the plaintext and type of the value at path, and adds it to the MAC. The type is

@@ -1,4 +1,4 @@
-// Package sops decrypts files that SOPS encrypted with age, and verifies their MAC. It reads the
+// Package sops decrypts SOPS files with age identities or a key service, and verifies their MAC. It reads the
 // YAML, JSON, dotenv, INI and binary formats. Errors never contain plaintext.
 package sops
 
@@ -15,7 +15,7 @@ import (
 const Placeholder = "<secret>"
 
 var (
-	identityForm = regexp.MustCompile(`(?m)^\s*AGE-SECRET-KEY-[-0-9A-Z]+`)
+	identityForm = regexp.MustCompile(`AGE-SECRET-KEY-[-0-9A-Z]+`)
 	// The markers match the metadata that sops adds to each format. They distinguish an encrypted file from one
 	// that merely quotes ciphertext.
 	treeMarker   = regexp.MustCompile(`(?m)^sops:|^\s*\{[\s\S]*"sops"\s*:\s*\{`)
@@ -32,23 +32,21 @@ type File struct {
 	Secrets [][]byte
 }
 
-// Keys are age identities.
-type Keys []age.Identity
-
 // ParseKeys reads the identities in text, such as the output of age-keygen.
 func ParseKeys(text []byte) (Keys, error) {
 	keys, err := age.ParseIdentities(bytes.NewReader(bytes.Join(KeyTexts(text), []byte("\n"))))
 	if err != nil { // not wrapped, because it may quote a key
-		return nil, errors.New("found no valid age identity (AGE-SECRET-KEY-…); PGP and cloud keys are not supported")
+		return nil, errors.New("found no valid age identity (AGE-SECRET-KEY-…); PGP and cloud keys require decryption.keyService")
 	}
-	return keys, nil
+	return Keys{identities(keys)}, nil
 }
 
-// KeyTexts returns the identities in text as they are written, for masking.
-func KeyTexts(text []byte) [][]byte {
-	all := identityForm.FindAll(text, -1)
-	for i := range all {
-		all[i] = bytes.TrimSpace(all[i])
+// KeyTexts returns the identities in text as they are written, for masking. A line may hold several, as in
+// $SOPS_AGE_KEY.
+func KeyTexts(text []byte) (all [][]byte) {
+	for line := range bytes.Lines(text) {
+		line, _, _ = bytes.Cut(line, []byte("#"))
+		all = append(all, identityForm.FindAll(line, -1)...)
 	}
 	return all
 }

@@ -41,6 +41,12 @@ func (k Key) Decrypt(t testing.TB, name, text string) string {
 
 func (k Key) run(t testing.TB, name, text string, args []string) string {
 	t.Helper()
+	return Run(t, name, text, "SOPS_AGE_KEY="+k.Identity, args...)
+}
+
+// Run returns the output of sops for a file with the given name and text. variable is added to its environment.
+func Run(t testing.TB, name, text, variable string, args ...string) string {
+	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -48,7 +54,7 @@ func (k Key) run(t testing.TB, name, text string, args []string) string {
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), localtest.Program(t, "sops"), append(args, name)...) // #nosec G204 -- a test tool
 	cmd.Dir, cmd.Stderr = dir, &stderr
-	cmd.Env = []string{"HOME=" + dir, "SOPS_AGE_KEY=" + k.Identity, "SOPS_DISABLE_VERSION_CHECK=1"}
+	cmd.Env = []string{"HOME=" + dir, variable, "SOPS_DISABLE_VERSION_CHECK=1"}
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("sops %v: %v\n%s", args, err, &stderr)
