@@ -45,6 +45,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	waits := sdkworker.New(o.Temporal, waiting, addonWorkerOptions(o, waiting))
 	register(waits, wire.ActivityAddonHook, acts.RunHook)
 	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
+	register(waits, wire.ActivityAddonTest, acts.RunTests)
 	register(waits, wire.ActivityAddonTidy, acts.TidyHooks)
 	register(waits, wire.ActivityAddonRemove, acts.RemoveObjects)
 	// Heal corrects drift, and must work while an add-on's git or chart repository is unreachable. It runs on this

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,15 +39,19 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	ctx = account.With(ctx, p.addon)
 	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report}
-	done, err := applier.Apply(ctx, p.request, &p.Plan.Plan, objects)
-	out := wire.AddonApplied{Written: countWritten(done), Defined: p.changesCRDs(objects)}
-	out.Replan = slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns })
-	if out.Defined {
-		a.Look.Cluster.Refresh()
+	out := wire.AddonApplied{Defined: p.changesCRDs(objects)}
+	done, err := a.execute(ctx, applier, p, objects, in.Part)
+	// On the way back to an earlier release, an object that fails must not keep the others at the bad one.
+	for err != nil && goesBack(&p.addon.Status) {
+		f := failureOf(err, p.secrets, attempt(ctx))
+		if f.failed == "" || f.moved != "" || !p.skipFailed(err) {
+			break
+		}
+		out.Refused = safeText(p.secrets, strings.TrimPrefix(out.Refused+"; "+f.failed, "; "))
+		done, err = a.execute(ctx, applier, p, objects, in.Part)
 	}
-	if err == nil && in.Part != wire.PartEarly {
-		err = a.prune(ctx, applier, p)
-	}
+	out.Written, out.Unrestored = countWritten(done), p.Skipped()
+	out.Replan = out.Refused != "" || slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns })
 	switch {
 	case err != nil:
 		f := failureOf(err, p.secrets, attempt(ctx))
@@ -57,6 +62,18 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	}
 	out.Deleted = p.Counts.Prune
 	return out, a.finishApply(ctx, p, done, before, &out)
+}
+
+// execute writes the given objects of the plan, and prunes unless they are the early part.
+func (a *Activities) execute(ctx context.Context, applier *apply.Applier, p *loadedPlan, objects []manifest.Object, part string) ([]apply.Done, error) {
+	done, err := applier.Apply(ctx, p.request, &p.Plan.Plan, objects)
+	if p.changesCRDs(objects) {
+		a.Look.Cluster.Refresh()
+	}
+	if err == nil && part != wire.PartEarly {
+		err = a.prune(ctx, applier, p)
+	}
+	return done, err
 }
 
 // prune deletes the objects that the plan prunes, except ConfigMaps and Secrets that old pods may still use (see
@@ -214,7 +231,7 @@ func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []appl
 func (p *loadedPlan) needingHealthCheck(inventory kept.Inventory) kept.Inventory {
 	healthy := map[manifest.ID]bool{}
 	for _, i := range p.Items {
-		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind)
+		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind) && len(p.addon.Spec.HealthChecks) == 0
 	}
 	return slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return healthy[o.ID] })
 }

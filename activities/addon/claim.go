@@ -52,6 +52,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.Approve = o.Spec.Approve
 	claim.SyncRequest = o.Spec.SyncRequest
 	claim.Approver.Name, claim.Approver.Verified = approve.Approver(o, a.Store.Hash)
+	claim.Test = o.Spec.Test
 	claim.HookTimeout = o.Spec.HookLimit()
 	claim.Stored = fromStatus(&o.Status)
 	if claim.Deleting {

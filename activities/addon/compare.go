@@ -3,18 +3,20 @@ package addon
 import (
 	"example.com/fairlead/activities/addon/look"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
 )
 
 // sweepable reports whether the periodic sweep should check the add-on. The sweep skips add-ons that are
-// suspended, being deleted, being reconciled or Pending.
+// suspended, being deleted, being reconciled or waiting for their first sync.
 func sweepable(a *addons.Addon) bool {
 	if !a.DeletionTimestamp.IsZero() || a.Suspended() {
 		return false
 	}
 	switch a.Status.Phase {
-	case addons.PhaseSyncing, addons.PhaseUninstalling, // in progress
-		addons.PhasePending, "": // the workflow is signalled anyway, on creation or when a dependency changes
+	case addons.PhaseSyncing, addons.PhaseUninstalling: // in progress
 		return false
+	case addons.PhasePending, "": // before the first sync, the workflow is signalled anyway when a dependency changes
+		return planWaits(a)
 	}
 	return true
 }
@@ -36,7 +38,7 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 		Health:   &addons.Health{Status: addons.HealthStatus(preview.Health.Status)},
 	}
 	now.Fit() // truncate like the stored status
-	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview.Hash) || blockedChanged(a.Status.Phase, observed) ||
+	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
 		warningChanged(&a.Status, preview.Warning)
 }
 
@@ -60,11 +62,11 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 	return summary
 }
 
-// contentChanged reports whether a Synced add-on renders different content than it last applied. `hash` identifies
-// the newly rendered content. Comparing plans is not enough in this phase, because the content can change without
-// any object needing a write. In other phases, the plan hash reveals the change.
-func contentChanged(s *addons.AddonStatus, hash string) bool {
-	return s.Phase == addons.PhaseSynced && s.AppliedHash != hash
+// contentChanged reports whether an add-on that matched its source has new content or a new definition. Comparing
+// plans is not enough then, because either can change without any object needing a write. While a plan is pending,
+// its hash reveals the change.
+func contentChanged(s *addons.AddonStatus, preview wire.AddonPreview) bool {
+	return (s.Phase == addons.PhaseSynced || s.FailedTests()) && (s.AppliedHash != preview.Hash || s.DefinitionHash != preview.Definition)
 }
 
 // warningChanged reports whether a warning appeared on a Synced add-on, or disappeared from it. It ignores

@@ -21,6 +21,7 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)
 	s.History = appendHistory(old.History, in.Ended)
 	s.Releases = releases(old, &s, in)
+	trackHealthySince(&s, a.Now())
 	s.Conditions = slices.Clone(old.Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))
 	l := &statusLists{store: a.Store, addon: in.Addon.Name, old: old}
@@ -31,10 +32,11 @@ func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus,
 		l.needed = append(l.needed, setstore.Digest(r.Render))
 	}
 	s.Fit()
+	s.Summary = new(s.Summarize())
 	return s, l, nil
 }
 
-// setReady sets the Ready condition, which is true if the add-on is both Synced and Healthy.
+// setReady sets the Ready condition, which is true if the add-on is Synced and Healthy, and no tests are pending.
 func setReady(s *addons.AddonStatus, now metav1.Time) {
 	c := metav1.Condition{
 		Type: addons.ConditionReady, Status: metav1.ConditionFalse, Reason: string(cmp.Or(s.Phase, addons.PhasePending)),
@@ -46,10 +48,12 @@ func setReady(s *addons.AddonStatus, now metav1.Time) {
 	}
 	switch {
 	case s.Phase != addons.PhaseSynced:
-	case health.Status == addons.HealthHealthy:
-		c.Status = metav1.ConditionTrue
-	default:
+	case health.Status != addons.HealthHealthy:
 		c.Reason, c.Message = string(health.Status), health.Message
+	case s.Tests != nil && s.Tests.Result == addons.TestsPending:
+		c.Reason = "Testing"
+	default:
+		c.Status = metav1.ConditionTrue
 	}
 	meta.SetStatusCondition(&s.Conditions, c) // the transition time changes only with the condition's status
 }

@@ -40,19 +40,37 @@ func (a *Activities) EjectToHelm(ctx context.Context, ref wire.AddonRef) error {
 	return nil
 }
 
+// ejectRefusal dry-runs the eject of o, and returns why it would fail, or "". The API waits for this result before
+// it deletes the Addon or its definition, because a deletion cannot be taken back.
+func (a *Activities) ejectRefusal(ctx context.Context, o *addons.Addon) string {
+	if _, err := a.checkedRecord(account.With(ctx, o), o); err != nil {
+		return classify(err).Error()
+	}
+	return ""
+}
+
 func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
+	record, err := a.checkedRecord(ctx, o)
+	if err != nil {
+		return err
+	}
+	return a.Look.Cluster.AddHelmReleaseContext(ctx, record)
+}
+
+// checkedRecord returns Helm's record of the applied release, after a dry run of its writes has succeeded.
+func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*release.Release, error) {
 	sources, ok := a.Look.Sources.(exporter)
 	history := o.Status.ReleaseHistory()
 	if !ok || len(history) == 0 || o.Status.Sync != nil || o.Status.Sets == nil {
-		return permanent{errors.New("the add-on has no completed release")}
+		return nil, permanent{errors.New("the add-on has no completed release")}
 	}
 	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(o.Status.Sets.Render))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	record, err := sources.Export(ctx, o, applied)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	now := helmtime.Time{Time: a.Now()}
 	record.Version = int(history[len(history)-1].Number)
@@ -60,5 +78,5 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 		FirstDeployed: now, LastDeployed: now, Status: release.StatusDeployed,
 		Description: "Ejected from Fairlead add-on " + o.Name + " (" + string(o.UID) + ")",
 	}
-	return a.Look.Cluster.AddHelmReleaseContext(ctx, record)
+	return record, a.Look.Cluster.CheckHelmRelease(ctx, record)
 }

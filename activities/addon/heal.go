@@ -70,7 +70,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	//   - an object was not restored, or could not be planned;
 	//   - this is a retry, because the earlier attempt may have recreated objects without recording their UIDs;
 	//   - a plan is pending, because any write makes it outdated.
-	out := wire.AddonHealed{Reconcile: len(restored) < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || hasPendingPlan(o)}
+	out := wire.AddonHealed{Reconcile: len(restored) < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || planWaits(o)}
 	if d.Followed != nil {
 		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
 		if err != nil {
@@ -112,14 +112,17 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 }
 
 // healsAutomatically reports whether the add-on's drift is corrected without approval. Its last sync must have
-// completed, and spec.manualSync must be off. The add-on need not be Synced: it also heals in the phases Error,
-// Blocked and OutOfSync.
+// completed, and spec.manualSync must be off. The add-on need not be Synced: it also heals in the phase Error,
+// and while a plan waits.
 func healsAutomatically(a *addons.Addon) bool {
-	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || hasPendingPlan(a))
+	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || planWaits(a))
 }
 
-func hasPendingPlan(a *addons.Addon) bool {
-	return a.Status.Phase == addons.PhaseBlocked || a.Status.Phase == addons.PhaseOutOfSync
+// planWaits reports whether a change to a running add-on is held back, for whatever reason. An Addon that is being
+// restored from a backup is Pending too, but has not been reconciled yet, and its objects may still arrive.
+func planWaits(a *addons.Addon) bool {
+	s := &a.Status
+	return s.Phase == addons.PhaseBlocked || s.Phase == addons.PhaseOutOfSync || s.Phase == addons.PhasePending && s.Adopted && s.ObservedInputs != ""
 }
 
 // objectMatcher matches the objects that a wire.AddonDrift names.
@@ -129,26 +132,24 @@ func objectMatcher(names []string) func(manifest.ID) bool {
 }
 
 // restorable returns the drifted items that can be restored without approval. It excludes an item that is blocked,
-// needs approval, would be adopted or belongs to another add-on. It also excludes an item that a pending plan may
-// change (see inPendingPlan).
+// needs approval, would be adopted or belongs to another add-on. It also excludes an item that a user may be
+// replacing by hand.
 func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
-		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || inPendingPlan(a, item.ID)
+		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || replacedByHand(a, item)
 	})
 }
 
-// inPendingPlan reports whether the object may be changed by a pending plan, which is a plan that is blocked or
-// awaits approval. Such an object is not healed, because a user may be making the planned change by hand, for
-// example by deleting an object with an immutable field.
-func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
+// replacedByHand reports whether a deleted object is one whose replacement blocks the pending plan. Deleting it is
+// the way to unblock that plan, so it must not be restored.
+func replacedByHand(a *addons.Addon, item plan.Item) bool {
 	p := a.Status.Plan
-	// Ignore the pending plan while a rollback pins the add-on to an older release. The cluster should match that
-	// release, not the plan.
-	if !hasPendingPlan(a) || p == nil || look.Held(a) {
+	if a.Status.Phase != addons.PhaseBlocked || p == nil || p.Replace == 0 || item.Action != plan.Create || look.Held(a) {
 		return false
 	}
-	truncated := len(p.Items) < int(p.Create+p.Update+p.Replace+p.Prune)
-	return truncated || slices.ContainsFunc(p.Items, func(i addons.PlanItem) bool { return idOf(i.ObjectRef) == id })
+	listed := slices.DeleteFunc(slices.Clone(p.Items), func(i addons.PlanItem) bool { return i.Action != addons.ActionReplace })
+	truncated := len(listed) < int(p.Replace)
+	return truncated || slices.ContainsFunc(listed, func(i addons.PlanItem) bool { return idOf(i.ObjectRef) == item.ID })
 }
 
 func describeRepairs(items []plan.Item) string {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 
@@ -115,15 +116,12 @@ func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now 
 // oldest record, but never the only healthy one, which is the target of an automatic rollback.
 func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.ReleaseRecord {
 	all := old.ReleaseHistory()
-	if next, ok := finishedRelease(old, now, in); ok {
-		all = appendRelease(all, next)
+	if finished, ok := finishedRelease(old, now, in); ok {
+		all = appendRelease(all, finished)
 	}
-	if n := len(all); n > 0 && now.Sync == nil && now.Sets != nil && all[n-1].Outcome == addons.OutcomeSucceeded && all[n-1].Hash == now.AppliedHash {
-		current := &all[n-1]
-		// The stored render can change without a new release, for example when a password is rotated.
-		current.Render = now.Sets.Render
-		current.Healthy = current.Healthy || now.Health != nil && now.Health.Status == addons.HealthHealthy
-	}
+	next := *now
+	next.Releases = all
+	updateCurrentRelease(&next)
 	if len(all) > addons.MaxReleases {
 		oldest := 0
 		if all[0].Healthy && !slices.ContainsFunc(all[1:], func(r addons.ReleaseRecord) bool { return r.Healthy }) {
@@ -132,6 +130,56 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 		all = slices.Delete(all, oldest, oldest+1)
 	}
 	return all
+}
+
+// updateCurrentRelease copies the result of the tests, the render and the health to the current release's record.
+func updateCurrentRelease(s *addons.AddonStatus) {
+	current := s.CurrentRelease()
+	if current == nil {
+		return
+	}
+	if s.Tests != nil {
+		current.Tests = s.Tests.Result
+	} else if current.Tests != addons.TestsPassed {
+		current.Tests = ""
+	}
+	current.Outcome = addons.OutcomeSucceeded
+	if current.Tests == addons.TestsFailed {
+		current.Outcome, current.Healthy = addons.OutcomeFailed, false
+	}
+	if s.Sync != nil || !isRunning(s, current) {
+		return
+	}
+	// The stored render can change without a new release, for example when a password is rotated.
+	current.Render = s.Sets.Render
+	if isHealthy(s) && (current.Tests == "" || current.Tests == addons.TestsPassed) {
+		current.Healthy = true
+	}
+}
+
+// isRunning reports whether the applied render belongs to the current release. After a later sync has failed, the
+// render may be that sync's.
+func isRunning(s *addons.AddonStatus, current *addons.ReleaseRecord) bool {
+	return s.Sets != nil && (current == &s.Releases[len(s.Releases)-1] || current.Render == s.Sets.Render || s.Phase == addons.PhaseSynced)
+}
+
+func isHealthy(s *addons.AddonStatus) bool {
+	return s.Health != nil && s.Health.Status == addons.HealthHealthy
+}
+
+// trackHealthySince sets HealthySince on the running release if it is healthy, and clears it on all others. The
+// period ends when another release starts to replace this one, or when a suspension stops the health checks.
+func trackHealthySince(s *addons.AddonStatus, now time.Time) {
+	current := s.CurrentRelease()
+	replacing := s.Sync != nil && s.Sync.Lifecycle != "" && s.Sync.Lifecycle != wire.LifecyclePrune
+	healthy := current != nil && isRunning(s, current) && isHealthy(s) && !replacing && s.Phase != addons.PhaseSuspended
+	for i := range s.Releases {
+		if r := &s.Releases[i]; r != current || !healthy {
+			r.HealthySince = nil
+		} else if r.HealthySince == nil {
+			r.HealthySince = toTime(now)
+		}
+	}
 }
 
 // finishedRelease returns the release record of the sync that ends with this status update. The record's Number is
@@ -190,10 +238,11 @@ func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addo
 	return append(all, next)
 }
 
-// endRollbackRequest removes the annotation that requested a rollback, once that rollback has succeeded.
+// endRollbackRequest removes the annotation that requested a rollback, once that rollback has succeeded or
+// the workflow has given it up.
 func (a *Activities) endRollbackRequest(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
 	number, requested := o.RollbackRequest()
-	finished := in.Ended != nil && in.Ended.Outcome == wire.OutcomeSucceeded && in.Render != "" && in.Status.Sync == nil
+	finished := in.Ended != nil && in.Render != "" && in.Status.Sync == nil
 	if !requested || !finished || in.Status.Rollback.Revision != number {
 		return nil
 	}

@@ -58,8 +58,13 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 		return wire.AddonHookResult{}, err
 	}
 	h.Began = scheduledTime(ctx)
+	return a.runHook(ctx, o, e, h, in.Timeout, report)
+}
+
+// runHook runs h. A hook that fails is reported in the result, and an error means that the call should be retried.
+func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, timeout time.Duration, report func(string)) (wire.AddonHookResult, error) {
 	e.runner.Stuck = func(why string) { a.Events.Tell(o, events.Warning(eventHookWaits, why)) }
-	output, err := e.runner.Run(ctx, h, in.Timeout, func(progress string) { report(e.secrets.Text(progress)) })
+	output, err := e.runner.Run(ctx, h, timeout, func(progress string) { report(e.secrets.Text(progress)) })
 	var failed *hooks.FailedError
 	switch {
 	case errors.As(err, &failed):
@@ -103,10 +108,15 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 		}
 		all = append(all, h)
 	}
-	if last := len(all) - 1; in.Failed {
-		err = e.runner.Failed(ctx, all[last], all[:last])
+	return e.tidy(ctx, o, all, in.Failed)
+}
+
+// tidy applies the delete policies of the hooks that ran. If failed is true, the last of them failed.
+func (e *hookEvent) tidy(ctx context.Context, o *addons.Addon, ran []hooks.Ran, failed bool) (err error) {
+	if last := len(ran) - 1; failed {
+		err = e.runner.Failed(ctx, ran[last], ran[:last])
 	} else {
-		err = e.runner.Succeeded(ctx, all)
+		err = e.runner.Succeeded(ctx, ran)
 	}
 	return permanentIfRefusal(o, safeError(e.secrets, err))
 }
@@ -124,13 +134,18 @@ func (a *Activities) loadHookEvent(ctx context.Context, o *addons.Addon, render,
 	if err != nil {
 		return nil, classifyLost(err)
 	}
+	return a.newHookEvent(ctx, o, r.Set, name, hooks.At(r.Set, manifest.Event(name)))
+}
+
+// newHookEvent prepares to run the given hooks, and to mask the secrets of set in their messages.
+func (a *Activities) newHookEvent(ctx context.Context, o *addons.Addon, set manifest.Set, name string, run []manifest.Hook) (*hookEvent, error) {
 	values, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	secrets := look.Mask(r.Set, values)
+	secrets := look.Mask(set, values)
 	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Logs: a.Look.Cluster.Logs, Mask: secrets.Text, Addon: o.Name}
-	return &hookEvent{name: name, hooks: hooks.At(r.Set, manifest.Event(name)), runner: runner, secrets: secrets}, nil
+	return &hookEvent{name: name, hooks: run, runner: runner, secrets: secrets}, nil
 }
 
 func (e *hookEvent) execution(number int, run string) (hooks.Ran, error) {

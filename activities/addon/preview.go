@@ -40,6 +40,9 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 			return wire.AddonPreview{}, classify(err)
 		}
 	}
+	if o.Ejects() {
+		out.EjectRefusal = a.ejectRefusal(ctx, o)
+	}
 	err = classify(a.storeSets(ctx, o.Name, observed, &out))
 	return out, err
 }
@@ -65,7 +68,8 @@ func previewOf(observed *look.Look) wire.AddonPreview {
 		Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
 		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
 		Risk: observed.Risk, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
-		Lifecycle: observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
+		Definition: observed.Definition,
+		Lifecycle:  observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
 	for _, s := range observed.Hooks {
 		out.Hooks = append(out.Hooks, wireHook(s.Event, s.Hook))

@@ -30,6 +30,11 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		LastSynced:         toTime(w.LastSynced),
 		AppliedSyncRequest: w.AppliedSyncRequest,
 		Sync:               toProgress(w.Sync),
+		DefinitionHash:     w.Definition,
+		EjectRefusal:       w.EjectRefusal,
+	}
+	if t := w.Tests; t.Result != "" {
+		s.Tests = &addons.TestStatus{Result: addons.TestResult(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
 	if w.Version != "" || w.Digest != "" {
 		s.Resolved = &addons.Resolved{Version: w.Version, Digest: w.Digest}
@@ -87,6 +92,11 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		AppliedHash:        s.AppliedHash,
 		AppliedSyncRequest: s.AppliedSyncRequest,
 		Sync:               fromProgress(s.Sync),
+		Definition:         s.DefinitionHash,
+		EjectRefusal:       s.EjectRefusal,
+	}
+	if t := s.Tests; t != nil {
+		w.Tests = wire.AddonTests{Result: string(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
 	if s.Resolved != nil {
 		w.Version, w.Digest = s.Resolved.Version, s.Resolved.Digest

@@ -52,8 +52,8 @@ type Sweep struct {
 	// KeepKey recreates the Secret named setstore.KeySecret if it was deleted. That Secret holds the key that
 	// verifies the stored renders, plans and inventories of all add-ons. Without the key, they become invalid.
 	KeepKey func(context.Context) error
-	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, so that its objects are
-	// still compared with its stored render.
+	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, or whose plan waits, so that
+	// its objects are still compared with its stored render.
 	CheckDrift func(addon string)
 	// Parallel is how many add-ons are checked concurrently.
 	Parallel int
@@ -135,7 +135,7 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 // signalFor decides what to do with the result of an add-on's check. It returns the function that signals the
 // add-on's workflow, or nil if no signal is needed. It also returns the error to include in the sweep's result.
 func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
-	if a.Status.Phase != addons.PhaseError {
+	if a.Status.Phase != addons.PhaseError || a.Status.FailedTests() {
 		if checkErr == nil && !differs(a, observed) {
 			return nil, nil
 		}
@@ -156,10 +156,10 @@ func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*look.Look, error) 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	observed, err := s.Look.Look(ctx, a.DeepCopy()) // copy the Addon, because it may be shared with the cache
+	if s.CheckDrift != nil && (err != nil || planWaits(a) && healsAutomatically(a)) {
+		s.CheckDrift(a.Name)
+	}
 	if err != nil {
-		if s.CheckDrift != nil {
-			s.CheckDrift(a.Name)
-		}
 		return nil, fmt.Errorf("check add-on %s: %w", a.Name, err)
 	}
 	return observed, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"example.com/fairlead/api/client"
@@ -17,6 +18,8 @@ const (
 	phaseError     = "Error"
 	phaseSuspended = "Suspended"
 )
+
+const testsPending = "Pending"
 
 // syncWatcher polls an add-on until the approved sync finishes.
 type syncWatcher struct {
@@ -37,6 +40,13 @@ func latestSync(history []client.AddonSync) client.AddonSync {
 		return client.AddonSync{}
 	}
 	return history[len(history)-1]
+}
+
+func latestRelease(a client.AddonDetails) client.AddonRelease {
+	if len(a.Releases) == 0 {
+		return client.AddonRelease{}
+	}
+	return a.Releases[len(a.Releases)-1]
 }
 
 func (w *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
@@ -83,20 +93,34 @@ func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	case w.isStale(a):
 		return false, nil
 	}
-	switch last := latestSync(a.History); {
-	case last == w.last || last.PlanHash != w.approved.Plan:
+	switch last := w.outcome(a.History); {
+	case last == client.AddonSync{}:
 	case last.Outcome != client.SyncSucceeded:
 		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), sanitize(last.Message))
-	case a.Rollback != nil: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
+	case a.Rollback != nil && !a.Rollback.Automatic: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
 		return true, nil
 	}
 	return w.endedInPhase(a)
 }
 
+// outcome returns the newest history entry for the approved plan since the approval, or the zero value. Another
+// entry, such as a drift correction, may have followed it.
+func (w *syncWatcher) outcome(history []client.AddonSync) client.AddonSync {
+	for _, entry := range slices.Backward(history) {
+		if entry == w.last {
+			break
+		}
+		if entry.PlanHash == w.approved.Plan {
+			return entry
+		}
+	}
+	return client.AddonSync{}
+}
+
 func (w *syncWatcher) endedInPhase(a client.AddonDetails) (bool, error) {
 	switch a.Phase {
 	case phaseSynced:
-		return true, nil
+		return latestRelease(a).Tests != testsPending, nil
 	case phaseError, phaseBlocked, phaseSuspended:
 		return true, fmt.Errorf("add-on %s is %s", w.name, describePhase(a.Addon))
 	case phaseOutOfSync:

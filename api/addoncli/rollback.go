@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strconv"
 	"time"
@@ -40,9 +41,9 @@ func (c commands) releases() *cobra.Command {
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), map[string][]client.AddonRelease{"releases": a.Releases})
 		}
-		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "DESCRIPTION")
+		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "TESTS", "DESCRIPTION")
 		for _, r := range a.Releases {
-			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(r.Revision), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Description))
+			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(r.Revision), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(r.Description))
 		}
 		return t.Flush()
 	})
@@ -55,7 +56,8 @@ func (c commands) rollback() *cobra.Command {
 		Short: "Restore a stored release, or an earlier definition in git",
 		Long: `With --to-revision, restores a release that fairlead addon releases lists. The source is not needed.
 The command prints the plan, asks for confirmation on a terminal, runs the rollback hooks and waits.
-The add-on then stays OutOfSync at that revision until its source changes or someone syncs.
+The add-on then stays OutOfSync at that revision until its definition changes or someone syncs.
+Objects that the cluster will not take back, such as a grown volume claim, are named and left as they are.
 Without a terminal, a plan that replaces objects or risks data requires --yes.
 
 With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.`,
@@ -92,29 +94,40 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 		return printCommit(cmd, done, err)
 	}
 	current, err := api.PlanRollback(ctx, name, r.revision)
-	if err != nil && ctx.Err() == nil {
-		return err
+	if refusal := new(client.Error); errors.As(err, &refusal) && refusal.Status < http.StatusInternalServerError {
+		return err // the API has left no request
 	}
-	before, err := r.review(ctx, api, cmd, name, current)
+	if err == nil {
+		err = r.rollBack(ctx, api, cmd, name, current)
+	}
 	if err != nil || r.dryRun {
 		// PlanRollback left a rollback request on the add-on. Cancel that request, because it would keep the
 		// add-on from syncing its source.
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
-	approved, err := api.Sync(ctx, name, before.Plan.Hash)
-	if err != nil {
-		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
-	}
-	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
-	if err := f.follow(ctx, r.timeout); err != nil {
-		return err
-	}
 	// After a rollback, the add-on no longer matches its source, so it gets a pending plan that would apply the
-	// source again. Refresh now, so that the user's next command sees that plan. An error is ignored, because the
+	// source again. Refresh now, so that the user's next command sees that plan. Errors are ignored, because the
 	// rollback has succeeded.
 	_, _ = api.RefreshAddon(ctx, name)
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
+	if a, err := api.Addon(ctx, name); err == nil && a.Rollback != nil && a.Rollback.Unrestored != "" {
+		cmd.PrintErrf("warning: the cluster did not take back %s: %s\n", sanitize(a.Rollback.Unrestored), sanitize(a.Warning))
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its definition changes or someone syncs\n", name, r.revision)
 	return err
+}
+
+// rollBack has the plan reviewed and, unless this is a dry run, approves it and waits for the result.
+func (r *rollbackOptions) rollBack(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) error {
+	before, err := r.review(ctx, api, cmd, name, current)
+	if err != nil || r.dryRun {
+		return err
+	}
+	approved, err := api.Sync(ctx, name, before.Plan.Hash)
+	if err != nil {
+		return err
+	}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
+	return f.follow(ctx, r.timeout)
 }
 
 // review waits for the plan, prints it and obtains confirmation.

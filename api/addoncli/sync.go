@@ -36,7 +36,9 @@ func (c commands) sync() *cobra.Command {
 		Long: `Approves one plan, and only that plan is applied. --plan takes its hash, or at least the first
 8 characters, and defaults to the pending plan. If the cluster has changed since the plan was
 computed, the sync stops and a new plan needs approval.
-With --wait, the command prints progress and succeeds only if the add-on becomes Synced.`,
+If the chart's tests have failed and no plan is pending, they run again.
+With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
+passes any tests.`,
 		Example: `  fairlead addon diff longhorn
   fairlead addon sync longhorn --plan "$(fairlead addon diff longhorn -o json | jq -r .hash)" --wait
   fairlead addon sync longhorn --wait --timeout 10m`,
@@ -70,15 +72,21 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if err != nil {
 		return err
 	}
-	what := ""
-	if c := summarizePlan(before.Plan); approved.Plan == before.Plan.Hash {
-		what = " (" + c + ")"
-	}
-	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "approved plan %s of add-on %s%s\n", approved.Plan, name, what); err != nil || !s.wait {
+	if _, err := fmt.Fprintln(cmd.OutOrStdout(), describeApproval(before.Addon, approved)); err != nil || !s.wait {
 		return err
 	}
 	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
 	return f.follow(ctx, s.timeout)
+}
+
+func describeApproval(before client.Addon, approved client.Approval) string {
+	switch approved.Plan {
+	case "":
+		return "requested another run of the tests of add-on " + before.Name
+	case before.Plan.Hash:
+		return fmt.Sprintf("approved plan %s of add-on %s (%s)", approved.Plan, before.Name, summarizePlan(before.Plan))
+	}
+	return fmt.Sprintf("approved plan %s of add-on %s", approved.Plan, before.Name)
 }
 
 // resolvePlan returns the full hash of the plan to approve, or "" if none is named or pending.

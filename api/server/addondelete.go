@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -37,7 +38,17 @@ func (s *server) deleteAddon(w http.ResponseWriter, r *http.Request, a *Addons) 
 	if err != nil {
 		return err
 	}
+	// A deletion cannot be taken back, so refuse an uninstall that is known to be impossible. removeAddon reports
+	// read errors.
+	if addon, err := readAddon(r, a.Objects); err == nil && uninstall && addon.DeletionTimestamp.IsZero() && lacksInventory(&addon.Status) {
+		return &httpError{http.StatusConflict, "no_inventory", "add-on " + name + " is unchanged, because the list of its objects is lost: " +
+			"restore its Secret, or delete the add-on and keep its objects"}
+	}
 	return s.removeAddon(w, r, a, name, uninstall)
+}
+
+func lacksInventory(s *addons.AddonStatus) bool {
+	return slices.Contains(s.MissingSets, "inventory")
 }
 
 // removeAddon deletes the Addon, or its definition in git.

@@ -42,6 +42,9 @@ func (s *server) syncAddon(w http.ResponseWriter, r *http.Request, a *Addons) er
 	addon, requested, err := approvePlan(r, a)
 	switch {
 	case err == nil:
+		if addon.Status.FailedTests() && requested == "" {
+			addon.Spec.Approve = "" // the request runs the tests again, and approves no plan
+		}
 		s.Log.InfoContext(r.Context(), "a plan was approved", slog.String("addon", addon.Name), slog.String("plan", addon.Spec.Approve),
 			slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
 		respond(w, r, http.StatusAccepted, approval{addon.Spec.Approve, addon.Generation, wire.AddonID(wire.AddonRef{Name: addon.Name, UID: string(addon.UID)})})

@@ -30,6 +30,7 @@ type settings struct {
 	// fails names the hook event whose Job fails, or is empty.
 	fails   string
 	patched bool
+	oneWay
 }
 
 type releaseState int
@@ -51,7 +52,7 @@ func inState(states ...releaseState) func(*sequence) bool {
 }
 
 var actions = []action{
-	{"upgrade", inState(synced, failed, rolledBack), func(s *sequence) { s.apply(s.next()) }},
+	{"upgrade", inState(synced, failed, rolledBack), (*sequence).upgrade},
 	{"failed hook", inState(synced, rolledBack), (*sequence).failHook},
 	{"revert", inState(failed), func(s *sequence) { s.apply(s.good) }},
 	{"rollback", func(s *sequence) bool { return len(s.targets()) > 0 }, (*sequence).rollBack},
@@ -66,7 +67,7 @@ var actions = []action{
 const servicePatch = `[{"op":"add","path":"/spec/sessionAffinity","value":"ClientIP"}]`
 
 func (s *sequence) valuesOf(v settings) string {
-	var objects []string
+	objects := v.objects()
 	for _, event := range []string{"pre-install", "pre-upgrade", "post-upgrade", "pre-rollback"} {
 		name := event
 		if event == v.fails {
@@ -88,6 +89,17 @@ func (s *sequence) install(repository string) {
 		ReleaseName: s.chart, Values: s.valuesOf(s.wanted),
 		Source: addons.AddonSource{Helm: &addons.HelmSource{Repo: repository, Chart: s.chart, Version: s.wanted.version}},
 	}))
+	s.ours.bindClaim("grown")
+	s.helm.bindClaim("grown")
+}
+
+// upgrade makes a change that cannot be undone at every other Helm revision.
+func (s *sequence) upgrade() {
+	if s.helmRevision%2 == 0 {
+		s.apply(s.next())
+		return
+	}
+	s.upgradeOneWay()
 }
 
 // next returns new settings. While the source is down, only cached versions are available.
@@ -96,15 +108,14 @@ func (s *sequence) next() settings {
 	if s.sourceDown.Load() {
 		available = s.fetched
 	}
-	return settings{version: available[s.random.IntN(len(available))], serial: max(s.wanted.serial+1, s.helmRevision), patched: s.wanted.patched}
+	return settings{version: available[s.random.IntN(len(available))], serial: max(s.wanted.serial+1, s.helmRevision), patched: s.wanted.patched, oneWay: s.wanted.oneWay}
 }
 
 func (s *sequence) apply(v settings) {
 	if s.state == failed && s.wanted.fails == "post-upgrade" {
 		// Helm upgrades from its last deployed revision, so it would leak the objects that the failed revision
 		// added. Roll it back first.
-		s.helm.run("helm", "rollback", s.chart, fmt.Sprint(s.helmRevision-1), "--no-hooks", "--history-max=0")
-		s.helmRevision++
+		s.helmRollBack(s.helmRevision-1, "--no-hooks")
 		for i := range extras {
 			s.recreated[fmt.Sprintf("ConfigMap extra-%d .metadata.uid", i)] = true
 		}
@@ -146,6 +157,7 @@ func (s *sequence) helmUpgrade(v settings, flags ...string) {
 		s.helm.Fatalf("helm %v: %v\n%s", args, err, out)
 	}
 	s.helmRevision++
+	s.helmSettings[s.helmRevision] = v
 }
 
 // record maps Fairlead's latest release to Helm's current revision.
@@ -173,10 +185,14 @@ func (s *sequence) rollBack() {
 		s.helm.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.helm.name, Name: fmt.Sprintf("sh.helm.release.v1.%s.v%d", s.chart, s.helmRevision)}})
 		s.helmRevision--
 	}
-	s.helm.run("helm", "rollback", s.chart, fmt.Sprint(s.revisions[target]), "--history-max=0")
-	s.helmRevision++
-	s.record(s.ours.rollBack(target))
-	s.state = rolledBack
+	unrestored := s.helmRollBack(s.revisions[target])
+	status := s.ours.rollBack(target)
+	for _, name := range unrestored {
+		s.ours.Log("not restored:", name)
+		s.ours.contains(status.Warning, s.ours.name+"/"+name)
+	}
+	s.record(status)
+	s.state, s.crossed = rolledBack, s.crossed || len(unrestored) > 0
 }
 
 // rollBack requests a rollback, approves its plan and waits for the result.

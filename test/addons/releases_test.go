@@ -45,7 +45,8 @@ func TestReleases(t *testing.T) {
 		"folder": rollsBackFolder, "failed-hook": remediatesFailedHook, "unhealthy": remediatesUnhealthyUpgrade,
 		"revert": revertsWithHooks, "rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "rename": gatesRenamedRelease,
 		"becomes-hook": keepsObjectThatBecomesHook, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
-		"git": survivesRevertsInGit,
+		"git": survivesRevertsInGit, "one-way-auto": remediatesPastOneWayChanges, "one-way": goesBackPastOneWayChanges,
+		"withdrawn": withdrawsFailedRollbacks, "eject-refused": refusesEjectThatWouldFail, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
 	} {
 		run(name, true, scenario)
 	}

@@ -67,6 +67,11 @@ type sequence struct {
 	// needs an upgrade for something that Fairlead does by itself.
 	revisions    map[int32]int
 	helmRevision int
+	// helmSettings holds the settings of each of Helm's revisions.
+	helmSettings map[int]settings
+	// turn selects the next change that cannot be undone. crossed is true once a rollback has met such a change.
+	turn    uint64
+	crossed bool
 	// pairs maps each random value on Fairlead's side to its counterpart on Helm's side, and the reverse.
 	pairs map[string]string
 	// recreated holds the UID fields of objects that were recreated on only one side. They are not compared.
@@ -84,6 +89,8 @@ func (e env) runSequences(chart string, seeds []uint64) {
 	}
 	e.run("helm", "repo", "index", archives)
 	jobs := e.runJobs()
+	e.allowOneWayChanges()
+	e.kinds = append(slices.Clone(e.kinds), corev1.SchemeGroupVersion.WithKind("PersistentVolumeClaim"))
 	var group errgroup.Group
 	group.SetLimit(parallelSequences)
 	for _, seed := range seeds {
@@ -94,6 +101,7 @@ func (e env) runSequences(chart string, seeds []uint64) {
 					profile: profiles[name], chart: name, archives: archives, jobs: jobs,
 					random:    rand.New(rand.NewPCG(seed, 0)),
 					revisions: map[int32]int{}, pairs: map[string]string{}, recreated: map[string]bool{},
+					helmSettings: map[int]settings{}, turn: seed,
 				}
 				s.run()
 			})
@@ -121,6 +129,12 @@ func (s *sequence) run() {
 		s.ours.Log("action:", next.name)
 		next.do(s)
 		s.compare(next.name)
+	}
+	if !s.crossed { // every sequence has a rollback that cannot restore everything
+		s.upgradeOneWay()
+		s.compare("the last upgrade")
+		s.rollBack()
+		s.compare("the last rollback")
 	}
 	s.ours.remove(false)
 	for _, side := range []env{s.ours, s.helm} { // the cluster has only 254 Service addresses

@@ -2,6 +2,7 @@ package addon
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"go.temporal.io/sdk/workflow"
@@ -35,7 +36,7 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if r.state.Work.Ended == nil {
 		r.state.Work.Ended = s.Ended
 	}
-	in := wire.AddonPublishInput{Addon: r.addon, Status: s.Status, Render: s.Render, Ran: r.state.Work.Ran, Ended: r.state.Work.Ended}
+	in := wire.AddonPublishInput{Addon: r.addon, Status: s.Status, Render: s.Render, Ran: slices.Concat(r.state.Work.Ran, s.Ran), Ended: r.state.Work.Ended}
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, headline(s.Status)), wire.ActivityAddonPublish, in).Get(ctx, nil)
 	if err != nil {
 		return r.publishFailed(ctx, err)
@@ -75,7 +76,7 @@ func (r *run) complete(ctx workflow.Context) {
 		r.reclaimLater = true
 	case w.Preview.Rollback.Revision > 0: // after a rollback, compute the plan that would sync the source again
 		r.reclaimLater = true
-	case r.deferredPruneDue() && w.Preview.Writes > 0:
+	case r.deferredPruneDue() && w.Preview.Writes > 0, r.state.testsDue():
 		r.reclaimLater = true
 	}
 	r.state.Work = Work{Done: true}

@@ -34,6 +34,8 @@ type fake struct {
 	// blocked, adopts, mass and replace are returned in the preview.
 	blocked, adopts, mass string
 	replace               int32
+	// testFails is the failure of the chart's tests, if any.
+	testFails string
 
 	calls []string
 	// statuses are the published phases and messages.
@@ -81,8 +83,13 @@ func (o *fake) preview() wire.AddonPreview {
 		Blocked: o.blocked, Adopts: o.adopts, Mass: o.mass, Health: o.health,
 	}
 	st := o.claim.Stored
-	if st.Sync != nil && st.Sync.RollbackTo > 0 {
+	if st.Sync != nil && st.Rollback.Automatic {
 		return o.previewRollback(st.Rollback)
+	}
+	if n := o.claim.RollbackRequest; n > 0 {
+		p = o.previewRollback(wire.AddonRollback{Revision: n, SourceHash: o.content})
+		p.Hooks = []wire.AddonHook{{Event: "post-rollback", Kind: "Job", Name: "seed", Works: true}}
+		return p
 	}
 	p.Held = st.Rollback.SourceHash == o.content
 	p.Lifecycle = o.lifecycle()
@@ -172,6 +179,12 @@ func (o *fake) register(env registry) {
 		defer o.mu.Unlock()
 		return o.health, err
 	})
+	add(wire.ActivityAddonTest, func(context.Context, wire.AddonTestInput) (wire.AddonTested, error) {
+		err := o.do(wire.ActivityAddonTest)
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		return wire.AddonTested{Ran: []wire.AddonHookRun{{Event: "test", Kind: "Pod", Name: "check", At: now}}, Failed: o.testFails}, err
+	})
 	add(wire.ActivityAddonSettle, func(_ context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -232,6 +245,9 @@ func (o *fake) publish(_ context.Context, in wire.AddonPublishInput) error {
 	o.hookRuns = append(o.hookRuns, in.Ran...)
 	if in.Ended != nil {
 		o.history = append(o.history, *in.Ended)
+		if in.Status.Sync == nil {
+			o.claim.RollbackRequest = 0
+		}
 	}
 	return nil
 }

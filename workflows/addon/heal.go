@@ -49,10 +49,16 @@ func (r *run) heal(ctx workflow.Context) error {
 	if healed.Summary != "" {
 		now := wholeSeconds(workflow.Now(ctx))
 		r.state.Settled = now.Add(settleTimeout)
-		status.Sets.Inventory, status.Health, status.LastSynced = healed.Inventory, healthOf(healed.Health), now
+		status.Sets.Inventory, status.Health = healed.Inventory, healthOf(healed.Health)
+		// LastSynced is part of a plan's hash. A heal must not void the approval of a plan that is waiting.
+		if r.state.Version < 5 || status.PlanHash == "" {
+			status.LastSynced = now
+		}
 		step.Ended = &wire.AddonSyncEnd{
 			Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),
 		}
 	}
-	return r.publish(ctx, step)
+	err = r.publish(ctx, step)
+	r.dirty = r.dirty || r.state.testsDue()
+	return err
 }

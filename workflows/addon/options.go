@@ -87,6 +87,13 @@ func withWaitOptions(ctx workflow.Context, summary string, window time.Duration)
 	return workflow.WithTaskQueue(withLongOptions(ctx, summary, window), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 }
 
+// withTestOptions configures a run of the tests. It allows few attempts despite its long window, so that an error,
+// such as an unavailable chart, reaches the status.
+func withTestOptions(ctx workflow.Context) workflow.Context {
+	policy := temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: 5}
+	return workflow.WithRetryPolicy(withWaitOptions(ctx, "run the chart's tests", testWindow), policy)
+}
+
 // withSettleOptions configures the health poll. It has the lowest priority, so that syncs run first when the
 // task queue has a backlog.
 func withSettleOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {

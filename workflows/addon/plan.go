@@ -23,7 +23,7 @@ func Next(s State, c wire.AddonClaim, now time.Time) Step {
 	case c.Waits != "" && !s.Stored.Adopted:
 		return publishOr(s, s.status(c, wire.AddonPending, c.Waits), Step{Kind: Park})
 	case s.failing(now):
-		return nextOfFailure(s, c)
+		return nextOfFailure(s, c, now)
 	case s.Work.Done:
 		return Step{Kind: Park}
 	case s.Work.Preview == nil:
@@ -48,6 +48,7 @@ func (s *State) parkUntilRetry(c wire.AddonClaim) Step {
 	case s.Sync.RollbackTo > 0:
 		message = fmt.Sprintf("rollback to revision %d: %s", r.Revision, message)
 	}
+	message = s.withOpenRequest(c, message)
 	status := s.status(c, wire.AddonError, message)
 	status.NextTry = wholeSeconds(s.Failure.Until)
 	return publishOr(*s, status, Step{Kind: Park, Until: s.Failure.Until})
@@ -91,7 +92,7 @@ func (s *State) pending(c wire.AddonClaim) bool {
 	case p.Writes > 0, s.Work.Event != "", p.Rollback.Revision > 0:
 		return true
 	case s.stage() == stageNone:
-		return len(p.Hooks) > 0
+		return len(p.Hooks) > 0 || s.rejectedWithoutWrites()
 	case remediates(c, s.Sync.Lifecycle):
 		return true
 	}
@@ -128,7 +129,7 @@ func nextOfNoChanges(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	status := s.synced(c, p.Health, p.Inventory)
 	if s.Stored.Adopted && s.Stored.AppliedHash == p.Hash && s.Sync == nil {
-		return publishOr(s, status, Step{Kind: Park})
+		return publishOr(s, status, nextOfTests(s, c, now))
 	}
 	// Nothing has to be written, but the status must still record a completed sync. This happens, for example, if
 	// the cluster already matches a new add-on or a new render.
@@ -143,7 +144,7 @@ func nextOfApproval(s State, c wire.AddonClaim) Step {
 		message = why + "; " + message
 	}
 	if p.Held {
-		message = fmt.Sprintf("%s; staying there until the source changes or someone syncs; %s", rolledBack(s.Stored.Rollback), message)
+		message = s.heldMessage() + "; " + message
 	}
 	status := s.planned(c, wire.AddonOutOfSync, asRollback(p, message))
 	if s.requested(c) {

@@ -13,19 +13,45 @@ func remediates(c wire.AddonClaim, lifecycle string) bool {
 	return c.RollbackAfter > 0 && c.LastHealthy > 0 && lifecycle == wire.LifecycleUpgrade
 }
 
-// nextOfFailure returns the step that follows a failure: start an automatic rollback, or wait for the next retry.
-func nextOfFailure(s State, c wire.AddonClaim) Step {
-	if s.Work.Preview == nil || s.stage() < stageRunning || !remediates(c, s.Sync.Lifecycle) {
-		return s.parkUntilRetry(c)
+// nextOfFailure returns the step that follows a failure: start an automatic rollback, end a requested one, or wait
+// for the next retry.
+func nextOfFailure(s State, c wire.AddonClaim, now time.Time) Step {
+	switch p := s.Work.Preview; {
+	case p == nil || s.stage() < stageRunning:
+	case remediates(c, s.Sync.Lifecycle):
+		return s.startRollback(c, s.Sync.Hash, s.Failure.Message, s.Sync.ID)
+	case s.Version >= 5 && s.Work.HookFailed != "" && p.Rollback.Revision > 0 && !p.Rollback.Automatic:
+		return s.endRequestedRollback(c, now)
 	}
-	// Write the decision to the status before the rollback starts. If this workflow is terminated, the next one
-	// then continues the rollback.
-	rollback := wire.AddonRollback{Revision: c.LastHealthy, SourceHash: s.Sync.Hash, Automatic: true, Reason: s.Failure.Message}
+	return s.parkUntilRetry(c)
+}
+
+// startRollback returns the step that writes the decision for an automatic rollback to the status. If this workflow
+// is terminated, the next one then continues the rollback. `rejected` is the hash of the content to undo.
+func (s *State) startRollback(c wire.AddonClaim, rejected, reason, syncID string) Step {
+	rollback := wire.AddonRollback{Revision: c.LastHealthy, SourceHash: rejected, Automatic: true, Reason: reason}
 	status := s.status(c, wire.AddonSyncing, fmt.Sprintf("rolling back to revision %d: %s", rollback.Revision, rollback.Reason))
 	status.Sequence++
 	status.Rollback = rollback
-	status.Sync = &wire.AddonSync{ID: s.Sync.ID + "r", Lifecycle: wire.LifecycleRollback, RollbackTo: rollback.Revision}
+	status.Sync = &wire.AddonSync{ID: syncID + "r", Lifecycle: wire.LifecycleRollback, RollbackTo: rollback.Revision}
 	return Step{Kind: Publish, Status: status, Render: s.Work.Preview.Render, Replan: true}
+}
+
+// endRequestedRollback returns the step that gives up a requested rollback after a hook failed. Retrying would
+// keep the request open, which holds back the fix and stops drift correction. After a pre hook, no object has
+// changed. After a post hook, the add-on stays at the restored revision.
+func (s *State) endRequestedRollback(c wire.AddonClaim, now time.Time) Step {
+	status := s.status(c, wire.AddonError, "")
+	if s.Sync.Applied {
+		status = s.appliedStatus(c)
+		status.LastSynced = wholeSeconds(now)
+	}
+	status.Sequence++
+	status.Sync, status.PlanHash, status.Sets.Plan, status.Risk, status.Counts = nil, "", "", "", wire.AddonCounts{}
+	status.Rollback.Reason = s.Failure.Message
+	status.Phase, status.Message = wire.AddonError, clip(rolledBack(status.Rollback))
+	end := s.historyEntry(wire.OutcomeFailed, s.Failure.Message, now)
+	return Step{Kind: Publish, Status: status, Render: s.Work.Preview.Render, Ended: &end, Replan: true}
 }
 
 // nextToVerify returns the next step in waiting for an applied upgrade to become healthy. It first sets a deadline
@@ -51,10 +77,37 @@ func (s *State) nextToVerify(c wire.AddonClaim, now time.Time) Step {
 
 // rolledBack describes a finished rollback.
 func rolledBack(r wire.AddonRollback) string {
-	if r.Automatic {
-		return fmt.Sprintf("rolled back to revision %d after the upgrade failed (%s)", r.Revision, truncateSummary(r.Reason))
+	text := fmt.Sprintf("rolled back to revision %d", r.Revision)
+	if r.Unrestored != "" {
+		text += " except " + r.Unrestored
 	}
-	return fmt.Sprintf("rolled back to revision %d", r.Revision)
+	switch {
+	case r.Automatic:
+		return fmt.Sprintf("%s after the upgrade failed (%s)", text, truncateSummary(r.Reason))
+	case r.Reason != "":
+		return fmt.Sprintf("the rollback to revision %d failed (%s)", r.Revision, truncateSummary(r.Reason))
+	}
+	return text
+}
+
+// heldMessage explains why the source is not applied after a rollback.
+func (s *State) heldMessage() string {
+	if s.Version < 5 {
+		return rolledBack(s.Stored.Rollback) + "; staying there until the source changes or someone syncs"
+	}
+	return rolledBack(s.Stored.Rollback) + "; staying there until the definition changes or someone syncs"
+}
+
+// rejectedWithoutWrites reports whether a plan without writes or hooks must still wait, because its revision was
+// rolled back. If the revision differs only in a failing test, it would otherwise be tested and rolled back forever.
+func (s *State) rejectedWithoutWrites() bool { return s.Version >= 5 && s.Work.Preview.Held }
+
+// withOpenRequest tells the reader of a failure that a rollback request holds back the source.
+func (s *State) withOpenRequest(c wire.AddonClaim, message string) string {
+	if s.Version < 5 || c.RollbackRequest == 0 || c.Deleting {
+		return message
+	}
+	return "the source is not synced until the annotation rendimiento.ai/rollback-to is removed; " + message
 }
 
 // asRollback prefixes text with "rollback to revision N" if p is the preview of a rollback. Otherwise it

@@ -3,6 +3,7 @@ package addon
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"example.com/fairlead/temporal/wire"
@@ -164,17 +165,23 @@ func (s *State) afterFailedHook() Step {
 
 // completed returns the step that publishes the result of a sync with no work left.
 func (s *State) completed(c wire.AddonClaim, now time.Time) Step {
+	return s.finished(s.appliedStatus(c), now)
+}
+
+// appliedStatus returns the status of a cluster to which the previewed plan was applied.
+func (s *State) appliedStatus(c wire.AddonClaim) wire.AddonStatus {
 	p := s.Work.Preview
-	health := p.Health
-	if a := s.Work.Applied; a != nil {
-		health = a.Health
+	applied := cmp.Or(s.Work.Applied, &wire.AddonApplied{Health: p.Health})
+	status := s.synced(c, *cmp.Or(s.Work.Verified, &applied.Health), s.inventory())
+	if applied.Refused != "" {
+		status.Warning = clip(strings.TrimSuffix(applied.Refused+"; "+status.Warning, "; "))
 	}
-	status := s.synced(c, *cmp.Or(s.Work.Verified, &health), s.inventory())
 	if r := p.Rollback; r.Revision > 0 {
+		r.Unrestored = cmp.Or(applied.Unrestored, r.Unrestored)
 		status.Rollback = r
 		status.Phase, status.Message = wire.AddonOutOfSync, clip(rolledBack(r))
 	}
-	return s.finished(status, now)
+	return status
 }
 
 // inventory returns the digest of the most recent inventory.

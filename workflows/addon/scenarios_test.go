@@ -174,6 +174,27 @@ var scenarios = map[string]func(p *player){
 		p.change(func(o *fake) { o.content = "v3" })
 		p.awaitPhase(wire.AddonSynced)
 	},
+	"tested-failed-and-rolled-back": func(p *player) {
+		p.claim.Test, p.claim.RollbackAfter, p.claim.LastHealthy, p.testFails = true, time.Minute, 1, "no answer"
+		p.start()
+		p.awaitPhase(wire.AddonError)
+		p.change(func(o *fake) { o.claim.SyncRequest, o.testFails = 1, "" })
+		p.until("the second run", func(o *fake) bool { return o.claim.Stored.Tests.Result == wire.TestsPassed })
+		p.change(func(o *fake) { o.content, o.testFails = "v2", "no answer" })
+		p.until("the rollback, and the plan that waits after it", func(o *fake) bool {
+			return o.live == "v1" && o.claim.Stored.Rollback.Automatic && o.claim.Stored.Phase == wire.AddonOutOfSync && o.claim.Stored.PlanHash != ""
+		})
+	},
+	"requested-rollback-failed": func(p *player) {
+		p.content = "v2"
+		p.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{Failed: "no"} }
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) { o.claim.RollbackRequest, o.claim.Approve = 1, "plan-rollback" })
+		p.until("the end of the request, and the plan that waits after it", func(o *fake) bool {
+			return o.live == "v1" && o.claim.RollbackRequest == 0 && o.claim.Stored.Phase == wire.AddonOutOfSync
+		})
+	},
 	"ejected": func(p *player) {
 		p.start()
 		p.awaitPhase(wire.AddonSynced)

@@ -91,10 +91,15 @@ func (r *run) queueSyncRequest(req wire.SyncInput) {
 		return
 	}
 	req.Plan = r.requestedPlan(req)
-	if noPlan := req.Plan == "" && !r.neverClaimed; noPlan || len(r.syncRequests) >= maxPendingRequests {
+	if r.nothingToSync(req) || len(r.syncRequests) >= maxPendingRequests {
 		return
 	}
 	r.syncRequests = append(r.syncRequests, req)
+}
+
+// nothingToSync reports whether a request has neither a plan to approve nor failed tests to run again.
+func (r *run) nothingToSync(req wire.SyncInput) bool {
+	return req.Plan == "" && !r.neverClaimed && r.state.Stored.Tests.Result != wire.TestsFailed
 }
 
 // requestedPlan returns the request's plan hash, or else the one in the status. It is empty if there is no
@@ -125,7 +130,7 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 func (r *run) handleSync(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, req wire.SyncInput) error {
 		req.Addon, req.Plan = r.addon, r.requestedPlan(req)
-		if req.Plan == "" && !r.neverClaimed {
+		if r.nothingToSync(req) {
 			return temporal.NewNonRetryableApplicationError("no plan is waiting for approval: the add-on is "+cmp.Or(r.state.Stored.Phase, wire.AddonPending), wire.FailurePermanent, nil)
 		}
 		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)

@@ -15,7 +15,9 @@ import (
 //	4: rollback, remediation, eject and deferred prunes; the status has a risk field. The
 //	   four features need no version check. Each is triggered by a field of an activity
 //	   result, and earlier histories lack those fields.
-const Version = 4
+//	5: tests; a failed hook ends a requested rollback; a rejected revision needs approval even
+//	   if it writes nothing; health is polled while a plan waits
+const Version = 5
 
 // oldestVersion is the oldest plan version that still replays.
 const oldestVersion = 2
@@ -79,6 +81,8 @@ type Work struct {
 	// Verified is the result of the health check after an upgrade. It is set only if the add-on became healthy
 	// before the deadline for an automatic rollback.
 	Verified *wire.AddonHealth `json:"verified,omitempty"`
+	// Tested is the result of the release's tests.
+	Tested *wire.AddonTested `json:"tested,omitempty"`
 	// Ejected is true once the add-on has been handed over to Helm, by writing Helm's release record.
 	Ejected bool `json:"ejected,omitempty"`
 	// Kept names the objects that an uninstall retained.

@@ -32,6 +32,10 @@ func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStat
 	status := s.status(c, phase, message)
 	status.Revision, status.Version, status.Digest = p.Revision, p.Version, p.Digest
 	status.Health = healthOf(p.Health)
+	status.EjectRefusal = clip(p.EjectRefusal)
+	if p.Held || phase == wire.AddonSyncing {
+		status.Definition = cmp.Or(p.Definition, status.Definition)
+	}
 	switch {
 	case p.Rollback.Revision > 0 && phase == wire.AddonSyncing:
 		status.Rollback = p.Rollback
@@ -75,7 +79,8 @@ func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory str
 	}
 	status.Adopted, status.AppliedHash = true, p.Hash
 	status.AppliedSyncRequest = max(status.AppliedSyncRequest, c.SyncRequest)
-	return status
+	status.Definition, status.EjectRefusal = cmp.Or(p.Definition, status.Definition), clip(p.EjectRefusal)
+	return withTests(status, s.testsOnceSynced(c))
 }
 
 // syncedMessage returns the message of the Synced phase. Workflow runs that follow the old version 2 of the logic

@@ -27,6 +27,8 @@ const (
 	Tidy StepKind = "Tidy"
 	// Verify waits for an upgrade to become healthy, at most until Step.Until.
 	Verify StepKind = "Verify"
+	// Test runs the test hooks of the applied release.
+	Test StepKind = "Test"
 	// Eject writes Helm's release record.
 	Eject StepKind = "Eject"
 	// Stumble records in State that the sync failed because of a hook. It runs no activity.
@@ -49,10 +51,12 @@ type Step struct {
 	Render string
 	// Ended is the sync history entry to publish with the status.
 	Ended *wire.AddonSyncEnd
+	// Ran lists the test hooks to publish with the status.
+	Ran []wire.AddonHookRun
 	// Done means that this status completes the sync.
 	Done bool
-	// Replan is set on the Publish step that starts an automatic rollback. After publishing, the workflow clears
-	// the failed upgrade's State.Work and State.Failure, so that it previews the rollback next.
+	// Replan is set on the Publish step that starts an automatic rollback, or that ends a failed requested one.
+	// After publishing, the workflow clears State.Work and State.Failure, so that it previews again.
 	Replan bool
 	// Sync is the sync to begin.
 	Sync *wire.AddonSync

@@ -65,7 +65,7 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 			return err
 		}
 	}
-	r.dirty = r.dirty || r.deferredPruneDue()
+	r.dirty = r.dirty || r.deferredPruneDue() || r.state.testsDue()
 	return nil
 }
 
@@ -81,10 +81,17 @@ func (r *run) healthPollDeadline() time.Time {
 		return time.Time{}
 	case failure != nil:
 		return failure.Until
-	case (st.Phase == wire.AddonSynced || st.Rollback.Revision > 0) && st.Health.Status != wire.Healthy:
+	case r.state.runsRelease() && st.Health.Status != wire.Healthy:
 		return r.state.Settled
 	}
 	return time.Time{}
+}
+
+// runsRelease reports whether the status describes a release that is applied and monitored. A plan may be waiting.
+func (s *State) runsRelease() bool {
+	st := s.Stored
+	idle := st.Adopted && st.Sync == nil && st.Phase != wire.AddonSuspended
+	return st.Phase == wire.AddonSynced || st.Rollback.Revision > 0 || s.Version >= 5 && idle
 }
 
 // runLong runs a long activity, and keeps receiving signals meanwhile. If a signal announces a change such as a

@@ -176,6 +176,8 @@ func (r *run) runStep(ctx workflow.Context, step Step, claim wire.AddonClaim) (d
 		return false, r.tidy(ctx, step, claim)
 	case Verify:
 		return false, r.verify(ctx, step, claim)
+	case Test:
+		return false, r.test(ctx, claim)
 	case Eject:
 		return false, r.eject(ctx, claim)
 	case Remove:

@@ -75,7 +75,16 @@ func (c *Cluster) AddHelmRelease(record *release.Release) error {
 
 // AddHelmReleaseContext is like AddHelmRelease, but sends its requests with ctx.
 func (c *Cluster) AddHelmReleaseContext(ctx context.Context, record *release.Release) error {
-	store := storage.Init(driver.NewSecrets(boundSecrets{c.core.Secrets(record.Namespace), ctx}))
+	return addHelmRelease(boundSecrets{c.core.Secrets(record.Namespace), ctx, nil}, record)
+}
+
+// CheckHelmRelease dry-runs the writes of AddHelmReleaseContext.
+func (c *Cluster) CheckHelmRelease(ctx context.Context, record *release.Release) error {
+	return addHelmRelease(boundSecrets{c.core.Secrets(record.Namespace), ctx, []string{metav1.DryRunAll}}, record)
+}
+
+func addHelmRelease(secrets boundSecrets, record *release.Release) error {
+	store := storage.Init(driver.NewSecrets(secrets))
 	existing, err := store.History(record.Name)
 	if err != nil && !errors.Is(err, driver.ErrReleaseNotFound) {
 		return fmt.Errorf("read the records of Helm release %s: %w", record.Name, err)
@@ -104,7 +113,8 @@ func (c *Cluster) AddHelmReleaseContext(ctx context.Context, record *release.Rel
 type boundSecrets struct {
 	typed.SecretInterface
 
-	ctx context.Context
+	ctx    context.Context
+	dryRun []string
 }
 
 func (b boundSecrets) List(_ context.Context, o metav1.ListOptions) (*corev1.SecretList, error) {
@@ -112,9 +122,11 @@ func (b boundSecrets) List(_ context.Context, o metav1.ListOptions) (*corev1.Sec
 }
 
 func (b boundSecrets) Create(_ context.Context, s *corev1.Secret, o metav1.CreateOptions) (*corev1.Secret, error) {
+	o.DryRun = b.dryRun
 	return b.SecretInterface.Create(b.ctx, s, o)
 }
 
 func (b boundSecrets) Update(_ context.Context, s *corev1.Secret, o metav1.UpdateOptions) (*corev1.Secret, error) {
+	o.DryRun = b.dryRun
 	return b.SecretInterface.Update(b.ctx, s, o)
 }

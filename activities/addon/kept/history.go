@@ -26,7 +26,7 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 		Revision: from.Revision, ReleaseRevision: from.ReleaseRevision, Resolved: from.Resolved, Health: from.Health,
 		Objects: from.Objects, ObjectsTotal: from.ObjectsTotal, Sets: from.Sets, Hooks: from.Hooks, HookRuns: from.HookRuns,
 		Adopted: from.Adopted, AppliedHash: from.AppliedHash, LastSynced: from.LastSynced,
-		History: from.History, Releases: from.ReleaseHistory(), Rollback: from.Rollback,
+		History: from.History, Releases: from.ReleaseHistory(), Rollback: from.Rollback, DefinitionHash: from.DefinitionHash, Tests: from.Tests,
 	}
 	if sync := from.Sync; sync != nil && sync.Lifecycle != "delete" {
 		sync.PlanHash, sync.Who, sync.Verified = "", "", false

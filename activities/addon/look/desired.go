@@ -11,6 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/healthcheck"
 )
 
 // sourceTimeout bounds the render in sourceChanged, so that an unavailable source cannot hold up a rollback.
@@ -23,7 +24,7 @@ func Held(a *addons.Addon) bool {
 }
 
 // desired returns the render that the cluster should match: that of the source or, during a rollback, the
-// stored render of the target revision. It sets out.Rollback and out.Held.
+// stored render of the target revision. It sets out.Rollback, out.Held and out.Definition.
 func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error) {
 	s := &a.Status
 	if number, requested := a.RollbackRequest(); requested {
@@ -34,8 +35,11 @@ func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, o
 		out.Rollback = *s.Rollback
 		return l.rollbackRender(ctx, a, before, out.Rollback)
 	}
+	if err := healthcheck.Validate(a.Spec.HealthChecks); err != nil { // checked here, so that it never blocks a rollback
+		return source.Rendered{}, fetch.Permanent("%w", err)
+	}
 	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
-	out.Held = s.Rollback != nil && s.Rollback.SourceHash == rendered.Content && rendered.Content != s.AppliedHash
+	out.Held, out.Definition = rejected(s, rendered), rendered.Definition
 	return rendered, err
 }
 
@@ -55,7 +59,7 @@ func remediating(s *addons.AddonStatus) bool {
 	return s.Rollback != nil && s.Rollback.Automatic && s.Sync != nil && s.Sync.RollbackTo == s.Rollback.Revision
 }
 
-// sourceChanged reports whether the source has new content, which supersedes an automatic rollback that is
+// sourceChanged reports whether the source has a new revision, which supersedes an automatic rollback that is
 // stuck. It returns false while the rollback is still syncing, and if the source cannot be rendered.
 func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing {
@@ -64,7 +68,7 @@ func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *sto
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
 	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
-	return err == nil && rendered.Content != a.Status.Rollback.SourceHash
+	return err == nil && !rejected(&a.Status, rendered)
 }
 
 // rollbackRender reads the stored render of the revision that a rollback restores.

@@ -32,10 +32,12 @@ type Drift struct {
 }
 
 // Settled reports whether the add-on is idle and has a stored render to compare the cluster with. Idle means that
-// its last sync completed, no sync is in progress, and the add-on is neither suspended nor being deleted.
+// its last sync completed, no sync is in progress, and the add-on is neither suspended nor being deleted. A
+// failed drift correction does not count as in progress, because it was applying the same render.
 func Settled(a *addons.Addon) bool {
 	s := &a.Status
-	return s.Adopted && s.Sync == nil && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero()
+	idle := s.Sync == nil || s.Phase != addons.PhaseSyncing && s.Sync.Lifecycle == None && s.Sync.Hash == s.AppliedHash
+	return s.Adopted && idle && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero()
 }
 
 // Drift compares the selected objects of the add-on's applied render with the cluster. It uses the stored render,

@@ -67,11 +67,15 @@ func factsOf(p *plan.Plan, previous kept.Inventory, rendered source.Rendered, se
 	return f
 }
 
-// summary lists the writes of a plan, or counts them if they only adopt unchanged objects.
+// summary lists the writes of a plan, or counts them if they only adopt unchanged objects. It also names the
+// objects that are skipped.
 func summary(p *plan.Plan, writes []string) string {
 	changes := slices.ContainsFunc(p.Items, func(i plan.Item) bool { return i.Action != plan.Unchanged })
 	if len(writes) > 1 && !changes && slices.ContainsFunc(p.Items, func(i plan.Item) bool { return i.Adopts }) {
 		return fmt.Sprintf("adopt %d objects, 0 changed", len(writes))
+	}
+	if skipped := p.Skipped(); skipped != "" {
+		return join(joinLimited(writes, ", ", maxSummary), "skip "+skipped)
 	}
 	return joinLimited(writes, ", ", maxSummary)
 }

@@ -69,10 +69,10 @@ func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons
 }
 
 // inService returns the objects whose health counts. It leaves out objects that have not been written yet (New),
-// and those that are only waiting to be pruned after a rollout (Retired).
+// and those that are no longer rendered (Leftover and Retired).
 func inService(inventory kept.Inventory) (objects []health.Owned) {
 	for _, o := range inventory {
-		if !o.New && !o.Retired {
+		if !o.New && !o.Retired && !o.Leftover {
 			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
 		}
 	}
@@ -131,7 +131,9 @@ func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 
 // owned returns the inventory entry for a completed item.
 func owned(item plan.Item, uid types.UID) plan.Owned {
-	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content, Retired: item.Action == plan.Keep && item.Note == retiredNote}
+	leftover := item.Action == plan.Keep
+	retired := leftover && item.Note == retiredNote
+	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content, Retired: retired, Leftover: leftover && !retired}
 }
 
 // sorted returns the entries ordered by ID, so that equal inventories have equal digests.

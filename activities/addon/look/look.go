@@ -73,9 +73,11 @@ type Look struct {
 
 	// Rollback is set during a rollback. Render is then a stored revision instead of the source's output.
 	Rollback addons.RollbackStatus
-	// Held is true if the source still has exactly the content that a rollback undid. That content must not be
-	// applied again automatically.
+	// Held is true if the source still has the revision that a rollback undid. That revision must not be applied
+	// again automatically.
 	Held bool
+	// Definition is source.Rendered.Definition. It is empty during a rollback.
+	Definition string
 	// Risk explains why the plan needs approval even if spec.manualSync is false.
 	Risk string
 
@@ -84,7 +86,7 @@ type Look struct {
 
 // ToDo reports whether a sync has work to do or is blocked.
 func (l *Look) ToDo() bool {
-	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0
+	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0 || l.Held
 }
 
 // Look renders an add-on and plans its sync. During a rollback, it uses the stored render of the target revision

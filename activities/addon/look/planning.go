@@ -1,12 +1,16 @@
 package look
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/healthcheck"
 )
 
 // planning holds the state of one call of Looker.Look, which compares an add-on with the cluster and plans a sync.
@@ -101,18 +105,29 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	secrets := Mask(p.rendered.Set, p.rendered.Secrets)
 	out.Facts = factsOf(out.Plan, before.inventory, p.rendered, secrets)
 	p.helm.report(out)
+	out.describeRollback()
 	missing, err := p.missingDependencies(ctx, a)
 	if err != nil {
 		return err
 	}
-	out.Warning = join(missing, out.Warning)
+	out.Warning = join(missing, out.Warning, healthcheck.Unmatched(a.Spec.HealthChecks, p.rendered.Set.Objects))
 	if out.ToDo() {
 		out.Risk = join(append(p.rendered.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out), revertedSecrets(before.applied, out))...)
-	} else if err := out.Plan.Err(); err != nil {
+	} else if err := out.Plan.Err(); err != nil && (a.Status.Sync == nil || !a.Status.Sync.Applied) { // let an applied sync finish
 		return err
 	}
 	out.PlanDigest = before.samePlan(out)
 	return p.setInventory(ctx, a, out, before.inventory, secrets)
+}
+
+// describeRollback names the objects that a rollback skips, and describes a rejected revision that writes nothing.
+func (l *Look) describeRollback() {
+	if l.Rollback.Revision > 0 {
+		l.Rollback.Unrestored = l.Plan.Skipped()
+	}
+	if l.Held {
+		l.Summary = cmp.Or(l.Summary, "no object changes")
+	}
 }
 
 // planAs plans the sync with the given lifecycle, and sets the render, lifecycle, hooks and plan in p.out.
@@ -132,11 +147,23 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	for _, h := range r.Set.Hooks {
 		r.Set.Skipped = append(r.Set.Skipped, h.ID())
 	}
-	if lifecycle == Rollback {
-		// r.After is part of the plan hash. Change it, so that an approval of a normal sync does not also approve
-		// a rollback.
-		r.After += fmt.Sprintf(" rollback to %d", out.Rollback.Revision)
+	switch lifecycle {
+	case Rollback:
+		r.Rollback = true
+		r.After += rollbackSalt(&a.Status, out.Rollback)
+	case Upgrade:
+		r.Reverts = p.reverts(ctx)
 	}
 	out.Plan, err = p.Planner().Plan(ctx, r)
 	return err
+}
+
+// rollbackSalt returns text to add to a rollback's plan hash. It keeps the approval of a normal sync, or of an
+// earlier request that failed, from also approving this rollback.
+func rollbackSalt(s *addons.AddonStatus, to addons.RollbackStatus) string {
+	salt := fmt.Sprintf(" rollback to %d", to.Revision)
+	if n := len(s.Releases); n > 0 && !to.Automatic && s.Releases[n-1].Outcome == addons.OutcomeFailed {
+		salt += fmt.Sprintf(" after a failure at %d", cmp.Or(s.Releases[n-1].At, &metav1.Time{}).Unix())
+	}
+	return salt
 }

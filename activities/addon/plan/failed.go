@@ -4,8 +4,13 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/client-go/discovery"
+
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Err returns an Errors with one entry for each item that has Failed set, or nil if there is none.
@@ -22,15 +27,31 @@ func (p *Plan) Err() error {
 	return all
 }
 
-// itemOrFailure plans one object. It skips the object and sets Item.Failed if the new render is not to blame for
-// the failure, so that the other objects can still be applied. There are two such cases:
+// Skipped names the items that have Failed set, or returns "".
+func (p *Plan) Skipped() string {
+	var names []string
+	for _, item := range p.Items {
+		if item.Failed != "" {
+			names = append(names, item.ID.String())
+		}
+	}
+	return text.Head(strings.Join(names, ", "), maxReason, "…")
+}
+
+// itemOrFailure plans one object. It skips the object and sets Item.Failed if no new manifest is to blame for the
+// failure, so that the other objects can still be applied. There are three such cases:
+//   - The plan goes back to an earlier manifest, and the cluster will not take it, as with a grown volume claim.
 //   - The cluster rejects the new manifest, but it also rejects the one that was last applied.
 //   - The object was applied earlier, but the cluster no longer serves its kind.
 //
 // Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
 	if err = t.mappingErr; err == nil {
-		if item, err = s.item(ctx, t, caveat); !isRefusal(err) || !s.refusedBefore(ctx, t) {
+		item, err = s.item(ctx, t, caveat)
+		switch {
+		case item.Blocked != "" && (s.Rollback || item.Action == Replace && s.goesBack(t)):
+			err = errors.New(item.Blocked)
+		case !isRefusal(err), !s.refusedBefore(ctx, t) && !s.goesBack(t):
 			return item, err
 		}
 	}
@@ -42,10 +63,41 @@ func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (
 	return item, nil
 }
 
-// wasApplied reports whether an earlier sync applied t.
+// goesBack reports whether an earlier release had the manifest of t.
+func (s *session) goesBack(t *target) bool {
+	return s.Rollback || s.Reverts != nil && s.Reverts(t.Object)
+}
+
+// skipsUnreadable reports whether t is skipped because of err, the error from reading it. A broken conversion
+// webhook counts only on the way back, because the release that is being undone may be the one that serves it.
+func (s *session) skipsUnreadable(t *target, err error) bool {
+	if t.resource == nil && (meta.IsNoMatchError(err) || errors.As(err, new(*discovery.ErrGroupDiscoveryFailed))) {
+		return s.wasApplied(t) && s.sameAPIVersion(t) || s.goesBack(t)
+	}
+	return err != nil && strings.Contains(err.Error(), "conversion webhook for") && s.goesBack(t)
+}
+
+// retainCounterparts retains the leftovers that a skipped object of another API group would have replaced.
+func retainCounterparts(leftovers, rendered []Item) []Item {
+	for _, skipped := range rendered {
+		if skipped.Failed == "" {
+			continue
+		}
+		for i, l := range leftovers {
+			l.ID.Group = skipped.ID.Group
+			if l.Action == Prune && l.ID == skipped.ID {
+				leftovers[i].Action, leftovers[i].Diff, leftovers[i].Note = Keep, "", skipped.ID.String()+" cannot take its place"
+			}
+		}
+	}
+	return leftovers
+}
+
+// wasApplied reports whether an earlier sync applied t, or skipped it.
 func (s *session) wasApplied(t *target) bool {
 	_, rendered := s.before[t.id]
-	return (rendered || s.Applied) && s.previous[t.id].UID != ""
+	owned, listed := s.previous[t.id]
+	return (rendered || s.Applied) && listed && (owned.UID != "" || !owned.New)
 }
 
 // sameAPIVersion reports whether t has the API version with which it was last applied.

@@ -12,7 +12,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
@@ -54,8 +53,7 @@ type target struct {
 	// unread is set if reading the object was skipped because it probably does not exist. Its dry run reveals
 	// whether it does.
 	unread bool
-	// mappingErr is the REST mapper's error for an object that was applied earlier and whose kind is no longer
-	// served.
+	// mappingErr is the error for an object that was applied earlier and whose kind is no longer served.
 	mappingErr error
 }
 
@@ -178,7 +176,7 @@ func (s *session) loadTarget(ctx context.Context, i int) error {
 	}
 	t.unread = s.probablyNew(t)
 	err := s.locate(ctx, t)
-	if t.resource == nil && s.wasApplied(t) && s.sameAPIVersion(t) && (meta.IsNoMatchError(err) || errors.As(err, new(*discovery.ErrGroupDiscoveryFailed))) {
+	if s.skipsUnreadable(t, err) {
 		t.mappingErr, err = err, nil
 	}
 	return err

@@ -95,8 +95,7 @@ type Item struct {
 	// Approval is the reason why the action must wait for approval, if there is one.
 	Approval string `json:"approval,omitempty"`
 	// Failed is the error that caused the object to be skipped. The Action of a skipped object is Unchanged. An
-	// object is skipped if the cluster rejects both its new manifest and the one that was last applied, or no
-	// longer serves its kind. See Plan.Err.
+	// object is skipped if the cluster will not take a manifest that an earlier sync applied. See Plan.Err.
 	Failed string `json:"failed,omitempty"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
@@ -149,6 +148,8 @@ type Owned struct {
 	// Retired marks an object whose approved prune is postponed until a rollout finishes, because old pods may
 	// still use it.
 	Retired bool `json:"retired,omitempty"`
+	// Leftover marks an object that is no longer rendered, and is retained for any other reason.
+	Leftover bool `json:"leftover,omitempty"`
 }
 
 // Request is the input for a plan.
@@ -166,6 +167,11 @@ type Request struct {
 	Before manifest.Set
 	// Previous is the inventory of the last sync.
 	Previous []Owned
+	// Rollback is true if Set is an earlier release. Any object that cannot be restored is then skipped.
+	Rollback bool
+	// Reverts, if set, reports whether an earlier release had the same manifest. Such an object is skipped if the
+	// cluster will not take it back. It is called concurrently.
+	Reverts func(manifest.Object) bool
 
 	// Adopt allows taking over objects from Helm, Argo CD or Flux.
 	Adopt bool
@@ -206,7 +212,7 @@ func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.planOf(append(items, s.prune()...)), nil
+	return s.planOf(append(items, retainCounterparts(s.prune(), items)...)), nil
 }
 
 func (s *session) planOf(items []Item) *Plan {

@@ -49,7 +49,8 @@ type Request struct {
 }
 
 // Ask records the approval on the Addon, unless it is already recorded, and returns the Addon. Approving a
-// failed plan again triggers an immediate retry. If uid is set, an Addon with a different UID yields ErrGone.
+// failed plan again triggers an immediate retry. If the release's tests have failed, a request without a plan runs
+// them again. If uid is set, an Addon with a different UID yields ErrGone.
 func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Addon, error) {
 	var a addons.Addon
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -58,7 +59,12 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 			return err
 		}
 		plan, err := planToApprove(&a, uid, r.Plan)
-		if err != nil || alreadyApproved(&a, plan, r) && !failed(&a) {
+		switch {
+		case errors.Is(err, ErrNothing) && r.Plan == "" && a.Status.FailedTests():
+			before := a.DeepCopy()
+			a.Spec.SyncRequest = max(a.Spec.SyncRequest, a.Status.AppliedSyncRequest+1)
+			return c.Patch(ctx, &a, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
+		case err != nil || alreadyApproved(&a, plan, r) && !failed(&a):
 			return err
 		}
 		return write(ctx, c, &a, plan, r)

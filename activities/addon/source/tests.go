@@ -1,0 +1,71 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"helm.sh/helm/v3/pkg/release"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/fetch"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/account"
+)
+
+// Tests returns the hooks that `helm test` would run for the applied render, in order. A chart's stored render
+// has no test hooks, so Tests renders them. It fails if the source no longer describes that release.
+func (s *Sources) Tests(ctx context.Context, a *addons.Addon, applied kept.Render) ([]manifest.Hook, error) {
+	set := applied.Set
+	if applied.Release.Revision > 0 || a.Spec.Source.Helm != nil {
+		ctx = account.With(ctx, a)
+		in, err := s.read(ctx, a)
+		if err == nil {
+			set, err = s.renderAllHooks(ctx, a, in, applied)
+		}
+		if err != nil {
+			return nil, redactError(fmt.Errorf("render the tests of %s: %w", describeSource(a), err), in.secrets)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(set.Hooks), func(h manifest.Hook) bool { return !isTest(h) }), nil
+}
+
+func (s *Sources) renderAllHooks(ctx context.Context, a *addons.Addon, in *inputs, applied kept.Render) (_ manifest.Set, err error) {
+	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
+		return manifest.Set{}, err
+	}
+	p, _, err := s.runPipeline(ctx, a, in, nil, []kept.Render{applied})
+	if err != nil {
+		return manifest.Set{}, err
+	}
+	if p.chart == nil {
+		return manifest.Set{}, fetch.Permanent("%w", errOtherRelease)
+	}
+	a = a.DeepCopy()
+	a.Spec.SkipHooks = false // spec.test asks for the tests, whatever happens to the other hooks
+	r, err := s.newRendering(a, in, p)
+	if err != nil {
+		return manifest.Set{}, err
+	}
+	if r.contentHash() != applied.Content {
+		return manifest.Set{}, fetch.Permanent("%w", errOtherRelease)
+	}
+	// Lookups see the applied objects, so that a test gets the release's password instead of a new one.
+	view := r.newView(applied)
+	view.assumed, r.req.AllHooks = applied.Set.Objects, true
+	out, _, err := r.execute(ctx, r.release(max(applied.Release.Revision, 1), applied.Release.Upgrade), view)
+	if err != nil {
+		return manifest.Set{}, s.tracer(a, in, p, p.last).hide(ctx, err)
+	}
+	return out.Set, nil
+}
+
+// isTest reads the hook annotation as Helm does, which still accepts Helm 2's name for the event.
+func isTest(h manifest.Hook) bool {
+	return slices.ContainsFunc(strings.Split(h.GetAnnotations()[release.HookAnnotation], ","), func(event string) bool {
+		event = strings.ToLower(strings.TrimSpace(event))
+		return event == string(release.HookTest) || event == "test-success"
+	})
+}

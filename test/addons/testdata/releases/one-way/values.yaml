@@ -1,0 +1,2 @@
+v: a
+size: 1Gi
