@@ -38,7 +38,7 @@ func (e env) bindClaim(name string) {
 func (w oneWay) objects() []string {
 	return []string{
 		fmt.Sprintf(`{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: grown},
-  spec: {storageClassName: grow, accessModes: [ReadWriteOnce], resources: {requests: {storage: %dGi}}}}`, 1+w.grown),
+  spec: {storageClassName: one-way, accessModes: [ReadWriteOnce], resources: {requests: {storage: %dGi}}}}`, 1+w.grown),
 		fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: migrated, labels: {one-way: "true"}}, data: {version: "%d"}}`, w.migrated),
 		fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: sealed}, immutable: %t, data: {sealed: "%[1]t"}}`, w.sealed),
 	}

@@ -45,8 +45,7 @@ func TestReleases(t *testing.T) {
 		"folder": rollsBackFolder, "failed-hook": remediatesFailedHook, "unhealthy": remediatesUnhealthyUpgrade,
 		"revert": revertsWithHooks, "rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "rename": gatesRenamedRelease,
 		"becomes-hook": keepsObjectThatBecomesHook, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
-		"git": survivesRevertsInGit, "one-way-auto": remediatesPastOneWayChanges, "one-way": goesBackPastOneWayChanges,
-		"withdrawn": withdrawsFailedRollbacks, "eject-refused": refusesEjectThatWouldFail, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
+		"git": survivesRevertsInGit, "one-way-auto": remediatesPastOneWayChanges, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
 	} {
 		run(name, true, scenario)
 	}

@@ -1,6 +1,6 @@
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
-metadata: {name: grow}
+metadata: {name: one-way}
 provisioner: example.test/none
 allowVolumeExpansion: true
 ---

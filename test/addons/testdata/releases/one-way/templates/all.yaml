@@ -1,7 +1,7 @@
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: {name: data}
-spec: {storageClassName: grow, accessModes: [ReadWriteOnce], resources: {requests: {storage: {{ .Values.size }} }}}
+spec: {storageClassName: one-way, accessModes: [ReadWriteOnce], resources: {requests: {storage: {{ .Values.size }} }}}
 ---
 apiVersion: v1
 kind: Secret
