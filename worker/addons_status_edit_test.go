@@ -78,8 +78,9 @@ func TestManuallyEditedStatusIsRepaired(t *testing.T) {
 			lastSync := cmpopts.IgnoreFields(addons.AddonStatus{}, "Sequence", "History", "LastSynced", "Conditions")
 			if what == "other content" || what == "a half-finished uninstall" || what == "never adopted" {
 				// After these edits the status says that the render is not applied, so the sync adds a second
-				// release.
+				// release, and the first is no longer the running one.
 				after.Status.Releases = after.Status.Releases[:1]
+				before.Status.Releases[0].HealthySince = nil
 			}
 			if diff := cmp.Diff(before.Status, after.Status, lastSync); diff != "" {
 				t.Errorf("after %s (-want +got):\n%s", what, diff)
