@@ -56,7 +56,7 @@ func TestAddons(t *testing.T) {
 		"merge-keys": healsMergeKeys, "conflict": backsOffFromConflict, "manual-drift": reportsDriftWhenManual,
 		"argo-hooks": mapsArgoHooks, "adoption": summarizesCleanAdoption, "shared-crd": sharesCRDs,
 		"warnings": warnsOfSloppyCharts, "regenerated": warnsOfRegeneratedSecrets, "recreated": keepsPasswordsOfRecreatedAddon,
-		"flux-layout": rendersFluxLayout,
+		"flux-layout": rendersFluxLayout, "health-checks": appliesHealthChecks,
 	}
 	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
