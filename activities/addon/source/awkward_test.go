@@ -197,7 +197,8 @@ func TestDecryptedStringsArriveAsSOPSAndHelmPassThem(t *testing.T) {
 	results := map[string][]manifest.Object{"helm": r.runTool("helm", "template", "chart", "-f", "plain.yaml")}
 	for _, text := range []string{"git: {path: chart}\nvaluesFiles: [values.yaml]\n", "git: {path: app}\n", "git: {path: app}\nkustomize: {}\n"} {
 		out := r.offline(&source.Offline{AgeKeys: []byte(key.Identity), ShowSecrets: true}, text+decryption+"substitute: {values: {A: b}}")
-		if results[text] = out.Set.Objects; len(out.Warnings) > 0 {
+		results[text] = out.Set.Objects
+		if len(out.Warnings) > 0 {
 			t.Errorf("%s: warnings %q", text, out.Warnings)
 		}
 	}

@@ -139,7 +139,22 @@ func parseValues(text string) (*yaml.Node, error) {
 			return nil, errors.New("expected one YAML map")
 		default:
 			values = doc.Content[0]
+			avoidEncoderFaults(values, false)
 		}
+	}
+}
+
+// avoidEncoderFaults restyles the values that the YAML encoder would alter. It adds line breaks to folded text,
+// and writes an empty value inside braces or brackets as an empty string instead of null.
+func avoidEncoderFaults(node *yaml.Node, inFlow bool) {
+	if node.Style&yaml.FoldedStyle != 0 {
+		node.Style = node.Style&^yaml.FoldedStyle | yaml.LiteralStyle
+	}
+	if inFlow && node.Tag == "!!null" && node.Value == "" {
+		node.Value = "null"
+	}
+	for _, child := range node.Content {
+		avoidEncoderFaults(child, inFlow || node.Style&yaml.FlowStyle != 0)
 	}
 }
 
@@ -150,6 +165,8 @@ func (f Field) node(text string) (*yaml.Node, error) {
 	node := &yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(text)}
 	var flag bool
 	switch {
+	case f.Type == "string" && strings.HasPrefix(text, "\t"): // the encoder would write an invalid block
+		return &yaml.Node{Kind: yaml.ScalarNode, Value: text, Style: yaml.DoubleQuotedStyle}, nil
 	case f.Type == "string":
 		return node, node.Encode(text)
 	case f.Type == "number" && decimal.MatchString(node.Value):
