@@ -29,7 +29,7 @@ type Helm interface {
 }
 
 // inflateCharts renders each of the helmCharts of k into a file, and adds that file to k.Resources. It then
-// removes the charts from k.
+// removes the charts from k, and does the same for the chart generators.
 func (e *expander) inflateCharts(at location, k *types.Kustomization, namespace string) error {
 	if e.Helm == nil {
 		return nil
@@ -45,7 +45,7 @@ func (e *expander) inflateCharts(at location, k *types.Kustomization, namespace 
 		k.Resources = append(k.Resources, file)
 	}
 	k.HelmCharts, k.HelmChartInflationGenerator, k.HelmGlobals = nil, nil, nil
-	return nil
+	return e.inflateGenerators(at, k)
 }
 
 func (e *expander) inflate(at location, home string, chart types.HelmChart) (file string, err error) {
