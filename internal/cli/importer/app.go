@@ -2,7 +2,8 @@
 // Kustomizations and HelmReleases, and Helm releases into add-on definitions.
 //
 // An import discovers the apps, converts each one, names and links the add-ons, and writes them.
-// It never changes the cluster and, with files as its input, never uses the network.
+// It never changes the cluster and, with files as its input, never uses the network. An import from files is a
+// preview; one from the cluster, or from its saved objects, is the migration.
 package importer
 
 import (
@@ -45,6 +46,12 @@ var appGroups = map[string]string{
 type ref struct{ kind, namespace, name string }
 
 func (r ref) String() string { return r.kind + " " + strings.TrimPrefix(r.namespace+"/"+r.name, "/") }
+
+// placed identifies an app among those of several clusters.
+type placed struct {
+	ref
+	cluster string
+}
 
 // object is a Kubernetes object from a file, a render or the cluster.
 type object struct {
@@ -99,6 +106,9 @@ type app struct {
 	// contents are the objects that the app is known to deploy, before substitution. For an app from the
 	// cluster, they have only a kind, a namespace and a name.
 	contents []object
+	// rendered are the objects in the app's folders in the checkouts. unbuilt is set if one did not build.
+	rendered []object
+	unbuilt  bool
 	// variables are those that a Kustomization substitutes; nil if it substitutes nothing.
 	variables *variables
 	// filesRead holds the files that were opened to render the app.
@@ -121,9 +131,9 @@ type app struct {
 	// if the app is defined in the files but nothing deploys it. An undeployed app is never imported.
 	selected, undeployed bool
 	// skipped explains why the app needs no add-on. problems explain why it cannot be imported. notes are
-	// warnings for the report.
-	skipped         string
-	problems, notes []string
+	// warnings for the report. gaps are the facts that are missing to find the apps that it deploys.
+	skipped               string
+	problems, notes, gaps []string
 }
 
 // addon is a definition under construction.
@@ -139,6 +149,8 @@ type addon struct {
 	// contents are the add-on's objects. The inspected field is true if that list is known to be complete.
 	contents  []object
 	inspected bool
+	// keys are the kinds of key that the SOPS files among its contents need.
+	keys keyKinds
 	// suffix distinguishes the add-ons of one app.
 	suffix string
 	file   string

@@ -57,6 +57,8 @@ func (im *importer) convertApplication(a *app) {
 	if len(spec.Sources) == 0 && spec.Source != nil {
 		spec.Sources = []argoSource{*spec.Source}
 	}
+	a.checkParameters(&spec)
+	im.completeDestination(&spec)
 	if remote := spec.remoteCluster(); remote != "" {
 		a.cluster = remote
 		a.note("it deploys to the cluster %s, which needs a Fairlead of its own", remote)
@@ -75,6 +77,16 @@ func (im *importer) convertApplication(a *app) {
 	}
 	if len(a.problems) > 0 {
 		a.addons = nil
+	}
+}
+
+// completeDestination sets both the name and the server of a known cluster, because Applications may use either.
+func (im *importer) completeDestination(spec *argoSpec) {
+	to := &spec.Destination
+	for _, c := range im.clusters {
+		if c.Name == to.Name || c.Server == to.Server {
+			to.Name, to.Server = c.Name, c.Server
+		}
 	}
 }
 
@@ -104,13 +116,14 @@ func (a *app) combineSources() {
 // remoteCluster returns the name of the destination cluster, or "" for the cluster that Argo CD runs in.
 func (spec *argoSpec) remoteCluster() string {
 	to := spec.Destination
-	if server, err := url.Parse(to.Server); err == nil && !strings.HasPrefix(server.Hostname(), "kubernetes.default") {
-		to.Name = cmp.Or(to.Name, server.Hostname())
+	server, err := url.Parse(to.Server)
+	if err != nil {
+		return to.Name
 	}
-	if to.Name == "in-cluster" {
+	if to.Name == "in-cluster" || strings.HasPrefix(server.Hostname(), "kubernetes.default") {
 		return ""
 	}
-	return to.Name
+	return cmp.Or(to.Name, server.Hostname())
 }
 
 func (p syncPolicy) apply(a *app, spec *addons.AddonSpec) {

@@ -87,7 +87,7 @@ func (c *sourceConverter) valueFiles(chart repository) {
 		} else if d.Spec.Source.Git == nil {
 			d.Spec.Source.Git, d.checkout, chart = c.gitSource(c.app, r, ""), r.top.in, r
 		}
-		if copied == nil && (r.url == "" || canonical(r.url) == canonical(chart.url) && r.revision == chart.revision) {
+		if copied == nil && (r.url == "" || identity(r.url) == identity(chart.url) && r.revision == chart.revision) {
 			d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, file)
 			continue
 		}

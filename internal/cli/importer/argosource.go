@@ -23,16 +23,22 @@ var ignoredSourceFields = []string{
 }
 
 type argoSource struct {
-	Name           string          `json:"name"`
-	RepoURL        string          `json:"repoURL"`
-	TargetRevision string          `json:"targetRevision"`
-	Path           string          `json:"path"`
-	Chart          string          `json:"chart"`
-	Ref            string          `json:"ref"`
-	Helm           argoHelm        `json:"helm"`
-	Kustomize      argoKustomize   `json:"kustomize"`
-	Directory      argoDirectory   `json:"directory"`
-	Plugin         json.RawMessage `json:"plugin"`
+	Name           string        `json:"name"`
+	RepoURL        string        `json:"repoURL"`
+	TargetRevision string        `json:"targetRevision"`
+	Path           string        `json:"path"`
+	Chart          string        `json:"chart"`
+	Ref            string        `json:"ref"`
+	Helm           argoHelm      `json:"helm"`
+	Kustomize      argoKustomize `json:"kustomize"`
+	Directory      argoDirectory `json:"directory"`
+	Plugin         *argoPlugin   `json:"plugin"`
+}
+
+type argoPlugin struct {
+	Name       string            `json:"name"`
+	Env        []json.RawMessage `json:"env"`
+	Parameters []json.RawMessage `json:"parameters"`
 }
 
 type argoDirectory struct {
@@ -83,7 +89,7 @@ func (c *sourceConverter) convert() {
 	c.readOverrides(dir)
 	switch c.sourceType(dir) {
 	case "Plugin":
-		c.app.refuse("config management plugins are not supported")
+		c.plugin(dir)
 	case "Helm":
 		c.helm(r)
 	case "Kustomize":
@@ -93,6 +99,18 @@ func (c *sourceConverter) convert() {
 	default:
 		d.mayBeChart, d.Spec.ReleaseName = true, c.app.name
 		c.directory()
+	}
+}
+
+// plugin accepts a source whose plugin the user has declared to be plain kustomize.
+func (c *sourceConverter) plugin(dir location) {
+	switch p := cmp.Or(c.source.Plugin, &argoPlugin{}); { // a plugin that Argo CD discovered is only in the status
+	case !slices.Contains(c.kustomizePlugins, p.Name):
+		c.app.refuse("config management plugins are not supported; if it only runs kustomize build, pass --%s '%s'", flagPlugin, p.Name)
+	case dir.exists() && !hasKustomization(dir):
+		c.app.refuse("its plugin is declared to be kustomize, but %s has no kustomization", dir.path)
+	case len(p.Env)+len(p.Parameters) > 0:
+		c.app.note("the env and parameters of its plugin are not carried over")
 	}
 }
 
@@ -106,7 +124,7 @@ func (c *sourceConverter) sourceType(dir location) string {
 		applies bool
 		tool    string
 	}{
-		{s.Plugin != nil && string(s.Plugin) != "null", "Plugin"}, {set(s.Helm), "Helm"}, {set(s.Kustomize), "Kustomize"}, {set(s.Directory), "Directory"},
+		{s.Plugin != nil, "Plugin"}, {set(s.Helm), "Helm"}, {set(s.Kustomize), "Kustomize"}, {set(s.Directory), "Directory"},
 		{hasKustomization(dir), "Kustomize"}, {dir.join(chartFile).exists(), "Helm"}, {dir.in != nil, "Directory"},
 	} {
 		if rule.applies {
@@ -159,7 +177,7 @@ func (c *sourceConverter) argoCredentials(url string) (best ref) {
 	bestRank, ssh := 0, false
 	for _, secret := range c.live.repositories {
 		data := dataOf(secret)
-		rank := credentialsRank(secret.GetLabels()[argoSecretType], canonical(data["url"]), canonical(url))
+		rank := credentialsRank(secret.GetLabels()[argoSecretType], identity(data["url"]), identity(url))
 		if rank > bestRank && data["password"]+data["githubAppPrivateKey"]+data["sshPrivateKey"] != "" {
 			best, bestRank, ssh = secret.ref(), rank, data["sshPrivateKey"] != ""
 		}

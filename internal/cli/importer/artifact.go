@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// anyGenerator is the catalog's key for all ArtifactGenerators, which are looked up by what they create.
+var anyGenerator = ref{kind: "ArtifactGenerator"}
+
 type generatorSpec struct {
 	Sources []struct {
 		fluxRef
@@ -59,13 +62,15 @@ func (im *importer) generators(a *app, namespace string) []object {
 	if im.live != nil {
 		all = slices.Collect(maps.Values(im.live.objects))
 	}
-	for _, owner := range a.root().tree() {
-		all = append(all, owner.contents...)
+	for _, o := range im.catalog.deployed[anyGenerator] {
+		if o.owner.root() == a.root() {
+			all = append(all, o)
+		}
 	}
-	files, from := slices.Clone(im.scan.objects), a.root().object.file
+	files, from := slices.Clone(im.catalog.written[anyGenerator]), a.root().object.file
 	slices.SortStableFunc(files, func(x, y object) int { return from.nearness(y.file) - from.nearness(x.file) })
 	return slices.DeleteFunc(append(all, files...), func(o object) bool {
-		return o.GetKind() != "ArtifactGenerator" || o.GetNamespace() != namespace && o.GetNamespace() != ""
+		return o.GetKind() != anyGenerator.kind || o.GetNamespace() != namespace && o.GetNamespace() != ""
 	})
 }
 

@@ -14,11 +14,14 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/giturl"
 )
 
 var (
-	urlPrefix    = regexp.MustCompile(`^([a-z+]+://)?([^/@]*@)?`)
-	versionRange = regexp.MustCompile(`[*^~<>| ]|^v?[0-9]+(\.[0-9]+)?\.x$`)
+	clusterFolder = regexp.MustCompile(`(?:^|/)clusters/([^/]+)/`)
+	userInfo      = regexp.MustCompile(`^([a-z+]+://)[^/]*@`)
+	bareSSH       = regexp.MustCompile(`^[\w.-]+@[\w.-]+/`)
+	versionRange  = regexp.MustCompile(`[*^~<>| ]|^v?[0-9]+(\.[0-9]+)?\.x$`)
 )
 
 // checkout is a working copy, or a plain directory, that holds input files.
@@ -52,6 +55,19 @@ func (l location) exists() bool {
 
 func (l location) contains(other location) bool {
 	return l.in == other.in && (l.path == "." || strings.HasPrefix(other.path+"/", l.path+"/"))
+}
+
+// hidden reports whether the name of one of l's folders starts with a dot.
+func (l location) hidden() bool {
+	return l.in != nil && strings.Contains("/"+strings.TrimSuffix(l.path, path.Base(l.path)), "/.")
+}
+
+// cluster returns NAME for a file below clusters/NAME, and otherwise "".
+func (l location) cluster() string {
+	if name := clusterFolder.FindStringSubmatch(l.path); name != nil && l.in != nil {
+		return name[1]
+	}
+	return ""
 }
 
 // nearness counts the leading directories that the two paths have in common.
@@ -94,13 +110,24 @@ func workingCopy(name string) string {
 }
 
 func (c *checkout) is(url string) bool {
-	return slices.ContainsFunc(c.urls, func(own string) bool { return canonical(own) == canonical(url) })
+	return slices.ContainsFunc(c.urls, func(own string) bool { return identity(own) == identity(url) })
 }
 
-// canonical reduces the HTTPS and SSH URLs of a repository to one form.
-func canonical(url string) string {
-	url = strings.Replace(urlPrefix.ReplaceAllString(strings.ToLower(url), ""), ":22/", "/", 1)
-	return strings.TrimSuffix(strings.TrimSuffix(strings.Replace(url, ":", "/", 1), "/"), ".git")
+// identity returns giturl.Identity, also for the URL of a registry. It never includes a password.
+func identity(url string) string {
+	url = userInfo.ReplaceAllString(strings.TrimPrefix(withScheme(url), "oci://"), "$1")
+	if !strings.ContainsAny(url, "@") && !strings.Contains(url, "://") {
+		url = "https://" + url
+	}
+	return giturl.Identity(url)
+}
+
+// withScheme completes user@host/path, which Argo CD takes for an SSH URL.
+func withScheme(url string) string {
+	if bareSSH.MatchString(url) {
+		return "ssh://" + url
+	}
+	return url
 }
 
 // repository is a git repository at a revision, as an app refers to it.
@@ -113,7 +140,7 @@ type repository struct {
 }
 
 func (im *importer) repository(url, revision string) repository {
-	r := repository{url: url, revision: revision, top: location{path: "."}}
+	r := repository{url: withScheme(url), revision: revision, top: location{path: "."}}
 	if i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.is(url) }); i >= 0 {
 		r.top.in = im.checkouts[i]
 	}

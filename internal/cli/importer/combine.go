@@ -26,6 +26,7 @@ func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 		return
 	}
 	folder := parent.folderAddon
+	d.addHealthChecks(parent.healthChecks()) // Flux uses them for the objects of a release that the parent waits for
 	compatible := folder != nil && len(parent.problems) == 0 && sameRepository(d.Spec.Source.Git, folder.Spec.Source.Git)
 	merges := compatible && canMerge(a, d, folder)
 	generated := d.unhashValuesFrom(a)
@@ -46,6 +47,13 @@ func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 	}
 	im.restoreVariables(a, d)
 	im.protectDecrypted(a, d)
+}
+
+func (a *app) healthChecks() []addons.HealthCheck {
+	if a.folderAddon == nil {
+		return nil
+	}
+	return a.folderAddon.Spec.HealthChecks
 }
 
 func sameRepository(chart, folder *addons.GitSource) bool {

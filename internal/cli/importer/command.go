@@ -11,14 +11,21 @@ const (
 	flagOut          = "out"
 	flagChartRepo    = "chart-repo"
 	flagPrintSecrets = "print-secrets"
+	flagCheckout     = "checkout"
+	flagRootValues   = "root-values"
+	flagClusters     = "clusters"
+	flagPlugin       = "kustomize-plugin"
+	flagLenient      = "allow-undefined-variables"
 )
 
 type options struct {
 	files, names                     []string
 	out, kubeconfig, systemNamespace string
 	// chartRepos maps a release or chart name to its repository. The key "" is the default.
-	chartRepos   map[string]string
-	printSecrets bool
+	chartRepos                                      map[string]string
+	printSecrets, lenient                           bool
+	checkoutDirs, rootValuesFiles, kustomizePlugins []string
+	clustersFile                                    string
 	// arguments holds the flags and names for printing a command that repeats this import. It omits -f, so that
 	// the repeated import reads from the cluster.
 	arguments []string
@@ -35,14 +42,17 @@ func Command() *cobra.Command {
 		Long: `Convert Argo CD Applications, Flux Kustomizations and HelmReleases, and Helm releases into
 add-on definitions that adopt the running objects.
 
-Apps are read from the cluster, or with -f from a checkout, without the network. Names limit the
-import to those apps and the apps that they deploy. The output has one line per app, followed by
-the commands that hand the apps over to Fairlead.
+Apps are read from the cluster, or with -f from the saved output of kubectl get. The output has one
+line per app, followed by the commands that hand the apps over to Fairlead. Names limit the import
+to those apps and the apps that they deploy.
+
+With -f and only checkouts, the import is a preview, which uses no network and prints no commands.
 
 The import changes nothing in the cluster, overwrites no file, and keeps secret values out of the
 definitions. It fails only if no app can be imported.`,
-		Example: `  fairlead addon import -f . --out addons
-  fairlead addon import --out addons
+		Example: `  fairlead addon import --checkout . --out addons
+  fairlead addon import -f cluster.yaml --checkout . --out addons
+  fairlead addon import -f . --out preview --root-values charts/root/values-prod.yaml --clusters clusters.yaml
   fairlead addon import monitoring/grafana --out addons --chart-repo grafana=https://grafana.github.io/helm-charts
   fairlead addon import --verify --out addons`,
 		RunE: func(cmd *cobra.Command, names []string) error {
@@ -57,7 +67,13 @@ definitions. It fails only if no app can be imported.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringArrayVarP(&o.files, "filename", "f", nil, "checkout, folder or manifest `path` to read instead of the cluster, or - for standard input; repeatable")
+	f.StringArrayVarP(&o.files, "filename", "f", nil, "`path` to read instead of the cluster: the output of kubectl get, a checkout, a folder or manifest in one, or - for standard input; repeatable")
+	f.StringArrayVar(&o.checkoutDirs, flagCheckout, nil, "`directory` with a checkout of a repository that the apps read, to check them against its files; repeatable")
+	f.StringArrayVar(&o.rootValuesFiles, flagRootValues, nil,
+		"values for a chart that renders the top-level apps, as `[CHART=]FILE`, where CHART is its directory (default: that of FILE); repeatable")
+	f.StringVar(&o.clustersFile, flagClusters, "", "`file` with Argo CD's cluster Secrets, for the clusters generator of ApplicationSets")
+	f.StringArrayVar(&o.kustomizePlugins, flagPlugin, nil, "`name` of an Argo CD plugin that only runs kustomize build, or '' for a plugin without a name; repeatable")
+	f.BoolVar(&o.lenient, flagLenient, false, "make an undefined Flux variable empty, as Flux before 2.9 does, instead of an error")
 	f.StringVar(&o.out, flagOut, "", "`directory` to write the definitions to")
 	f.StringVar(&o.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
 	f.StringArrayVar(&chartRepos, flagChartRepo, nil,
@@ -81,6 +97,15 @@ func (o *options) parse(names, chartRepos []string) {
 	}
 	if o.kubeconfig != "" {
 		o.arguments = append(o.arguments, "--kubeconfig", o.kubeconfig)
+	}
+	for _, name := range o.kustomizePlugins {
+		o.arguments = append(o.arguments, "--"+flagPlugin+"="+name)
+	}
+	if o.clustersFile != "" {
+		o.arguments = append(o.arguments, "--"+flagClusters, o.clustersFile)
+	}
+	if o.lenient {
+		o.arguments = append(o.arguments, "--"+flagLenient)
 	}
 	o.arguments = append(o.arguments, names...)
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -25,14 +24,21 @@ type importer struct {
 	roots      []*app
 	// remarks are printed before the report.
 	remarks []string
-
-	// These fields are set only with the -f flag, which imports from files instead of the cluster. They hold the
-	// checkouts, their scanned files, and the paths that the -f arguments name.
+	// gaps are the facts that the import lacks, apart from those of single apps.
+	gaps     []string
+	settings settings
+	// clusters are Argo CD's clusters. It is nil if they are unknown.
+	clusters  []appset.Cluster
 	checkouts []*checkout
-	scan      scan
-	wanted    []location
 
-	// live holds the objects read from the cluster. It is nil with -f.
+	// These fields are set only for an import from files. They hold the scanned files, the paths that the -f
+	// arguments name, and the values of --root-values by Chart.yaml.
+	scan       scan
+	catalog    catalog
+	wanted     []location
+	rootValues map[location]map[string]any
+
+	// live holds the objects read from the cluster. It is nil for an import from files.
 	live *live
 	// indexes caches the index of each of the user's Helm repositories, by URL.
 	indexes map[string]index
@@ -58,44 +64,59 @@ func flatten(roots []*app) (all []*app) {
 	return all
 }
 
-// expand converts root apps that were read from files, then the apps that they deploy, and so on. It works one
-// level at a time, so that an app can use the variables and sources that its siblings deploy.
-func (im *importer) expand(ctx context.Context, roots []*app) {
-	seen := map[string]bool{}
+// expand converts the apps of one entry, then the apps that they deploy, and so on. It works one level at a time,
+// so that an app can use the variables and sources that its siblings deploy. It returns the topmost apps.
+func (im *importer) expand(ctx context.Context, roots []*app) []*app {
 	for _, a := range roots {
-		seen[a.String()] = true
+		im.convert(ctx, a)
 	}
-	level := roots
-	for depth := 0; len(level) > 0; depth++ {
+	roots = im.topmost(roots)
+	seen := map[placed]bool{}
+	for _, a := range roots {
+		seen[placed{a.ref, a.cluster}] = true
+	}
+	for depth, level := 1, roots; len(level) > 0; depth++ {
+		var next []*app
 		for _, a := range level {
+			next = append(next, im.childrenOf(a, seen)...)
+		}
+		for _, a := range next {
 			if depth == maxDepth {
 				a.refuse("apps are nested more than %d deep", maxDepth)
 				continue
 			}
 			im.convert(ctx, a)
 		}
-		var next []*app
-		for _, a := range level {
-			for _, raw := range a.contents {
-				if !raw.isApp() {
-					continue
-				}
-				// Skip apps that were already seen, because a bootstrap app deploys itself.
-				if o := im.substituted(raw); !seen[o.appRef().String()] {
-					seen[o.appRef().String()] = true
-					next = append(next, newApp(o, raw, a))
-				}
-			}
-		}
 		level = next
 	}
+	return roots
 }
 
-// convert creates the add-ons of an Application or Kustomization. With -f, it also renders them to find their
-// objects, which may be further apps, and generates the apps of an ApplicationSet. HelmReleases are converted
-// later, when all sources are known.
+// childrenOf creates the apps that `a` deploys. It skips those in seen, because a bootstrap app deploys itself.
+func (im *importer) childrenOf(a *app, seen map[placed]bool) []*app {
+	for _, raw := range a.contents {
+		if !raw.isApp() {
+			continue
+		}
+		o := im.substituted(raw)
+		if id := (placed{o.appRef(), a.cluster}); !seen[id] && !a.descendsFrom(id.ref) {
+			seen[id] = true
+			newApp(o, raw, a)
+		}
+	}
+	return a.children
+}
+
+// descendsFrom reports whether r is the app or one of its ancestors.
+func (a *app) descendsFrom(r ref) bool { return a != nil && (a.ref == r || a.parent.descendsFrom(r)) }
+
+// convert creates the add-ons of an Application or Kustomization. It renders those that are in a checkout to
+// find their objects, which may be further apps. With files, it also generates the apps of an ApplicationSet.
+// HelmReleases are converted later, when all sources are known.
 func (im *importer) convert(ctx context.Context, a *app) {
 	switch a.kind {
+	case kindFile:
+		return
 	case kindApplication:
 		im.convertApplication(a)
 	case kindKustomization:
@@ -109,14 +130,33 @@ func (im *importer) convert(ctx context.Context, a *app) {
 	for _, d := range a.addons {
 		if im.live == nil {
 			a.noteUnread(d)
+		}
+		if im.live == nil || d.checkout != nil {
 			im.inspect(ctx, a, d)
 		}
+		im.setDecryption(ctx, a, d)
+	}
+	if im.live == nil {
+		im.catalog.addDeployed(a.rendered)
+	}
+	if len(a.contents) == 0 { // a cluster's inventory takes precedence
+		a.contents = a.rendered
+	}
+	if im.live == nil && len(a.addons) == 0 && len(a.problems) > 0 && a.kind != kindApplicationSet {
+		a.gap("the folders of blocked apps may hold further apps; unblock them, or import from the cluster")
 	}
 }
 
 func (im *importer) generate(set *app) {
 	generated, err := appset.Expand(set.object.Unstructured, appset.Inputs{
-		Clusters: im.argoClusters(),
+		Clusters: func() []appset.Cluster {
+			if im.clusters == nil {
+				set.gap("Argo CD's clusters are unknown; pass --%s with the output of: kubectl -n %s get secret -l %s=cluster -o yaml",
+					flagClusters, set.namespace, argoSecretType)
+				set.skipped = "it only generates other apps, and its clusters are unknown"
+			}
+			return im.clusters
+		},
 		Repository: func(url string) (fs.FS, error) {
 			if c := im.repository(url, "").top.in; c != nil {
 				return c.files, nil
@@ -125,61 +165,12 @@ func (im *importer) generate(set *app) {
 		},
 	})
 	if err != nil {
-		set.refuse("%v; import from the cluster instead", err)
+		set.refuse("%v", err)
+		set.gap("the apps of %s are unknown; import from the cluster", set)
 	}
 	for _, o := range generated {
 		set.contents = append(set.contents, object{Unstructured: o, owner: set})
 	}
-}
-
-func (im *importer) argoClusters() (all []appset.Cluster) {
-	for _, o := range im.scan.objects {
-		if o.GetKind() == kindSecret && o.GetLabels()[argoSecretType] == "cluster" {
-			data := dataOf(o)
-			all = append(all, appset.Cluster{Name: data["name"], Server: data["server"], Labels: o.GetLabels(), Annotations: o.GetAnnotations()})
-		}
-	}
-	return all
-}
-
-// find looks up an object that the given app refers to. With -f, it returns the object before variable
-// substitution, and searches in this order:
-//  1. The objects deployed by the app's root app and all of its descendants.
-//  2. The objects deployed by the other apps for the same cluster.
-//  3. The scanned files. If several match, the file nearest to the root app's file wins.
-func (im *importer) find(a *app, want ref) (object, bool) {
-	if im.live != nil {
-		o, found := im.live.objects[want]
-		return o, found
-	}
-	for _, root := range append([]*app{a.root()}, im.roots...) {
-		if root.cluster != a.root().cluster {
-			continue
-		}
-		for _, owner := range root.tree() {
-			if i := slices.IndexFunc(owner.contents, want.matches); i >= 0 {
-				return owner.contents[i], true
-			}
-		}
-	}
-	files := slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return !want.matches(o) })
-	if len(files) == 0 {
-		return object{}, false
-	}
-	from := a.root().object.file
-	return slices.MaxFunc(files, func(x, y object) int { return from.nearness(x.file) - from.nearness(y.file) }), true
-}
-
-// matches reports whether r refers to o. An object without a namespace matches any namespace, because a
-// kustomization may set it later. Variables in o's name and namespace are substituted first.
-func (r ref) matches(o object) bool {
-	if o.GetKind() != r.kind || o.GetName() != r.name && !variable.MatchString(o.GetName()) {
-		return false
-	}
-	if variable.MatchString(o.GetName() + o.GetNamespace()) {
-		return o.owner != nil && o.owner.variables.apply(o).ref() == r
-	}
-	return o.GetNamespace() == r.namespace || o.GetNamespace() == ""
 }
 
 // dataOf returns the entries of a ConfigMap or Secret.

@@ -1,10 +1,10 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,48 +13,81 @@ import (
 
 const kindFile = "File"
 
-var clusterFolder = regexp.MustCompile(`(?:^|/)clusters/([^/]+)/`)
-
 // entry is a file that a person may have applied by hand to bootstrap a cluster: a manifest, a chart, or a
 // kustomization that no other kustomization includes. Its roots are the apps that it defines directly. An app is a
 // unit that Argo CD, Flux or Helm deploys, such as an Application.
 type entry struct {
 	file  location
 	roots []*app
+	// holder is a placeholder app whose contents are the entry's objects.
+	holder *app
 	// own holds the files that make up the entry itself. deployed holds the files that were read to render the
 	// entry's apps and their descendants.
 	own, deployed map[location]bool
 }
 
 // discoverFiles finds the apps in the input files, and returns those that no other app deploys.
-func (im *importer) discoverFiles(ctx context.Context) []*app {
+func (im *importer) discoverFiles(ctx context.Context) (roots []*app) {
+	for _, o := range im.scan.objects {
+		key := o.ref().anyNamespace()
+		im.catalog.written[key] = append(im.catalog.written[key], o)
+	}
 	for _, c := range im.checkouts {
 		im.guessURL(c, slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return !o.isApp() || o.file.in != c }))
 	}
-	var entries []*entry
-	for _, file := range im.entryFiles() {
-		if slices.ContainsFunc(entries, func(e *entry) bool { return e.deployed[file] }) {
-			continue
-		}
-		e := im.expandEntry(ctx, file)
-		entries = append(slices.DeleteFunc(entries, func(other *entry) bool { return e.deployed[other.file] }), e)
-		im.roots = nil
-		for _, e := range entries {
-			im.roots = append(im.roots, e.roots...)
-		}
-	}
-	var active []*entry
+	entries, deployed := im.expandEntries(ctx)
+	unaccounted := im.unaccounted(entries)
+	near := map[location][]location{}
 	for _, e := range slices.SortedStableFunc(slices.Values(entries), func(a, b *entry) int { return len(b.deployed) - len(a.deployed) }) {
-		if im.isUndeployed(e, active) {
+		if im.isUndeployed(e, near) {
 			e.markUndeployed(im.isWanted(e.file))
 		} else {
-			active = append(active, e)
+			im.addNeighbours(e, near)
 			im.selectWanted(e)
 		}
 	}
-	roots := im.roots
+	for _, e := range entries {
+		roots = append(roots, e.roots...)
+	}
+	im.explainRoots(entries, deployed)
 	separateClusters(roots)
-	return roots
+	return append(roots, unaccounted...)
+}
+
+// expandEntries returns the entries that no other entry deploys, and for each file the number of them that do.
+func (im *importer) expandEntries(ctx context.Context) (entries []*entry, deployed map[location]int) {
+	files, byFile := im.entryFiles(), map[location]*entry{}
+	deployed = map[location]int{}
+	// The second pass finds the files that only a discarded entry deployed.
+	for _, file := range slices.Concat(files, files) {
+		if byFile[file] != nil || deployed[file] > 0 {
+			continue
+		}
+		e := im.expandEntry(ctx, file)
+		for read := range e.deployed {
+			deployed[read]++
+			if other := byFile[read]; other != nil && im.rootValues[read] == nil {
+				other.discard(deployed)
+				delete(byFile, read)
+			}
+		}
+		byFile[file] = e
+	}
+	for _, file := range files {
+		if e := byFile[file]; e != nil {
+			entries = append(entries, e)
+		}
+	}
+	return entries, deployed
+}
+
+func (e *entry) discard(deployed map[location]int) {
+	for file := range e.deployed {
+		deployed[file]--
+	}
+	for _, a := range e.roots {
+		a.undeployed = true
+	}
 }
 
 // entryFiles returns the files that may be entries, sorted by directory depth. The shallowest come first, because
@@ -68,13 +101,19 @@ func (im *importer) entryFiles() []location {
 			files = append(files, im.scan.outermost(o.file, seen)...)
 		}
 	}
+	files = slices.AppendSeq(slices.DeleteFunc(files, im.isIgnored), maps.Keys(im.rootValues))
 	rank := func(l location) int {
+		if im.rootValues[l] != nil {
+			return -1
+		}
 		if isKustomization(l.path) {
 			return 2*strings.Count(l.path, "/") + 1
 		}
 		return 2 * strings.Count(l.path, "/")
 	}
-	slices.SortFunc(files, func(a, b location) int { return strings.Compare(a.path, b.path) })
+	slices.SortFunc(files, func(a, b location) int {
+		return cmp.Or(strings.Compare(a.path, b.path), slices.Index(im.checkouts, a.in)-slices.Index(im.checkouts, b.in))
+	})
 	slices.SortStableFunc(files, func(a, b location) int { return rank(a) - rank(b) })
 	return slices.Compact(files)
 }
@@ -86,14 +125,14 @@ func (im *importer) readEntry(ctx context.Context, file location) *app {
 	switch err := im.scan.unreadable[file]; {
 	case err != nil:
 		holder.refuse("%v", err)
-	case isChart || isKustomization(file.path):
+		holder.gap("the apps in %s are unknown; fix the file, or import from the cluster", file.path)
+	case isChart || isKustomization(file.path) && !im.scan.appFiles[file]:
 		d := newAddon(addons.AddonSpec{Namespace: argoNamespace, Source: addons.AddonSource{Git: &addons.GitSource{Path: file.dir().path}}})
-		d.checkout = file.in
-		if im.inspect(ctx, holder, d); !isChart && len(holder.problems) > 0 {
-			im.includeUnbuilt(holder)
-		}
+		d.checkout, d.values = file.in, im.rootValues[file]
+		im.inspect(ctx, holder, d)
+		holder.contents = holder.rendered
 	default:
-		holder.contents = slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return o.file != file })
+		holder.contents = im.scan.byFile[file]
 	}
 	if isChart {
 		im.guessURL(file.in, holder.contents)
@@ -103,64 +142,55 @@ func (im *importer) readEntry(ctx context.Context, file location) *app {
 
 func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 	holder := im.readEntry(ctx, file)
-	e := &entry{file: file, own: holder.filesRead, deployed: map[location]bool{}}
+	e := &entry{file: file, holder: holder, own: holder.filesRead, deployed: map[location]bool{}}
 	for _, o := range holder.contents {
 		if o.isApp() {
-			o.file = file
-			a := newApp(o, o, nil)
-			a.notes, e.roots = append(a.notes, holder.notes...), append(e.roots, a)
+			o.file, o.owner = file, nil
+			e.roots = append(e.roots, newApp(o, o, nil))
 		}
 	}
 	if len(holder.problems) > 0 {
 		e.roots = append(e.roots, holder)
 	}
 	for _, a := range e.roots {
-		if name := clusterFolder.FindStringSubmatch(file.path); name != nil {
-			a.cluster = name[1]
-		}
+		a.cluster = file.cluster()
 	}
-	im.roots = append(im.roots, e.roots...)
-	im.expand(ctx, e.roots)
+	e.roots = im.expand(ctx, e.roots)
 	for _, a := range flatten(e.roots) {
 		maps.Copy(e.deployed, a.filesRead)
 	}
 	return e
 }
 
-// includeUnbuilt is the fallback for a kustomization that does not build. It adds the kustomization's apps, as
-// written in their files, to `holder`, the placeholder app from readEntry. It uses only the files that the user
-// named directly with the -f (--filename) flag. im.wanted holds the arguments of that flag.
-func (im *importer) includeUnbuilt(holder *app) {
-	file := holder.object.file
-	holder.notes = nil
-	holder.note("%s does not build, so its namespace and patches are not applied", file.path)
-	for _, o := range im.scan.objects {
-		if o.isApp() && slices.Contains(im.wanted, o.file) && slices.Contains(im.scan.outermost(o.file, map[location]bool{}), file) {
-			holder.contents, holder.filesRead[o.file] = append(holder.contents, o), true
+// isUndeployed reports whether e appears to be commented out or never enabled, in which case importing it would
+// install new software. It looks for another entry that skips e but deploys an app file near e. For example,
+// root.yaml deploys apps/a.yaml but not apps/b.yaml, so apps/b.yaml is undeployed.
+//
+// The user can override this by naming e's file or folder with -f. Naming the whole checkout does not count.
+func (im *importer) isUndeployed(e *entry, near map[location][]location) bool {
+	if im.rootValues[e.file] != nil || slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
+		return false
+	}
+	for dir := e.file.dir(); dir.in != nil && dir.path != "."; dir = dir.dir() {
+		if slices.ContainsFunc(near[dir], func(file location) bool { return !e.deployed[file] && !e.own[file] }) {
+			return true
+		}
+	}
+	return false
+}
+
+// addNeighbours lists each app file that e deploys under the folders that contain it but not e.
+func (im *importer) addNeighbours(e *entry, near map[location][]location) {
+	for file := range e.deployed {
+		for dir := file.dir(); im.scan.appFiles[file] && dir.path != "." && !dir.contains(e.file); dir = dir.dir() {
+			near[dir] = append(near[dir], file)
 		}
 	}
 }
 
-// isUndeployed reports whether e appears to be commented out or never enabled, in which case importing it would
-// install new software. It looks for another entry that skips e but deploys an app file near e. For example,
-// root.yaml deploys apps/a.yaml but not apps/b.yaml, so apps/b.yaml is undeployed. A file is near e if its path
-// shares more leading directories with e's path than the other entry's path does.
-//
-// The user can override this by naming e's file or folder with -f. Naming the whole checkout does not count.
-func (im *importer) isUndeployed(e *entry, entries []*entry) bool {
-	if slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
-		return false
-	}
-	return slices.ContainsFunc(entries, func(other *entry) bool {
-		return slices.ContainsFunc(im.scan.appFiles, func(file location) bool {
-			return other.deployed[file] && !e.deployed[file] && !e.own[file] && e.file.nearness(file) > e.file.nearness(other.file)
-		})
-	})
-}
-
 func (e *entry) markUndeployed(report bool) {
-	for _, a := range e.roots {
-		a.children, a.addons, a.contents, a.problems, a.notes = nil, nil, nil, nil, nil
+	for _, a := range flatten(e.roots) {
+		a.addons, a.contents, a.rendered, a.problems, a.notes, a.gaps = nil, nil, nil, nil, nil, nil
 		a.selected, a.undeployed, a.skipped = report, true, "no app that was read deploys "+e.file.path+"; name it with -f to import it"
 	}
 }
@@ -173,9 +203,8 @@ func (im *importer) selectWanted(e *entry) {
 		if a.parent != nil {
 			read = a.parent.filesRead
 		}
-		a.selected = im.isWanted(e.file) || a.parent != nil && a.parent.selected || slices.ContainsFunc(im.scan.objects, func(o object) bool {
-			return read[o.file] && o.GetKind() == a.kind && o.GetName() == a.name && im.isWanted(o.file)
-		})
+		a.selected = im.isWanted(e.file) || a.parent != nil && a.parent.selected ||
+			slices.ContainsFunc(im.catalog.written[a.anyNamespace()], func(o object) bool { return read[o.file] && im.isWanted(o.file) })
 	}
 }
 
@@ -187,13 +216,15 @@ func (im *importer) isWanted(file location) bool {
 // It assumes that each of those folders is for a different cluster, and uses the folder's path as the cluster
 // name.
 func separateClusters(roots []*app) {
-	names := map[location]string{}
+	names, first := map[location]string{}, map[placed]location{}
 	for _, a := range roots {
-		dir := a.object.file.dir()
-		if !a.undeployed && slices.ContainsFunc(roots, func(b *app) bool {
-			return !b.undeployed && b.ref == a.ref && b.cluster == a.cluster && b.object.file.dir() != dir
-		}) {
-			names[dir] = dir.path
+		id, dir := placed{a.ref, a.cluster}, a.object.file.dir()
+		switch other, seen := first[id]; {
+		case a.undeployed:
+		case !seen:
+			first[id] = dir
+		case other != dir:
+			names[dir], names[other] = dir.path, other.path
 		}
 	}
 	for _, root := range roots {

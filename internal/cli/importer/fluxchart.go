@@ -114,7 +114,7 @@ func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSou
 		}
 		a.note("the version is pinned to the deployed one, because %s names none", o.ref())
 	}
-	if !im.scan.noDigests {
+	if !im.settings.noDigests {
 		a.keepVersionMetadata(helm, "a digest")
 	}
 	return helm

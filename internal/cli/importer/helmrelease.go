@@ -30,7 +30,13 @@ type helmReleaseSpec struct {
 		fluxRef
 		ValuesKey  string `json:"valuesKey"`
 		TargetPath string `json:"targetPath"`
+		Literal    bool   `json:"literal"`
 	} `json:"valuesFrom"`
+	Test struct {
+		Enable         bool              `json:"enable"`
+		IgnoreFailures bool              `json:"ignoreFailures"`
+		Filters        []json.RawMessage `json:"filters"`
+	} `json:"test"`
 	PostRenderers  []postRenderer `json:"postRenderers"`
 	DriftDetection struct {
 		Ignore []ignoreRule `json:"ignore"`
@@ -52,6 +58,7 @@ type helmAction struct {
 		Retries              int    `json:"retries"`
 		RemediateLastFailure bool   `json:"remediateLastFailure"`
 		Strategy             string `json:"strategy"`
+		IgnoreTestFailures   *bool  `json:"ignoreTestFailures"`
 	} `json:"remediation"`
 }
 
@@ -69,8 +76,8 @@ type postRenderer struct {
 
 // harmlessInHelmRelease are the fields that affect how Flux works, but not the resulting objects.
 var harmlessInHelmRelease = []string{
-	"interval", "retryInterval", "maxHistory", "persistentClient", "test", "rollback", "uninstall", "waitStrategy", "healthCheckExprs",
-	"postRenderStrategy", "driftDetection.mode", "chart.metadata", "apiVersion", "readyExpr", "ignoreTestFailures", "disableWait",
+	"interval", "retryInterval", "maxHistory", "persistentClient", "test.timeout", "rollback", "uninstall", "waitStrategy",
+	"postRenderStrategy", "driftDetection.mode", "chart.metadata", "apiVersion", "readyExpr", "disableWait",
 	"disableWaitForJobs", "disableOpenAPIValidation", "disableTakeOwnership", "replace", "force", "cleanupOnFail", "serverSideApply",
 	"chartNameChangeStrategy",
 }
@@ -82,7 +89,7 @@ func (im *importer) convertHelmRelease(a *app) {
 	d := newAddon(addons.AddonSpec{
 		Namespace: cmp.Or(spec.TargetNamespace, a.namespace), ReleaseName: a.release.name, Prune: true,
 		CreateNamespace: spec.Install.CreateNamespace, CRDs: spec.crds(), Remediation: spec.remediation(a),
-		SkipHooks:            spec.Upgrade.DisableHooks,
+		SkipHooks: spec.Upgrade.DisableHooks, Test: spec.tests(a),
 		SkipSchemaValidation: spec.Install.DisableSchemaValidation || spec.Upgrade.DisableSchemaValidation,
 		IgnoreDifferences:    a.fluxIgnores(spec.DriftDetection.Ignore),
 	})
@@ -100,7 +107,7 @@ func (im *importer) convertHelmRelease(a *app) {
 	}
 	im.fluxChart(a, d, spec)
 	for _, from := range spec.ValuesFrom {
-		source := addons.ValuesSource{TargetPath: from.TargetPath}
+		source := addons.ValuesSource{TargetPath: from.TargetPath, Literal: from.Literal && from.TargetPath != ""}
 		values := &addons.ValuesRef{Name: from.Name, Namespace: a.namespace, Key: from.ValuesKey, Optional: from.Optional}
 		if from.Kind == kindSecret {
 			source.SecretRef = values
@@ -158,6 +165,16 @@ func (spec helmReleaseSpec) crds() addons.CRDPolicy {
 		return addons.CRDsSkip
 	}
 	return addons.CRDsCreate
+}
+
+// tests reports whether the add-on runs the chart's tests. It runs all of them, and a failure counts.
+func (spec helmReleaseSpec) tests(a *app) bool {
+	ignored := *cmp.Or(spec.Upgrade.Remediation.IgnoreTestFailures, &spec.Test.IgnoreFailures)
+	if spec.Test.Enable && (ignored || len(spec.Test.Filters) > 0) {
+		a.note("its Helm tests are not run, because Flux filters them or ignores their failures; set test: true to run them all")
+		return false
+	}
+	return spec.Test.Enable
 }
 
 func (spec helmReleaseSpec) remediation(a *app) *addons.Remediation {

@@ -179,22 +179,18 @@ spec: {destination: {namespace: web}, source: {repoURL: "https://charts.example"
 
 func TestLayoutsAndRefusals(t *testing.T) {
 	flux := read(t, "testdata/flux.txt")
-	file := func(name, text string) string { return "-- " + name + " --\n" + text + "\n" }
 	overlay := func(name string) string {
-		return file(name+"/kustomization.yaml", "resources: [../base]\npatches: [{target: {kind: Application}, "+
+		return archived(name+"/kustomization.yaml", "resources: [../base]\npatches: [{target: {kind: Application}, "+
 			"patch: '- {op: replace, path: /spec/destination/namespace, value: "+name+"}'}]")
 	}
 	kustomization := func(spec string) string {
-		return file("ks.yaml", "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: app, namespace: flux-system}\n"+
+		return archived("ks.yaml", "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: app, namespace: flux-system}\n"+
 			"spec: {path: ./app, prune: true, sourceRef: {kind: GitRepository, name: flux-system}, "+spec+"}")
 	}
-	for name, c := range map[string]struct {
-		archive, args string
-		has, lacks    []string
-	}{
+	runCases(t, map[string]importCase{
 		"a folder gets the settings of its parents": {
 			archive: flux, args: "-f apps/db",
-			has: []string{"1 ready, 0 blocked", "prune: true"}, lacks: []string{"web"},
+			has: []string{"1 ready, 0 blocked", "prune: true"}, lacks: []string{"out/web"},
 		},
 		"a name selects an app and its children": {
 			archive: flux, args: "-f . flux-system/web",
@@ -202,65 +198,39 @@ func TestLayoutsAndRefusals(t *testing.T) {
 		},
 		"an abandoned app is imported on request": {archive: flux, args: "-f apps/retired/ks.yaml", has: []string{"-- out/retired.yaml --"}},
 		"overlays are separate clusters": {
-			archive: file("base/web.yaml", plainApp) + file("base/kustomization.yaml", "resources: [web.yaml]") + overlay("dev") + overlay("prod"),
+			archive: archived("base/web.yaml", plainApp) + archived("base/kustomization.yaml", "resources: [web.yaml]") + overlay("dev") + overlay("prod"),
 			has:     []string{"2 ready", "out/dev/web.yaml", "namespace: dev", "out/prod/web.yaml", "namespace: prod"},
 		},
 		"equal names are qualified": {
-			archive: file("a.yaml", plainApp+"---"+strings.NewReplacer("argocd}", "team}", "namespace: web", "namespace: shop").Replace(plainApp)),
+			archive: archived("a.yaml", plainApp+"---"+strings.NewReplacer("argocd}", "team}", "namespace: web", "namespace: shop").Replace(plainApp)),
 			has:     []string{"name: web-web\n", "name: shop-web\n", "releaseName: web\n"},
 		},
 		"the argocd-apps chart needs no download": {
-			archive: file("boot/Chart.yaml", "{apiVersion: v2, name: boot, version: 1.0.0, dependencies: [{name: argocd-apps, version: 2.0.0, repository: 'https://charts.example'}]}") +
-				file("boot/values.yaml", "argocd-apps: {applications: {boot: {source: {repoURL: 'https://git.example/a', path: boot}}}}"),
+			archive: archived("boot/Chart.yaml", "{apiVersion: v2, name: boot, version: 1.0.0, dependencies: [{name: argocd-apps, version: 2.0.0, repository: 'https://charts.example'}]}") +
+				archived("boot/values.yaml", "argocd-apps: {applications: {boot: {source: {repoURL: 'https://git.example/a', path: boot}}}}"),
 			has: []string{"ready    Application argocd/boot", "$patch: delete"},
 		},
 		"remote bases are not fetched": {
-			archive: kustomization("") + file("app/kustomization.yaml", "resources: ['https://git.example/a/b?ref=v1']"),
+			archive: kustomization("") + archived("app/kustomization.yaml", "resources: ['https://git.example/a/b?ref=v1']"),
 			has:     []string{"ready ", "--allow-remote-hosts=git.example"},
 		},
 		"a secret variable outside the values": {
-			archive: kustomization("postBuild: {substituteFrom: [{kind: Secret, name: s}]}") + file("app/web.yaml", strings.Replace(plainApp, "1.0.0", `"${PIN}"`, 1)),
+			archive: kustomization("postBuild: {substituteFrom: [{kind: Secret, name: s}]}") + archived("app/web.yaml", strings.Replace(plainApp, "1.0.0", `"${PIN}"`, 1)),
 			has:     []string{"blocked  Application argocd/web", "${PIN}", "no app could be imported"},
 		},
-		"a cloud key": {
-			archive: kustomization("decryption: {provider: sops}") +
-				file("app/s.yaml", "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nsops: {kms: [{arn: a}], mac: 'ENC[AES256_GCM,data:a]'}"),
-			has: []string{"app/s.yaml is encrypted with PGP or a cloud key service"},
-		},
 		"a malformed file": {
-			archive: file("a.yaml", plainApp) + file("b.yaml", plainApp+"  oops: ["),
+			archive: archived("a.yaml", plainApp) + archived("b.yaml", plainApp+"  oops: ["),
 			has:     []string{"1 ready, 1 blocked", "blocked  File b.yaml"},
 		},
 		"another definition is in the way": {
-			archive: file("a.yaml", plainApp) + file("out/mine.yml", "{name: web, namespace: a, git: {path: a}}"),
-			has:     []string{"out/mine.yml already exists"}, lacks: []string{"kubectl"},
+			archive: archived("a.yaml", plainApp) + archived("out/mine.yml", "{name: web, namespace: a, git: {path: a}}"),
+			has:     []string{"out/mine.yml already exists"},
 		},
 		"an edited definition is retained": {
-			archive: file("a.yaml", plainApp) + file("out/web.yaml", "# Imported from Application argocd/web.\n{name: web, namespace: edited, git: {path: a}}"),
+			archive: archived("a.yaml", plainApp) + archived("out/web.yaml", "# Imported from Application argocd/web.\n{name: web, namespace: edited, git: {path: a}}"),
 			has:     []string{"is not overwritten", "namespace: edited"},
 		},
-		"no apps":         {archive: file("README", ""), has: []string{"found no Argo CD Application"}},
-		"an unknown name": {archive: file("a.yaml", plainApp), args: "-f . shop", has: []string{"no app is named shop"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r, args := checkOut(t, c.archive), strings.Fields(c.args)
-			if len(args) == 0 {
-				args = []string{"-f", "."}
-			}
-			got, err := r.try(args...)
-			if got += fmt.Sprint(err); err == nil {
-				got = r.imports(args...)
-			}
-			for _, want := range c.has {
-				if !strings.Contains(got, want) {
-					t.Errorf("the output lacks %q:\n%s", want, got)
-				}
-			}
-			for _, unwanted := range c.lacks {
-				if strings.Contains(got, unwanted) {
-					t.Errorf("the output has %q:\n%s", unwanted, got)
-				}
-			}
-		})
-	}
+		"no apps":         {archive: archived("README", ""), has: []string{"found no Argo CD Application"}},
+		"an unknown name": {archive: archived("a.yaml", plainApp), args: "-f . shop", has: []string{"no app is named shop"}},
+	})
 }

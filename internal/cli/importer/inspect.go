@@ -1,8 +1,8 @@
 package importer
 
 import (
-	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"regexp"
@@ -10,14 +10,13 @@ import (
 	"strings"
 	"testing/fstest"
 
+	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
-
-var sopsMAC = regexp.MustCompile(`mac"?\s*[:=]\s*["']?ENC\[`)
 
 var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^/:]+)|[\w.-]+@([\w.-]+):|(github\.com)[/:])`)
 
@@ -27,12 +26,12 @@ var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^
 func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 	if d.checkout == nil {
 		d.contents = appsFromValues(d)
-		a.contents = append(a.contents, d.contents...)
+		a.rendered = append(a.rendered, d.contents...)
 		return
 	}
 	files := &localFiles{checkout: d.checkout, filesRead: a.filesRead}
-	bare := d.Addon()
-	bare.Name, bare.Spec.Substitute = "app", nil
+	bare := d.renderable()
+	bare.Spec.Substitute = nil
 	if a.kind == kindFile || a.object.stringAt("spec", "decryption", "provider") != "" {
 		bare.Spec.Decryption = &addons.Decryption{} // without a key, encrypted values become placeholders
 	}
@@ -40,57 +39,70 @@ func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 	for _, o := range out.Set.Objects {
 		d.contents = append(d.contents, object{Unstructured: o.Unstructured, owner: a})
 	}
-	d.inspected = err == nil && !files.incomplete
+	d.inspected, d.keys = err == nil && !files.incomplete, files.keys
 	if a.kind != kindFile {
-		files.report(a, d)
+		files.report(a)
+		a.checkObjects(out.Set.Objects)
 	}
 	if err != nil {
-		d.contents = appsFromValues(d)
+		d.contents, a.unbuilt = appsFromValues(d), true
 		im.inspectionFailed(a, d, err, files.incomplete)
 	}
-	a.contents = append(a.contents, d.contents...)
+	a.rendered = append(a.rendered, d.contents...)
+}
+
+// renderable returns the Addon that d defines, with its values.
+func (d *addon) renderable() *addons.Addon {
+	a := d.Addon()
+	a.Name = "app"
+	if len(d.values) > 0 {
+		text, _ := json.Marshal(d.values) // cannot fail: the values were decoded from YAML
+		a.Spec.Values = string(text)
+	}
+	return a
 }
 
 func (im *importer) inspectionFailed(a *app, d *addon, err error, incomplete bool) {
 	dir := location{d.checkout, d.Spec.Source.Git.Path}
-	switch hidesApps := slices.ContainsFunc(im.scan.appFiles, dir.contains); {
+	switch {
 	case errors.Is(err, folder.ErrEmpty):
 		d.inspected = !incomplete
-	case hidesApps:
+		return
+	case im.scan.appFolders[dir]:
 		a.refuse("the apps in %s cannot be read: %v", dir.path, err)
 	case errors.Is(err, source.ErrNoNetwork) || incomplete:
-	case d.chart && a.kind != kindFile: // only a note: the chart may render once the cluster's APIs are known
+		return
+	case d.chart && im.live != nil: // only a note: the chart renders with the cluster's APIs
 		a.note("it does not render without a cluster: %v", err)
+	case d.chart:
+		a.refuse("%v; if the chart needs the cluster's APIs, import from the cluster", err)
 	default:
 		a.refuse("%v", err)
+	}
+	if im.live == nil {
+		a.gap("%s could not be built, so any apps that it deploys are unknown; fix it, or import from the cluster", dir.path)
 	}
 }
 
 // localFiles is an fs.FS over a checkout. It records which files are read, and removes remote resources and
-// Helm charts from kustomizations.
+// remote Helm charts from kustomizations.
 type localFiles struct {
 	*checkout
 	filesRead  map[location]bool
 	incomplete bool
 	hosts      []string
-	// encrypted is true if any file that was read is encrypted with SOPS. withoutAge names one such file that is
-	// not encrypted for an age key, or is empty. Fairlead can decrypt only with age keys.
-	encrypted  bool
-	withoutAge string
+	keys       keyKinds
+	// missing names a file that a kustomization lists but that does not exist. An incomplete build may fail for
+	// other reasons too, so its error does not show that.
+	missing string
 }
 
-// report updates the app and its add-on from the files read so far: it adds notes, problems and decryption
-// settings.
-func (f *localFiles) report(a *app, d *addon) {
+func (f *localFiles) report(a *app) {
 	if len(f.hosts) > 0 {
 		a.note("the worker needs --allow-remote-hosts=%s", strings.Join(f.hosts, ","))
 	}
-	switch {
-	case f.withoutAge != "":
-		a.refuse("%s is encrypted with PGP or a cloud key service; add an age recipient with sops updatekeys", f.withoutAge)
-	case f.encrypted && d.Spec.Decryption == nil && a.kind == kindKustomization:
-		d.Spec.Decryption = &addons.Decryption{SecretRef: addons.DataRef{Name: "sops-age", Namespace: fluxSystem}}
-		a.note("decryption names no Secret; the age key is expected in %s/sops-age", fluxSystem)
+	if f.incomplete && f.missing != "" {
+		a.refuse("%s is not in the checkout", f.missing)
 	}
 }
 
@@ -103,13 +115,9 @@ func (f *localFiles) Open(name string) (fs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if sopsMAC.Match(text) && !bytes.Contains(text, []byte("SopsSecret")) {
-		if f.encrypted = true; !bytes.Contains(text, []byte("BEGIN AGE ENCRYPTED FILE")) {
-			f.withoutAge = name
-		}
-	}
+	f.keys.observe(text)
 	if isKustomization(name) {
-		if local, changed := f.withoutRemotes(text); changed {
+		if local, changed := f.withoutRemotes(location{f.checkout, name}.dir(), text); changed {
 			f.incomplete, text = true, local
 		}
 	}
@@ -120,32 +128,30 @@ func (f *localFiles) Stat(name string) (fs.FileInfo, error)  { return fs.Stat(f.
 func (f *localFiles) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(f.files, name) }
 func (f *localFiles) ReadLink(name string) (string, error)   { return fs.ReadLink(f.files, name) }
 
-func (f *localFiles) withoutRemotes(text []byte) (_ []byte, changed bool) {
-	var k map[string]any
-	if yaml.Unmarshal(text, &k) != nil {
+func (f *localFiles) withoutRemotes(dir location, text []byte) (_ []byte, changed bool) {
+	var k types.Kustomization
+	if k.Unmarshal(text) != nil {
 		return nil, false
 	}
-	_, changed = k["helmCharts"]
-	delete(k, "helmCharts")
-	for _, field := range []string{"resources", "bases", "components"} {
-		list, _ := k[field].([]any)
-		local := slices.DeleteFunc(slices.Clone(list), func(item any) bool {
-			name, _ := item.(string)
-			match := remoteResource.FindStringSubmatch(name)
-			if match != nil {
-				f.hosts = appendNew(f.hosts, strings.Join(match[1:], ""))
-			}
-			return match != nil
-		})
-		if len(local) < len(list) {
-			k[field], changed = local, true
+	k.FixKustomization()
+	isRemote := func(name string) bool {
+		match := remoteResource.FindStringSubmatch(name)
+		if match != nil {
+			f.hosts, changed = appendNew(f.hosts, strings.Join(match[1:], "")), true
+		} else if name != "" && !dir.join(name).exists() {
+			f.missing = dir.join(name).path
 		}
+		return match != nil
 	}
-	if !changed {
-		return nil, false
-	}
+	k.Resources, k.Components = slices.DeleteFunc(k.Resources, isRemote), slices.DeleteFunc(k.Components, isRemote)
+	k.Patches = slices.DeleteFunc(k.Patches, func(p types.Patch) bool { return isRemote(p.Path) })
+	k.HelmCharts = slices.DeleteFunc(k.HelmCharts, func(chart types.HelmChart) bool {
+		remoteValues := slices.ContainsFunc(append(chart.AdditionalValuesFiles, chart.ValuesFile), isRemote)
+		changed = changed || chart.Repo != ""
+		return chart.Repo != "" || remoteValues
+	})
 	// The removals may have left the kustomization empty, which kustomize rejects. Add a placeholder field.
-	k["metadata"] = map[string]string{"name": "local"}
+	k.MetaData = &types.ObjectMeta{Name: "local"}
 	text, err := yaml.Marshal(k)
-	return text, err == nil
+	return text, changed && err == nil
 }

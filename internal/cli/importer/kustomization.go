@@ -28,12 +28,13 @@ func (r fluxRef) resolve(namespace string) ref {
 
 // fluxCommon holds the fields that a Kustomization and a HelmRelease share.
 type fluxCommon struct {
-	TargetNamespace    string           `json:"targetNamespace"`
-	DependsOn          []fluxRef        `json:"dependsOn"`
-	Suspend            bool             `json:"suspend"`
-	Timeout            string           `json:"timeout"`
-	ServiceAccountName string           `json:"serviceAccountName"`
-	CommonMetadata     *addons.Metadata `json:"commonMetadata"`
+	TargetNamespace    string               `json:"targetNamespace"`
+	DependsOn          []fluxRef            `json:"dependsOn"`
+	Suspend            bool                 `json:"suspend"`
+	Timeout            string               `json:"timeout"`
+	ServiceAccountName string               `json:"serviceAccountName"`
+	CommonMetadata     *addons.Metadata     `json:"commonMetadata"`
+	HealthCheckExprs   []addons.HealthCheck `json:"healthCheckExprs"`
 }
 
 type ignoreRule struct {
@@ -58,15 +59,16 @@ type kustomizationSpec struct {
 		SecretRef fluxRef `json:"secretRef"`
 	} `json:"decryption"`
 	PostBuild struct {
-		Substitute     map[string]string `json:"substitute"`
-		SubstituteFrom []fluxRef         `json:"substituteFrom"`
+		Substitute         map[string]string `json:"substitute"`
+		SubstituteStrategy string            `json:"substituteStrategy"`
+		SubstituteFrom     []fluxRef         `json:"substituteFrom"`
 	} `json:"postBuild"`
 }
 
 func (im *importer) convertKustomization(a *app) {
 	var spec kustomizationSpec
-	a.decode(a.object, &spec, "interval", "retryInterval", "wait", "healthChecks", "healthCheckExprs", "deletionPolicy",
-		"validation", "decryption.provider", "sourceRef.apiVersion", "readyExpr")
+	a.decode(a.object, &spec, "interval", "retryInterval", "wait", "healthChecks", "deletionPolicy",
+		"validation", "decryption.provider", "decryption.serviceAccountName", "sourceRef.apiVersion", "readyExpr")
 	d := newAddon(addons.AddonSpec{
 		Namespace: cmp.Or(spec.TargetNamespace, a.namespace),
 		Prune:     spec.Prune,
@@ -75,22 +77,20 @@ func (im *importer) convertKustomization(a *app) {
 			Components: spec.Components, IgnoreMissingComponents: spec.IgnoreMissingComponents,
 			Patches: spec.Patches, Images: spec.Images, CommonMetadata: spec.CommonMetadata,
 		},
-		Substitute:        spec.substitute(a.namespace),
+		Substitute:        spec.substitute(a.namespace, im.strict()),
 		IgnoreDifferences: a.fluxIgnores(spec.Ignore),
 	})
 	a.applyCommon(d, spec.fluxCommon)
-	if d.Spec.Substitute != nil {
-		a.variables = &variables{im: im, owner: a, spec: d.Spec.Substitute}
-	}
 	if spec.Force {
 		d.Spec.ReplacePolicy = addons.ReplaceOnApproval
 	}
-	switch {
-	case spec.Decryption == nil:
-	case spec.Decryption.SecretRef.Name != "":
-		d.Spec.Decryption = &addons.Decryption{SecretRef: addons.DataRef{Name: spec.Decryption.SecretRef.Name, Namespace: a.namespace}}
-	case im.live != nil:
-		a.note("decryption names no Secret; if the folder has SOPS files, set decryption.secretRef to one with an age key")
+	if spec.PostBuild.SubstituteStrategy == "Always" && len(spec.PostBuild.Substitute) == 0 {
+		// An add-on substitutes only if it has a variable.
+		d.Spec.Substitute = cmp.Or(d.Spec.Substitute, &addons.Substitute{Strict: im.strict()})
+		d.Spec.Substitute.Values = map[string]string{"_": ""}
+	}
+	if d.Spec.Substitute != nil {
+		a.variables = &variables{im: im, owner: a, spec: d.Spec.Substitute}
 	}
 	folder := cmp.Or(spec.Path, ".")
 	if r, ok := im.fluxRepository(a, spec.SourceRef.resolve(a.namespace), folder); ok {
@@ -99,11 +99,11 @@ func (im *importer) convertKustomization(a *app) {
 	}
 }
 
-func (spec kustomizationSpec) substitute(namespace string) *addons.Substitute {
+func (spec kustomizationSpec) substitute(namespace string, strict bool) *addons.Substitute {
 	if len(spec.PostBuild.Substitute)+len(spec.PostBuild.SubstituteFrom) == 0 {
 		return nil
 	}
-	s := &addons.Substitute{Values: spec.PostBuild.Substitute}
+	s := &addons.Substitute{Values: spec.PostBuild.Substitute, Strict: strict}
 	for _, from := range spec.PostBuild.SubstituteFrom {
 		source, data := addons.VariablesSource{Optional: from.Optional}, &addons.DataRef{Name: from.Name, Namespace: namespace}
 		if from.Kind == kindSecret {
@@ -120,6 +120,7 @@ func (a *app) applyCommon(d *addon, spec fluxCommon) {
 	if d.Spec.Suspend = spec.Suspend; spec.Suspend {
 		a.note("it is suspended, and so is the add-on")
 	}
+	d.addHealthChecks(spec.HealthCheckExprs)
 	if spec.ServiceAccountName != "" {
 		// Flux takes the account from the namespace of the Kustomization or HelmRelease, not from targetNamespace.
 		d.Spec.ServiceAccountRef = &addons.ServiceAccountRef{Namespace: a.namespace, Name: spec.ServiceAccountName}
@@ -127,6 +128,17 @@ func (a *app) applyCommon(d *addon, spec fluxCommon) {
 	for _, dependency := range spec.DependsOn {
 		dependency.Kind = a.kind
 		a.dependsOn = append(a.dependsOn, dependency.resolve(a.namespace))
+	}
+}
+
+// addHealthChecks adds the checks for the kinds that d has none for, except the kinds of Flux itself.
+func (d *addon) addHealthChecks(checks []addons.HealthCheck) {
+	for _, check := range checks {
+		group := path.Dir(check.APIVersion)
+		sameKind := func(own addons.HealthCheck) bool { return path.Dir(own.APIVersion) == group && own.Kind == check.Kind }
+		if !slices.Contains([]string{groupHelm, groupKustomize, groupSource}, group) && !slices.ContainsFunc(d.Spec.HealthChecks, sameKind) {
+			d.Spec.HealthChecks = append(d.Spec.HealthChecks, check)
+		}
 	}
 }
 

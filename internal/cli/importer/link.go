@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
@@ -68,57 +69,77 @@ func assignNames(apps []*app) {
 // link sets each add-on's dependsOn. It leaves out dependencies that are not imported, because an add-on would
 // wait forever for a dependency that does not exist.
 func link(apps []*app) {
+	l := linker{byRef: map[ref]*app{}, waves: map[*app]map[int][]*app{}, trees: map[*app][]*app{}}
 	for _, a := range apps {
-		if !a.imported() {
-			continue
+		if !a.undeployed && l.byRef[a.ref] == nil {
+			l.byRef[a.ref] = a
 		}
-		var dependencies []addons.Dependency
-		for _, needed := range a.dependencies(apps) {
-			for _, name := range a.addonsOf(needed) {
-				dependencies = appendNew(dependencies, addons.Dependency{Name: name})
+	}
+	for _, a := range apps {
+		if a.imported() {
+			dependencies := l.dependencies(a)
+			for _, d := range a.addons {
+				d.Spec.DependsOn = dependencies
 			}
-		}
-		if len(dependencies) > maxDependencies {
-			a.note("dependsOn is limited to %d of its %d dependencies", maxDependencies, len(dependencies))
-			dependencies = dependencies[:maxDependencies]
-		}
-		for _, d := range a.addons {
-			d.Spec.DependsOn = dependencies
 		}
 	}
 	breakCycles(apps)
 }
 
-// dependencies returns the apps that this app waits for, including those that its ancestors wait for.
-func (a *app) dependencies(apps []*app) (all []*app) {
-	for at := a; at != nil; at = at.parent {
-		for _, need := range at.dependsOn {
-			if i := slices.IndexFunc(apps, func(other *app) bool { return other.ref == need }); i >= 0 {
-				all = append(all, apps[i])
-			} else {
-				a.note("its dependency %s was not found", need)
-			}
-		}
-		all = append(all, at.previousWave()...)
-	}
-	return slices.DeleteFunc(all, func(other *app) bool { return slices.Contains(other.tree(), a) })
+// linker indexes the apps of one cluster.
+type linker struct {
+	byRef map[ref]*app
+	// waves holds an Application's children by sync wave, and trees the results of app.tree.
+	waves map[*app]map[int][]*app
+	trees map[*app][]*app
 }
 
-// previousWave returns the sibling apps in the Argo CD sync wave that immediately precedes this app's wave.
-func (a *app) previousWave() (all []*app) {
-	if a.parent == nil || a.parent.kind != kindApplication {
-		return nil
-	}
-	for _, sibling := range a.parent.children {
-		switch {
-		case sibling.wave() >= a.wave():
-		case len(all) == 0 || sibling.wave() > all[0].wave():
-			all = []*app{sibling}
-		case sibling.wave() == all[0].wave():
-			all = append(all, sibling)
+// dependencies returns the add-ons that `a` waits for, including those that its ancestors wait for.
+func (l linker) dependencies(a *app) (all []addons.Dependency) {
+	for at := a; at != nil; at = at.parent {
+		for _, group := range [][]*app{l.named(a, at.dependsOn), l.previousWave(at)} {
+			for _, needed := range group {
+				all = l.appendAddons(all, a, needed)
+				if len(all) > maxDependencies {
+					a.note("dependsOn is limited to the first %d of its dependencies", maxDependencies)
+					return all[:maxDependencies]
+				}
+			}
 		}
 	}
 	return all
+}
+
+func (l linker) named(a *app, needs []ref) (all []*app) {
+	for _, need := range needs {
+		if other := l.byRef[need]; other == nil {
+			a.note("its dependency %s was not found", need)
+		} else {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+// previousWave returns the sibling apps in the Argo CD sync wave that immediately precedes a's wave.
+func (l linker) previousWave(a *app) (previous []*app) {
+	if a.parent == nil || a.parent.kind != kindApplication {
+		return nil
+	}
+	if l.waves[a.parent] == nil {
+		waves := map[int][]*app{}
+		for _, sibling := range a.parent.children {
+			waves[sibling.wave()] = append(waves[sibling.wave()], sibling)
+		}
+		l.waves[a.parent] = waves
+	}
+	own, best := a.wave(), math.MinInt
+	for wave, apps := range l.waves[a.parent] {
+		if wave < own && wave > best {
+			best, previous = wave, apps
+		}
+	}
+	return previous
 }
 
 func (a *app) wave() int {
@@ -126,29 +147,36 @@ func (a *app) wave() int {
 	return wave
 }
 
-// addonsOf returns the names of the add-ons that replace the app `needed` and its descendants. If one of those
-// apps is not imported, it records a note on `a`, the app that depends on them.
-func (a *app) addonsOf(needed *app) (names []string) {
-	for _, part := range needed.tree() {
-		if part.cluster != a.cluster {
-			continue
-		}
-		if !part.imported() && part.skipped == "" && part.mergedInto == nil {
+// appendAddons appends the add-ons that replace the app `needed` and its descendants, until there are too many. If
+// one of those apps is not imported, it records a note on `a`, the app that depends on them.
+func (l linker) appendAddons(all []addons.Dependency, a, needed *app) []addons.Dependency {
+	if a.descendsFrom(needed.ref) {
+		return all
+	}
+	if l.trees[needed] == nil {
+		l.trees[needed] = needed.tree()
+	}
+	for _, part := range l.trees[needed] {
+		switch {
+		case len(all) > maxDependencies:
+			return all
+		case part.cluster != a.cluster:
+		case !part.imported() && part.skipped == "" && part.mergedInto == nil:
 			a.note("its dependency %s is not imported", part)
-			continue
-		}
-		for _, d := range part.addons {
-			names = append(names, d.Name)
+		default:
+			for _, d := range part.addons {
+				all = appendNew(all, addons.Dependency{Name: d.Name})
+			}
 		}
 	}
-	return names
+	return all
 }
 
 // breakCycles removes each dependency that would close a cycle. Cycles can arise because an add-on inherits the
 // dependencies of its app's ancestors, and because a Kustomization and a HelmRelease may be merged into one
 // add-on.
 func breakCycles(apps []*app) {
-	edges := map[string][]addons.Dependency{}
+	edges, needed := map[string][]addons.Dependency{}, map[string]bool{}
 	var reaches func(from, to string, seen map[string]bool) bool
 	reaches = func(from, to string, seen map[string]bool) bool {
 		if from == to || seen[from] {
@@ -160,13 +188,17 @@ func breakCycles(apps []*app) {
 	for _, a := range apps {
 		for _, d := range a.addons {
 			d.Spec.DependsOn = slices.DeleteFunc(slices.Clone(d.Spec.DependsOn), func(on addons.Dependency) bool {
-				circular := reaches(on.Name, d.Name, map[string]bool{})
+				// Only an add-on that another depends on can close a cycle.
+				circular := on.Name == d.Name || needed[d.Name] && reaches(on.Name, d.Name, map[string]bool{})
 				if circular {
 					a.note("its dependency on %s would be circular and is left out", on.Name)
 				}
 				return circular
 			})
 			edges[d.Name] = d.Spec.DependsOn
+			for _, on := range d.Spec.DependsOn {
+				needed[on.Name] = true
+			}
 		}
 	}
 }

@@ -13,11 +13,14 @@ const (
 )
 
 // noteFluxOperator warns of objects that continue to need Flux after the hand-over.
-func (a *app) noteFluxOperator() {
+func (im *importer) noteFluxOperator(a *app) {
 	for _, o := range a.contents {
-		if o.group() == groupFluxOperator {
-			a.note("it deploys Flux Operator objects, which still need Flux; " +
-				"the apps of a ResourceSet are not followed, and its dependsOn must not name an app that the hand-over deletes")
+		if o.group() != groupFluxOperator {
+			continue
+		}
+		a.note("it deploys Flux Operator objects, which still need Flux; a ResourceSet's dependsOn must not name an app that the hand-over deletes")
+		if im.live == nil && o.GetKind() == kindResourceSet {
+			a.gap("the apps of ResourceSet %s are unknown; import from the cluster", o.GetName())
 		}
 	}
 }
@@ -25,7 +28,8 @@ func (a *app) noteFluxOperator() {
 // noteUnread reports a git source whose files are in none of the checkouts.
 func (a *app) noteUnread(d *addon) {
 	if git := d.Spec.Source.Git; d.checkout == nil && git != nil && d.Spec.Source.Helm == nil {
-		a.note("its source %s was not read, so any apps that it deploys are not imported; add a checkout of it with -f", urlPrefix.ReplaceAllString(git.Repo, ""))
+		a.note("its source %s was not read, so any apps that it deploys are not imported; add a checkout of it with -f", identity(git.Repo))
+		a.gap("%s was not read; add a checkout of it with -f", identity(git.Repo))
 	}
 }
 

@@ -32,7 +32,7 @@ func (im *importer) guessURL(c *checkout, objects []object) {
 	}
 	url := slices.MaxFunc(slices.Sorted(maps.Keys(votes)), func(a, b string) int { return votes[a] - votes[b] })
 	c.urls = append([]string{url}, c.urls...)
-	im.remarks = append(im.remarks, fmt.Sprintf("%s is taken to be a checkout of %s", c.dir, urlPrefix.ReplaceAllString(url, "")))
+	im.remarks = append(im.remarks, fmt.Sprintf("%s is taken to be a checkout of %s", c.dir, identity(url)))
 }
 
 // pathRef is a path, or a glob pattern, that an app refers to in a repository.
@@ -43,10 +43,8 @@ func (im *importer) pathRefs(o object) []pathRef {
 		return append(argoPathRefs(o.Object["spec"]), valuesPathRefs(o)...)
 	}
 	var all []pathRef
-	for _, source := range im.scan.objects {
-		if source.GetKind() == kindGitRepository && source.GetName() == o.stringAt("spec", "sourceRef", "name") {
-			all = append(all, pathRef{source.stringAt("spec", "url"), o.stringAt("spec", "path")})
-		}
+	for _, source := range im.catalog.written[ref{kind: kindGitRepository, name: o.stringAt("spec", "sourceRef", "name")}] {
+		all = append(all, pathRef{source.stringAt("spec", "url"), o.stringAt("spec", "path")})
 	}
 	return all
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 	if err != nil {
 		return err
 	}
-	im := &importer{options: o, outputCopy: workingCopy(out)}
+	im := &importer{options: o, outputCopy: workingCopy(out), catalog: newCatalog()}
 	if top, err := filepath.EvalSymlinks(im.outputCopy); err == nil && im.outputCopy != "" {
 		im.outputCopy = top
 	}
@@ -34,7 +33,7 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 		}
 	}
 	if !slices.ContainsFunc(apps, func(a *app) bool { return a.selected }) {
-		return errors.New("found no Argo CD Application, Flux Kustomization or HelmRelease, or Helm release")
+		return errors.New(strings.Join(append([]string{"found no Argo CD Application, Flux Kustomization or HelmRelease, or Helm release"}, im.gaps...), "; "))
 	}
 	clusters := im.byCluster(apps)
 	for dir, apps := range clusters {
@@ -52,14 +51,15 @@ func (o *options) run(ctx context.Context, stdin io.Reader, stdout io.Writer) er
 }
 
 // discover finds all apps and converts them to add-ons. An app is a unit that Argo CD, Flux or Helm deploys.
-// discover reads the files given with the -f flag, or the cluster if there are none. Parents come before their
-// children in the result.
+// Parents come before their children in the result.
 func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app, err error) {
-	if len(im.files) > 0 {
-		if err = im.readFiles(stdin); err == nil {
-			im.roots = im.discoverFiles(ctx)
-		}
-	} else if err = im.connect(); err == nil {
+	if err := im.readInput(stdin); err != nil {
+		return nil, err
+	}
+	if im.live == nil {
+		im.roots = im.discoverFiles(ctx)
+	} else {
+		im.observeControllers(ctx)
 		im.roots, err = im.discoverCluster(ctx)
 	}
 	if err != nil {
@@ -69,17 +69,39 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 	apps = flatten(im.roots)
 	im.selectNamed(apps)
 	for _, a := range apps {
-		a.noteFluxOperator()
+		a.checkVariables(a.variables, a.rendered...)
+		im.noteFluxOperator(a)
 		a.omitGitOpsObjects()
 		a.combineSources()
 		if a.kind == kindHelmRelease && !a.undeployed {
 			im.convertHelmRelease(a)
 		}
+		im.checkReady(ctx, a)
 	}
 	if im.live == nil {
 		return apps, nil
 	}
 	return apps, im.finishCluster(ctx)
+}
+
+// readInput reads the files that the flags name, and connects to the cluster if -f names none.
+func (im *importer) readInput(stdin io.Reader) error {
+	if err := im.readFiles(stdin); err != nil {
+		return err
+	}
+	if err := im.readClusters(); err != nil {
+		return fmt.Errorf("--%s: %w", flagClusters, err)
+	}
+	if len(im.rootValuesFiles) > 0 && (im.live != nil || len(im.files) == 0) {
+		return errors.New("--" + flagRootValues + " is for an import from files; the cluster has the rendered apps")
+	}
+	if err := im.readRootValues(); err != nil {
+		return fmt.Errorf("--%s: %w", flagRootValues, err)
+	}
+	if len(im.files) == 0 {
+		return im.connect()
+	}
+	return nil
 }
 
 func (im *importer) connect() error {
@@ -125,11 +147,16 @@ func (im *importer) byCluster(apps []*app) map[string][]*app {
 // finish completes the add-ons of one cluster: it assigns their names, sets their dependencies and formats their
 // definitions.
 func finish(dir string, apps []*app) {
-	for i, a := range apps {
-		if a.kind != kindFile && !a.undeployed && slices.ContainsFunc(apps[:i], func(b *app) bool { return b.ref == a.ref && b.cluster == a.cluster && !b.undeployed }) {
+	seen := map[placed]bool{}
+	for _, a := range apps {
+		if a.kind == kindFile || a.undeployed {
+			continue
+		}
+		if seen[placed{a.ref, a.cluster}] {
 			a.addons = nil
 			a.refuse("it is defined twice; name the file that is deployed with -f")
 		}
+		seen[placed{a.ref, a.cluster}] = true
 	}
 	assignNames(apps)
 	defined := definedIn(dir)
@@ -146,67 +173,4 @@ func finish(dir string, apps []*app) {
 	for _, a := range apps {
 		a.format()
 	}
-}
-
-// report prints one line per app. For each cluster, it then prints the commands that hand the apps over from
-// Argo CD, Flux or Helm to Fairlead.
-func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app) error {
-	var b strings.Builder
-	for _, remark := range im.remarks {
-		b.WriteString("note: " + oneLine(remark) + "\n")
-	}
-	counts := summarize(&b, apps)
-	_, _ = fmt.Fprintf(&b, "\n%d ready, %d blocked, %d skipped\n", counts["ready"], counts["blocked"], counts["skipped"])
-	for _, dir := range slices.Sorted(maps.Keys(clusters)) {
-		if script := im.handoverScript(dir, clusters[dir]); script != "" {
-			_, _ = fmt.Fprintf(&b, "\n%s\n%s", comment("Hand-over of the add-ons in %s", dir), script)
-		}
-	}
-	if _, err := io.WriteString(w, b.String()); err != nil {
-		return err
-	}
-	if counts["ready"] == 0 && counts["blocked"] > 0 {
-		return errors.New("no app could be imported")
-	}
-	return nil
-}
-
-// summarize writes the notes that many apps share, then one line per app. It returns the number of apps in each
-// state.
-func summarize(b *strings.Builder, apps []*app) map[string]int {
-	shared := sharedNotes(apps)
-	for _, note := range slices.Sorted(maps.Keys(shared)) {
-		_, _ = fmt.Fprintf(b, "note for %d apps, repeated in their definitions: %s\n", shared[note], oneLine(note))
-	}
-	counts := map[string]int{}
-	for _, a := range apps {
-		if state, line := a.summary(shared); state != "" && a.selected {
-			counts[state]++
-			_, _ = fmt.Fprintf(b, "%-8s %s\n", state, oneLine(line))
-		}
-	}
-	return counts
-}
-
-// summary returns the app's state and its line in the report, without the shared notes. The state is empty for a
-// Kustomization that was merged into a HelmRelease's add-on, because the HelmRelease's line covers both.
-func (a *app) summary(shared map[string]int) (state, line string) {
-	line = a.String()
-	if a.parent != nil && a.parent.mergedInto == a {
-		line += " with " + a.parent.String()
-	}
-	switch {
-	case a.mergedInto != nil:
-		return "", ""
-	case len(a.problems) > 0:
-		return "blocked", line + ": " + strings.Join(a.problems, "; ")
-	case len(a.addons) == 0:
-		return "skipped", line + ": " + a.skipped
-	}
-	var files []string
-	for _, d := range a.addons {
-		files = append(files, d.file)
-	}
-	notes := slices.DeleteFunc(slices.Clone(a.notes), func(note string) bool { return shared[note] > 0 })
-	return "ready", strings.Join(append([]string{line + " -> " + strings.Join(files, ", ")}, notes...), "; note: ")
 }

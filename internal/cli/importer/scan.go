@@ -27,136 +27,198 @@ const (
 
 var (
 	relevantKind = regexp.MustCompile(`toolkit\.fluxcd\.io/|extensions\.fluxcd\.io/|argoproj\.io/v1|kind"?:\s*["']?(ConfigMap|Secret)\b`)
-	definesApp   = regexp.MustCompile(`(?m)^(kind:\s*["']?(Application|ApplicationSet|HelmRelease)["']?\s*$|apiVersion:\s*["']?kustomize\.toolkit\.fluxcd\.io/)`)
+	fluxVersion  = regexp.MustCompile(`apiVersion"?:\s*["']?(kustomize|helm)\.toolkit\.fluxcd\.io/`)
+	fluxDocument = regexp.MustCompile(`(?m)^apiVersion:\s*["']?kustomize\.toolkit\.fluxcd\.io/`)
+	argoVersion  = regexp.MustCompile(`apiVersion"?:\s*["']?argoproj\.io/`)
+	argoKind     = regexp.MustCompile(`kind"?:\s*["']?Application(Set)?\b`)
 	manifestName = regexp.MustCompile(`\.(ya?ml|json)$|(^|/)Kustomization$`)
 )
 
 // scan holds the results of searching the input files, before any chart or kustomization is rendered.
 type scan struct {
 	objects []object
+	byFile  map[location][]object
 	// includes maps a file or folder to the kustomizations that list it.
 	includes map[location][]location
 	// charts are the Chart.yaml files of the charts that may render apps.
 	charts []location
-	// appFiles are the files that appear to define an app. unreadable holds the errors of those that cannot be
-	// parsed.
-	appFiles   []location
-	unreadable map[location]error
-	// noDigests is set if Flux is configured not to add digests to chart versions.
-	noDigests bool
+	// appFiles are the files that appear to define an app, and appFolders the folders above them. unreadable
+	// holds the errors of the files that cannot be parsed.
+	appFiles, appFolders map[location]bool
+	unreadable           map[location]error
 }
 
-// readFiles reads the paths that were passed with -f (--filename). For a path in a git working copy, it scans the
-// whole working copy, because any file there may define an app's repositories, its variables or the parent apps
-// that deploy it.
+// readFiles reads the paths of -f and --checkout. If one is the output of kubectl get, it sets im.live, and the
+// others only supply checkouts. Otherwise it scans each whole checkout, because any file there may define an app's
+// repositories, its variables or the parent apps that deploy it.
 func (im *importer) readFiles(stdin io.Reader) error {
-	im.scan = scan{includes: map[location][]location{}, unreadable: map[location]error{}}
+	im.scan = scan{
+		byFile: map[location][]object{}, includes: map[location][]location{},
+		appFiles: map[location]bool{}, appFolders: map[location]bool{}, unreadable: map[location]error{},
+	}
 	for _, name := range im.files {
 		if err := im.readArgument(name, stdin); err != nil {
 			return fmt.Errorf("-f %s: %w", name, err)
+		}
+	}
+	for _, dir := range im.checkoutDirs {
+		if _, err := im.checkout(dir); err != nil {
+			return fmt.Errorf("--%s %s: %w", flagCheckout, dir, err)
+		}
+	}
+	if im.live != nil && len(im.scan.objects) > 0 {
+		return fmt.Errorf("-f %s: its objects have no metadata.uid, so it cannot be combined with the output of kubectl get", im.scan.objects[0].file.path)
+	}
+	for _, c := range im.checkouts {
+		im.arguments = append(im.arguments, "--"+flagCheckout, c.dir)
+		if im.live != nil || len(im.files) == 0 {
+			continue
+		}
+		if err := im.scanCheckout(c); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
 func (im *importer) readArgument(name string, stdin io.Reader) error {
-	if name == "-" {
-		return im.readAlone(location{path: "standard input"}, stdin)
-	}
-	name, err := filepath.Abs(name)
-	if err == nil {
-		name, err = filepath.EvalSymlinks(name)
-	}
-	if err != nil {
-		return err
-	}
+	var text []byte
 	info, err := os.Stat(name)
+	switch {
+	case name == "-":
+		text, err = io.ReadAll(stdin)
+	case err == nil && !info.IsDir():
+		text, err = os.ReadFile(name) // #nosec G304 -- named on the command line
+	}
 	if err != nil {
 		return err
 	}
-	top := workingCopy(name)
-	if top == "" && !info.IsDir() {
-		text, err := os.ReadFile(name) // #nosec G304 -- named on the command line
-		if err != nil {
-			return err
-		}
-		return im.readAlone(location{path: filepath.Base(name)}, strings.NewReader(string(text)))
+	resolved, _ := absolute(name) // a pipe has no path
+	if name == "-" || !info.IsDir() && (resolved == "" || workingCopy(resolved) == "" || listKind.Match(text) && serverField.Match(text)) {
+		return im.readAlone(name, text)
 	}
-	c, err := im.checkout(cmp.Or(top, name))
-	if err != nil {
-		return err
-	}
-	relative, err := filepath.Rel(c.dir, name)
-	im.wanted = append(im.wanted, location{c, filepath.ToSlash(relative)})
+	file, err := im.checkout(name)
+	im.wanted = append(im.wanted, file)
 	return err
 }
 
-// readAlone reads manifests from standard input or from a file outside any git working copy, such as the output of
-// kubectl get.
-func (im *importer) readAlone(file location, r io.Reader) error {
-	text, err := io.ReadAll(r)
+// readAlone reads saved objects, or manifests from outside any git working copy.
+func (im *importer) readAlone(name string, text []byte) error {
+	saved, err := savedObjects(text)
 	if err != nil {
 		return err
+	}
+	if saved != nil {
+		im.live = cmp.Or(im.live, &live{})
+		im.live.saved = append(im.live.saved, saved...)
+		return nil
+	}
+	file := location{path: name}
+	if name == "-" {
+		file.path = "standard input"
 	}
 	im.wanted = append(im.wanted, file)
 	return im.scan.parse(file, text)
 }
 
-// checkout returns the checkout (a git working copy or a plain directory) at dir, and scans it on first use.
-func (im *importer) checkout(dir string) (*checkout, error) {
-	if i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.dir == dir }); i >= 0 {
-		return im.checkouts[i], nil
+// checkout opens the git working copy that contains a path, or else the plain directory at that path.
+func (im *importer) checkout(name string) (location, error) {
+	name, err := absolute(name)
+	if err != nil {
+		return location{}, err
 	}
-	c := openCheckout(dir)
-	im.checkouts = append(im.checkouts, c)
-	return c, fs.WalkDir(c.files, ".", func(name string, entry fs.DirEntry, err error) error {
+	dir := cmp.Or(workingCopy(name), name)
+	i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.dir == dir })
+	if i < 0 {
+		i, im.checkouts = len(im.checkouts), append(im.checkouts, openCheckout(dir))
+	}
+	if _, err := os.ReadDir(dir); err != nil {
+		return location{}, err
+	}
+	relative, err := filepath.Rel(dir, name)
+	return location{im.checkouts[i], filepath.ToSlash(relative)}, err
+}
+
+// absolute returns an absolute path without symbolic links.
+func absolute(name string) (string, error) {
+	name, err := filepath.Abs(name)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(name)
+}
+
+func (im *importer) scanCheckout(c *checkout) error {
+	return fs.WalkDir(c.files, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
-			return err
-		case entry.IsDir() && name != "." && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "node_modules"):
+			im.gap("%v", err)
+			return nil
+		case entry.IsDir() && (entry.Name() == ".git" || entry.Name() == "node_modules"):
 			return fs.SkipDir
-		case !entry.Type().IsRegular() || !manifestName.MatchString(name):
+		case !entry.Type().IsRegular() || !manifestName.MatchString(name) && path.Ext(name) != ".tpl":
 			return nil
 		}
-		if info, err := entry.Info(); err != nil || info.Size() > maxScanned {
-			return err
+		file := location{c, name}
+		text, err := readScanned(file)
+		if err != nil {
+			im.gap("%s was not read: %v", name, err)
 		}
-		text, err := fs.ReadFile(c.files, name)
-		im.scan.add(location{c, name}, text)
-		return err
+		if !im.isIgnored(file) {
+			im.settings.observe(text)
+		}
+		im.scan.add(file, text)
+		for dir := file.dir(); im.scan.appFiles[file] && dir.path != ".." && !im.isIgnored(file); dir = dir.dir() {
+			im.scan.appFolders[dir] = true
+		}
+		return nil
 	})
 }
 
+func readScanned(file location) ([]byte, error) {
+	if info, err := fs.Stat(file.in.files, file.path); err == nil && info.Size() > maxScanned {
+		return nil, fmt.Errorf("it is larger than %d MiB; split it, or import from the cluster", maxScanned>>20)
+	}
+	return fs.ReadFile(file.in.files, file.path)
+}
+
+// isIgnored reports whether file is in a hidden folder, such as .archive, that -f does not name.
+func (im *importer) isIgnored(file location) bool {
+	return file.hidden() && !slices.ContainsFunc(im.wanted, func(w location) bool { return w.join("x").hidden() && w.contains(file) })
+}
+
 func (s *scan) add(file location, text []byte) {
-	s.noDigests = s.noDigests || strings.Contains(string(text), "DisableChartDigestTracking=true")
-	if isKustomization(file.path) {
+	// A Flux Kustomization is sometimes stored under the name of kustomize's file.
+	if isKustomization(file.path) && !fluxDocument.Match(text) {
 		s.addIncludes(file, text)
-	} else {
-		s.addManifest(file, text)
+		return
+	}
+	hasApp := definesApp(text)
+	switch chart, isTemplate := chartOf(file); {
+	case isTemplate && hasApp:
+		s.charts, s.appFiles[file] = append(s.charts, chart), true
+	case path.Base(file.path) == chartFile && strings.Contains(string(text), appsChart):
+		s.charts = append(s.charts, file)
+	case !isTemplate && manifestName.MatchString(file.path) && relevantKind.Match(text):
+		if err := s.parse(file, text); err != nil && hasApp {
+			s.unreadable[file], s.appFiles[file] = err, true
+		}
 	}
 }
 
-func (s *scan) addManifest(file location, text []byte) {
-	hasApp := definesApp.Match(text) && relevantKind.Match(text)
-	if hasApp {
-		s.appFiles = append(s.appFiles, file)
-	}
-	switch chart, isTemplate := chartOf(file); {
-	case isTemplate && hasApp:
-		s.charts = appendNew(s.charts, chart)
-	case path.Base(file.path) == chartFile && strings.Contains(string(text), appsChart):
-		s.charts = appendNew(s.charts, file)
-	case !isTemplate && relevantKind.Match(text):
-		if err := s.parse(file, text); err != nil && hasApp {
-			s.unreadable[file] = err
-		}
-	}
+// definesApp reports whether text, which may be a template or malformed, appears to hold an app.
+func definesApp(text []byte) bool {
+	return fluxVersion.Match(text) || argoVersion.Match(text) && argoKind.Match(text)
 }
 
 func (s *scan) parse(file location, text []byte) error {
 	objects, err := manifest.ParseHelm(file.path, string(text))
 	for _, o := range objects {
-		s.objects = append(s.objects, object{Unstructured: o.Unstructured, file: file})
+		s.byFile[file] = append(s.byFile[file], object{Unstructured: o.Unstructured, file: file})
+	}
+	s.objects = append(s.objects, s.byFile[file]...)
+	if slices.ContainsFunc(s.byFile[file], object.isApp) {
+		s.appFiles[file] = true
 	}
 	return err
 }

@@ -62,9 +62,9 @@ func (v *variables) apply(o object) object {
 	if err != nil || !strings.Contains(string(text), "$") {
 		return o
 	}
-	known, complete := v.resolve()
+	known, missing := v.resolve()
 	substituted, err := envsubst.Eval(string(text), func(name string) (string, bool) {
-		if value, found := known[name]; found || complete {
+		if value, found := known[name]; found || len(missing) == 0 {
 			return value, true
 		}
 		return unresolved + name, true
@@ -80,17 +80,34 @@ func (v *variables) apply(o object) object {
 	return o
 }
 
-// resolve returns the variables, and whether all their sources were found. A variable from a Secret has the
+// undefined returns the first variable in o that is not in `known` and has no default, or "".
+func (v *variables) undefined(o object, known map[string]string) (last string) {
+	text, err := yaml.Marshal(o.Object)
+	if err != nil || !v.appliesTo(o) || !strings.Contains(string(text), "${") {
+		return ""
+	}
+	_, err = envsubst.Eval(string(text), func(name string) (string, bool) {
+		value, found := known[name]
+		last = name
+		return value, found
+	})
+	if err == nil {
+		return ""
+	}
+	return last
+}
+
+// resolve returns the variables, and the sources that were not found. A variable from a Secret has the
 // unresolved marker instead of its value.
-func (v *variables) resolve() (known map[string]string, complete bool) {
+func (v *variables) resolve() (known map[string]string, missing []ref) {
 	v.resolving = true
 	defer func() { v.resolving = false }()
-	known, complete = map[string]string{}, true
+	known = map[string]string{}
 	for _, from := range v.spec.From {
 		source := refOfVariables(from)
 		o, found := v.im.find(v.owner, source)
 		if !found {
-			complete = false
+			missing = append(missing, source)
 			continue
 		}
 		for name, value := range dataOf(v.im.substituted(o)) {
@@ -100,7 +117,7 @@ func (v *variables) resolve() (known map[string]string, complete bool) {
 		}
 	}
 	maps.Copy(known, v.spec.Values)
-	return known, complete
+	return known, missing
 }
 
 func refOfVariables(from addons.VariablesSource) ref {
@@ -119,8 +136,9 @@ func (v *variables) secrets(a *app) map[string]string {
 		source := refOfVariables(from)
 		o, found := v.im.find(v.owner, source)
 		if !found {
-			if source.kind == kindSecret && !from.Optional {
-				a.refuse("%s is missing, so secret values cannot be identified", source)
+			// An optional Secret may exist although it was not saved.
+			if source.kind == kindSecret && (!from.Optional || v.im.live.Cluster == nil) {
+				a.refuse("%s was not found, so secret values cannot be identified", source)
 			}
 			continue
 		}

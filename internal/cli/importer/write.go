@@ -39,7 +39,7 @@ func (a *app) format() {
 		d.text = append([]byte(header), text...)
 		if name := unresolvedVariable.FindSubmatch(d.text); name != nil {
 			a.refuse("a setting outside the chart's values depends on ${%s}, which is secret or not in the input", name[1])
-		} else if _, err := definition.Parse(d.Name+".yaml", d.text); err != nil {
+		} else if _, err := definition.Parse(d.Name+".yaml", d.text); err != nil && len(a.problems) == 0 {
 			a.refuse("the definition would be invalid: %v", err)
 		}
 	}

@@ -19,9 +19,9 @@ import (
 type Inputs struct {
 	// Repository returns the files of a git repository.
 	Repository func(url string) (fs.FS, error)
-	// Clusters are the clusters that have a Secret in Argo CD. A clusters generator without a selector also
-	// yields the local cluster, even if it is not listed here.
-	Clusters []Cluster
+	// Clusters returns the clusters that have a Secret in Argo CD, or nil if they are unknown. A clusters generator
+	// without a selector also yields the local cluster, even if it is not listed here.
+	Clusters func() []Cluster
 }
 
 // Cluster is a destination that is registered in Argo CD.

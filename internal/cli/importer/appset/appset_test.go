@@ -15,7 +15,9 @@ import (
 
 func TestGenerators(t *testing.T) {
 	inputs := appset.Inputs{
-		Clusters: []appset.Cluster{{Name: "Edge_1", Server: "https://edge.example", Labels: map[string]string{"env": "prod"}}},
+		Clusters: func() []appset.Cluster {
+			return []appset.Cluster{{Name: "Edge_1", Server: "https://edge.example", Labels: map[string]string{"env": "prod"}}}
+		},
 		Repository: func(string) (fs.FS, error) {
 			return fstest.MapFS{
 				"apps/a/config.json":       {Data: []byte(`{"app": {"port": 80}}`)},

@@ -134,12 +134,12 @@ func (e *expansion) list(g *listGenerator) ([]params, error) {
 
 func (e *expansion) clusters(g *clusterGenerator) ([]params, error) {
 	selects := len(g.Selector.MatchLabels)+len(g.Selector.MatchExpressions) > 0
-	known := slices.Clone(e.Clusters)
+	known := slices.Clone(e.Clusters())
 	switch {
 	case g.FlatList:
 		return nil, errors.New("clusters.flatList is not supported")
-	case selects && len(known) == 0:
-		return nil, errors.New("clusters.selector needs Argo CD's cluster Secrets")
+	case selects && known == nil:
+		return nil, errors.New("clusters.selector needs Argo CD's cluster Secrets; pass --clusters")
 	case !selects && !slices.ContainsFunc(known, func(c Cluster) bool { return c.Server == localServer }):
 		known = append(known, Cluster{Name: "in-cluster", Server: localServer})
 	}

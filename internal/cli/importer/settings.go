@@ -1,0 +1,65 @@
+package importer
+
+import (
+	"bytes"
+	"context"
+	"regexp"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+var (
+	// lenientController matches the images of kustomize-controller before 1.9, which made strictness the default.
+	lenientController = regexp.MustCompile(`kustomize-controller:v(0|1\.[0-8])\.`)
+	luaHealthCheck    = regexp.MustCompile(`resource\.customizations\.health\.\w|health\.lua"?:`)
+)
+
+// settings is what the input shows of how Argo CD, Flux and SOPS are set up.
+type settings struct {
+	// noDigests is set if Flux does not add digests to chart versions.
+	noDigests bool
+	// strictOn and strictOff are set if Flux's feature gate for strict substitution has that value.
+	strictOn, strictOff, oldFlux bool
+	luaHealthChecks              bool
+	keys                         keyKinds
+}
+
+func (s *settings) observe(text []byte) {
+	has := func(word string) bool { return bytes.Contains(text, []byte(word)) }
+	s.noDigests = s.noDigests || has("DisableChartDigestTracking=true")
+	s.strictOn = s.strictOn || has("StrictPostBuildSubstitutions=true")
+	s.strictOff = s.strictOff || has("StrictPostBuildSubstitutions=false")
+	s.oldFlux = s.oldFlux || lenientController.Match(text)
+	s.luaHealthChecks = s.luaHealthChecks || has("health") && luaHealthCheck.Match(text)
+	s.keys.observe(text)
+}
+
+// strict reports whether Flux rejects an undefined variable. Without evidence, it does, as current versions do.
+func (im *importer) strict() bool {
+	s := im.settings
+	return !im.lenient && (s.strictOn || !s.strictOff && !s.oldFlux)
+}
+
+// observeControllers reads the settings of Flux and Argo CD from the cluster.
+func (im *importer) observeControllers(ctx context.Context) {
+	for _, source := range []struct {
+		kind   schema.GroupKind
+		labels client.MatchingLabels
+	}{
+		{schema.GroupKind{Group: "apps", Kind: "Deployment"}, client.MatchingLabels{"app.kubernetes.io/component": "kustomize-controller"}},
+		{schema.GroupKind{Kind: kindConfigMap}, client.MatchingLabels{"app.kubernetes.io/part-of": "argocd"}},
+	} {
+		objects, err := im.live.list(ctx, source.kind, source.labels)
+		if err != nil {
+			im.remarks = append(im.remarks, "the default settings of Argo CD and Flux are assumed: "+err.Error())
+		}
+		for _, o := range objects {
+			if slices.Contains([]string{"kustomize-controller", "argocd-cm"}, o.GetName()) {
+				text, _ := o.MarshalJSON() // cannot fail: o was decoded from JSON
+				im.settings.observe(text)
+			}
+		}
+	}
+}
