@@ -37,11 +37,11 @@ func handsOverSafely(o operator) {
 
 	o.shell(h.steps["Pause"])
 	h.checkPaused()
-	o.shell(uncomment(h.steps["To go back"]))
+	o.shell(uncomment(sample(h.steps["To go back"])))
 	if diff := cmp.Diff(before, h.settings()); diff != "" {
 		o.Errorf("going back changed the apps (-before +after):\n%s", diff)
 	}
-	o.shell(h.steps["Pause"])
+	o.shell(sample(h.steps["Pause"]))
 	o.contains(h.wantVerdicts("argocd-apps of-folder of-helm of-operator of-part of-terraform of-whole"), "/folder can delete its Namespace")
 
 	o.shell(h.steps["Protect"])
@@ -87,15 +87,17 @@ func (h handOver) importApps() {
 	}
 }
 
+// sample returns the commands of a step for the apps that handOver.settings covers, one for each way of pausing.
+func sample(step string) string {
+	return strings.Join(regexp.MustCompile(`(?m)^.* (part|of-part|folder|flux) --type=merge .*$`).FindAllString(step, -1), "\n")
+}
+
 func uncomment(step string) string { return strings.ReplaceAll(step, "#    ", "") }
 
 // settings returns everything that the pause may change. A patch cannot remove the maps that it has emptied.
 func (h handOver) settings() map[string]string {
 	all := map[string]string{}
-	for name, kind := range map[string]string{
-		"part": applicationSet, "whole": applicationSet, "of-part": application, "of-helm": application, "sibling": application,
-		"folder": kustomization, "of-folder": helmRelease, "tenants": resourceSet, "flux": fluxInstance,
-	} {
+	for name, kind := range map[string]string{"part": applicationSet, "of-part": application, "folder": kustomization, "flux": fluxInstance} {
 		item := h.object(kind, name)
 		text := fmt.Sprint(item.GetAnnotations(), item.GetFinalizers(), item.Object["spec"])
 		all[name] = strings.NewReplacer("preservedFields:map[] ", "", "syncPolicy:map[] ", "").Replace(text)

@@ -94,6 +94,12 @@ func importsRunningApps(o operator) {
 	o.run("helm", "upgrade", "plain", "charts/store", "--set", "replicas=2")
 	o.run("helm", "install", "private", "charts/store", "--set", "phrase=canary-phrase,host=shop")
 	o.run("helm", "install", "flux", "charts/store", "--set", "host=${HOME}.$$.canary.example")
+	// In the wrong cluster, an app that cannot be found is not known to be deleted.
+	elsewhere := write("elsewhere/web.yaml", "# Imported from Application argocd/web.\n{name: web, namespace: elsewhere, git: {path: web}}")
+	verdicts, err := o.tryShell("fairlead addon import --verify --out " + filepath.Dir(elsewhere))
+	if err == nil || !strings.Contains(verdicts, "0 safe, 0 unsafe, 1 unknown") {
+		o.Errorf("--verify without Argo CD: %v, want one unknown app:\n%s", err, verdicts)
+	}
 	o.installGitOpsCRDs()
 	o.createAll(strings.ReplaceAll(importedApps, "CHARTS", server.URL))
 	state := func() (all []string) {
