@@ -37,6 +37,9 @@ func (a *app) omitReplaced() {
 	}
 	if a.release.name != "" {
 		targets = append(targets, gitOpsTargets(&known, a.kind)...)
+		if len(a.contents) == 0 { // saved objects have no Helm records, so the Protect step knows only these
+			a.contents = known.contents
+		}
 	}
 	for _, d := range a.addons {
 		for _, target := range targets {
