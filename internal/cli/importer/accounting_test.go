@@ -115,6 +115,16 @@ func TestFileImportAccountsForEverything(t *testing.T) {
 				archived("apps/a.yaml", kustomizationText("a", "web", "")) + archived("apps/old.yaml", kustomizationText("old", "old", "")) + archived("old/web.yaml", releaseText("")),
 			has: []string{"skipped  Kustomization flux-system/old", "skipped  HelmRelease web/web"},
 		},
+		"roots that list each other": {
+			archive: web + archived("apps/kustomization.yaml", "resources: [web.yaml, a.yaml, b.yaml]") + archived("apps/web.yaml", applicationText("web", "path: web")) +
+				archived("apps/a.yaml", applicationText("a", "path: apps")) + archived("apps/b.yaml", applicationText("b", "path: apps")),
+			has: []string{"1 ready, 0 blocked, 2 skipped"}, lacks: []string{incomplete},
+		},
+		"a checkout of another repository": {
+			archive: web + archived("a.yaml", applicationText("web", "path: web")) + archived(".git/HEAD", "ref: refs/heads/main") +
+				archived(".git/config", "[remote \"origin\"]\nurl = https://git.example/b"),
+			has: []string{"repo: https://git.example/a", incomplete, "git.example/a was not read"},
+		},
 		"a hidden folder": {
 			archive: archived("a.yaml", plainApp) + archived(".archive/web.yaml", releaseText("")), has: []string{"skipped  HelmRelease web/web: .archive/web.yaml is in a hidden"},
 		},

@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 type argoHelm struct {
@@ -63,7 +64,7 @@ func (c *sourceConverter) helm(r repository) {
 	}
 	if h.ValuesObject == nil {
 		var err error
-		if d.values, err = render.Values([]byte(h.Values)); err != nil {
+		if d.values, err = c.app.parseValues("helm.values", []byte(h.Values)); err != nil {
 			c.app.refuse("helm.values: %v", err)
 		}
 	}
@@ -91,7 +92,7 @@ func (c *sourceConverter) valueFiles(chart repository) {
 			d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, file)
 			continue
 		}
-		values, err := readValues(location{r.top.in, file})
+		values, err := c.app.readValues(location{r.top.in, file})
 		if err != nil && (!errors.Is(err, fs.ErrNotExist) || !d.Spec.IgnoreMissingValuesFiles) {
 			c.app.refuse("values file %s: %v", name, err)
 		}
@@ -121,13 +122,20 @@ func (c *sourceConverter) locate(chart repository, name string) (repository, str
 	return chart, chart.at(name).path
 }
 
-func readValues(file location) (map[string]any, error) {
+func (a *app) readValues(file location) (map[string]any, error) {
 	if file.in == nil {
-		return nil, errors.New("it is in another repository than the chart; import with -f and a checkout of it")
+		return nil, errors.New("it is in another repository than the chart; pass --checkout with a checkout of it")
 	}
 	text, err := fs.ReadFile(file.in.files, file.path)
 	if err != nil {
 		return nil, err
+	}
+	return a.parseValues(file.path, text)
+}
+
+func (a *app) parseValues(name string, text []byte) (map[string]any, error) {
+	if _, ignored := helmvalues.Documents(text, false); ignored {
+		a.note("only the first YAML document of %s is copied, as Helm 3 reads no others", name)
 	}
 	return render.Values(text)
 }

@@ -18,6 +18,7 @@ func TestSettingsAreCarriedOver(t *testing.T) {
 		"tests":                  {archive: release("test: {enable: true, timeout: 1m}"), has: []string{"\ntest: true\n"}},
 		"tests that may fail":    {archive: release("test: {enable: true, ignoreFailures: true}"), has: []string{"tests are not run"}, lacks: []string{"\ntest: true"}},
 		"a literal value":        {archive: release("valuesFrom: [{kind: Secret, name: s, targetPath: a, literal: true}]"), has: []string{"literal: true"}},
+		"two values documents":   {archive: archived("a.yaml", applicationText("web", `chart: web, helm: {values: "a: 1\n---\nb: 2"}`)), has: []string{"only the first YAML document"}},
 		"an undeclared plugin":   {archive: plugin, has: []string{"0 ready", "--kustomize-plugin 'with-helm'"}},
 		"a declared plugin":      {archive: plugin + archived("web/kustomization.yaml", "resources: [cm.yaml]"), args: "-f . --kustomize-plugin with-helm", has: []string{"1 ready"}},
 		"a wrong declaration":    {archive: plugin, args: "-f . --kustomize-plugin with-helm", has: []string{"web has no kustomization"}},

@@ -28,11 +28,12 @@ var (
 type checkout struct {
 	dir   string
 	files fs.FS
-	// urls are the URLs of the repository's remotes. The Argo CD or Flux apps may use a different URL, as with a
-	// mirror or a fork. If guessURL finds that URL, it adds it to the front of this list.
+	// urls are the URLs of the repository's remotes. If it has none, guessURL may add one.
 	urls []string
 	// head holds the checked-out branch and commit.
 	head []string
+	// used is set once an app refers to the repository.
+	used bool
 }
 
 // location is a slash-separated path in a checkout.
@@ -143,6 +144,7 @@ func (im *importer) repository(url, revision string) repository {
 	r := repository{url: withScheme(url), revision: revision, top: location{path: "."}}
 	if i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.is(url) }); i >= 0 {
 		r.top.in = im.checkouts[i]
+		r.top.in.used = true
 	}
 	return r
 }

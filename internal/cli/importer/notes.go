@@ -29,7 +29,7 @@ func (im *importer) noteFluxOperator(a *app) {
 func (a *app) noteUnread(d *addon) {
 	if git := d.Spec.Source.Git; d.checkout == nil && git != nil && d.Spec.Source.Helm == nil {
 		a.note("its source %s was not read, so any apps that it deploys are not imported; add a checkout of it with -f", identity(git.Repo))
-		a.gap("%s was not read; add a checkout of it with -f", identity(git.Repo))
+		a.gap("%s was not read; add a checkout of it with -f, or for a fork add that URL as a git remote", identity(git.Repo))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,10 +13,12 @@ import (
 
 var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 
-// guessURL guesses which repository URL the apps use for checkout c, and adds it to c.urls. The guess is needed if
-// no app uses one of c's remotes, for example because c is a clone of a fork. Each app path that exists in c is a
-// vote for the URL that the app gives with that path, and the URL with the most votes wins.
+// guessURL finds the URL of a checkout that has no remote, such as an unpacked archive, and adds it to c.urls. Each
+// app path that exists in c is a vote for the URL that the app gives with that path, and the most votes win.
 func (im *importer) guessURL(c *checkout, objects []object) {
+	if slices.ContainsFunc(c.urls, func(url string) bool { return !filepath.IsAbs(url) }) {
+		return
+	}
 	votes := map[string]int{}
 	for _, o := range objects {
 		for _, use := range im.pathRefs(o) {

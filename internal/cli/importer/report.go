@@ -100,7 +100,7 @@ func (im *importer) writeGaps(b *strings.Builder, apps []*app) {
 	}
 }
 
-// advice returns the remarks on what the team must set up again after the move.
+// advice returns the remarks on unused checkouts, and on what the team must set up again after the move.
 func (im *importer) advice(apps []*app) (all []string) {
 	if im.settings.luaHealthChecks && slices.ContainsFunc(apps, func(a *app) bool { return a.kind == kindApplication && a.imported() }) {
 		all = append(all, "the Lua health checks in argocd-cm are not carried over; write them as healthChecks (docs/addons-import.md#health-checks)")
@@ -108,6 +108,9 @@ func (im *importer) advice(apps []*app) (all []string) {
 	dirs := []string{im.outputCopy}
 	for _, c := range im.checkouts {
 		dirs = append(dirs, c.dir)
+		if im.live != nil && !c.used {
+			all = append(all, c.dir+" was not read, because no app uses one of its git remotes")
+		}
 	}
 	for _, dir := range dirs {
 		for _, pattern := range renovateFiles {

@@ -30,6 +30,7 @@ func TestSavedObjectsAreAClusterImport(t *testing.T) {
 			has: []string{"1 ready, 0 blocked, 0 skipped", "git:\n  path: web\n", "kubectl -n argocd"}, lacks: []string{"preview"},
 		},
 		"a checkout that lacks the folder": {archive: app, args: "-f saved.yaml --checkout .", has: []string{"0 ready", "no such folder"}},
+		"an unrelated checkout":            {archive: app + archived(".git/config", ""), args: "-f saved.yaml --checkout .", has: []string{"CHECKOUT was not read"}},
 		"a saved Secret": {
 			archive: flux + secret("HOST: canary.example"), args: "-f saved.yaml -f secret.yaml", has: []string{"host: ${HOST}"}, lacks: []string{"canary"},
 		},
