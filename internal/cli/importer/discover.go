@@ -127,22 +127,27 @@ func (im *importer) convert(ctx context.Context, a *app) {
 			im.generate(a)
 		}
 	}
+	im.inspectAll(ctx, a)
+}
+
+func (im *importer) inspectAll(ctx context.Context, a *app) {
 	for _, d := range a.addons {
-		if im.live == nil {
-			a.noteUnread(d)
-		}
 		if im.live == nil || d.checkout != nil {
 			im.inspect(ctx, a, d)
 		}
 		im.setDecryption(ctx, a, d)
 	}
-	if im.live == nil {
-		im.catalog.addDeployed(a.rendered)
-	}
 	if len(a.contents) == 0 { // a cluster's inventory takes precedence
 		a.contents = a.rendered
 	}
-	if im.live == nil && len(a.addons) == 0 && len(a.problems) > 0 && a.kind != kindApplicationSet {
+	if im.live != nil {
+		return
+	}
+	im.catalog.addDeployed(a.rendered)
+	for _, d := range a.addons {
+		a.noteUnread(d)
+	}
+	if len(a.addons) == 0 && len(a.problems) > 0 && a.kind != kindApplicationSet {
 		a.gap("the folders of blocked apps may hold further apps; unblock them, or import from the cluster")
 	}
 }

@@ -56,21 +56,7 @@ func (im *importer) locate(name string) location {
 // again as children, which get their parent's variables and patches. Of roots that deploy each other, the first
 // is returned.
 func (im *importer) topmost(roots []*app) []*app {
-	byRef := map[ref]*app{}
-	for _, a := range roots {
-		byRef[a.ref] = a
-	}
-	lists, listed := map[*app][]*app{}, map[*app]bool{}
-	for _, a := range roots {
-		for _, raw := range a.contents {
-			if !raw.isApp() {
-				continue
-			}
-			if b := byRef[im.substituted(raw).appRef()]; b != nil && b != a {
-				lists[a], listed[b] = append(lists[a], b), true
-			}
-		}
-	}
+	lists, listed := im.listings(roots)
 	top := map[*app]bool{}
 	var discard func(*app)
 	discard = func(a *app) {
@@ -93,6 +79,26 @@ func (im *importer) topmost(roots []*app) []*app {
 		}
 	}
 	return slices.DeleteFunc(roots, func(a *app) bool { return a.undeployed })
+}
+
+// listings returns the other roots that each root deploys, and the set of all those.
+func (im *importer) listings(roots []*app) (lists map[*app][]*app, listed map[*app]bool) {
+	byRef := map[ref]*app{}
+	for _, a := range roots {
+		byRef[a.ref] = a
+	}
+	lists, listed = map[*app][]*app{}, map[*app]bool{}
+	for _, a := range roots {
+		for _, raw := range a.contents {
+			if !raw.isApp() {
+				continue
+			}
+			if b := byRef[im.substituted(raw).appRef()]; b != nil && b != a {
+				lists[a], listed[b] = append(lists[a], b), true
+			}
+		}
+	}
+	return lists, listed
 }
 
 // explainRoots reports what is unknown about the folders of the top-level apps: whatever applies such a folder is

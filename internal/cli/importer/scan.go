@@ -159,20 +159,24 @@ func (im *importer) scanCheckout(c *checkout) error {
 		case !entry.Type().IsRegular() || !manifestName.MatchString(name) && path.Ext(name) != ".tpl":
 			return nil
 		}
-		file := location{c, name}
-		text, err := readScanned(file)
-		if err != nil {
-			im.gap("%s was not read: %v", name, err)
-		}
-		if !im.isIgnored(file) {
-			im.settings.observe(text)
-		}
-		im.scan.add(file, text)
-		for dir := file.dir(); im.scan.appFiles[file] && dir.path != ".." && !im.isIgnored(file); dir = dir.dir() {
-			im.scan.appFolders[dir] = true
-		}
+		im.scanFile(location{c, name})
 		return nil
 	})
+}
+
+func (im *importer) scanFile(file location) {
+	text, err := readScanned(file)
+	if err != nil {
+		im.gap("%s was not read: %v", file.path, err)
+	}
+	im.scan.add(file, text)
+	if im.isIgnored(file) {
+		return
+	}
+	im.settings.observe(text)
+	for dir := file.dir(); im.scan.appFiles[file] && dir.path != ".."; dir = dir.dir() {
+		im.scan.appFolders[dir] = true
+	}
 }
 
 func readScanned(file location) ([]byte, error) {
