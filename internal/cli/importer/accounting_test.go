@@ -98,6 +98,7 @@ func TestFileImportAccountsForEverything(t *testing.T) {
 		"unknown clusters, unchosen":  {archive: set("{}", "main"), has: []string{"web-in-cluster", incomplete, "--clusters"}, lacks: []string{"web-edge"}},
 		"given clusters":              {archive: set(prod, "main"), args: "-f . --clusters laptop/cluster.yaml", has: []string{"ready    Application argocd/web-edge"}, lacks: []string{incomplete}},
 		"a file that has no clusters": {archive: set(prod, "main"), args: "-f . --clusters set.yaml", has: []string{"is not a Secret with the label"}},
+		"an empty file of clusters":   {archive: set(prod, "main") + archived("none", ""), args: "-f . --clusters none", has: []string{"none is empty"}},
 		"a missing parameter": {
 			archive: set(prod, "{{metadata.annotations.revision}}"), args: "-f . --clusters laptop/cluster.yaml", has: []string{"no value for {{metadata.annotations.revision}}"},
 		},

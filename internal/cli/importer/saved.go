@@ -73,6 +73,9 @@ func (im *importer) readClusters() error {
 	if err != nil {
 		return err
 	}
+	if len(bytes.TrimSpace(text)) == 0 { // as a failed kubectl get leaves it
+		return fmt.Errorf("%s is empty", im.clustersFile)
+	}
 	objects, err := parseLists(text)
 	im.clusters = []appset.Cluster{}
 	for _, o := range objects {
