@@ -30,6 +30,7 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/giturl"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -44,13 +45,14 @@ type addonSettings struct {
 	cacheDir string
 	// remoteHosts are the hosts that kustomizations may fetch from.
 	remoteHosts []string
+	sops        sopsSettings
 	// workerURL is the URL of a worker that reads live objects for the API. If it is empty, the API reads them
 	// itself.
 	workerURL string
 }
 
 func defaultAddonSettings() addonSettings {
-	return addonSettings{system: "fairlead-system", gitBaseURL: "https://github.com"}
+	return addonSettings{system: "fairlead-system", gitBaseURL: giturl.DefaultBase}
 }
 
 const (
@@ -67,6 +69,7 @@ func (s *addonSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.cacheDir, FlagCacheDir, "", "cache `directory` for charts and git repositories; each process needs its own (default: fairlead in the user's cache directory)")
 	s.addGitFlag(f)
 	s.addRemoteHostsFlag(f)
+	s.sops.addFlags(f)
 }
 
 func (s *addonSettings) addRemoteHostsFlag(f *pflag.FlagSet) {
@@ -202,7 +205,9 @@ func (r *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 		GitBase:   r.addons.gitBaseURL,
 		Hash:      store.Hash,
 
-		RemoteHosts: r.addons.remoteHosts,
+		RemoteHosts:          r.addons.remoteHosts,
+		KeyService:           r.addons.sops.client,
+		KeyServiceNamespaces: r.addons.sops.namespaces,
 	}, nil
 }
 

@@ -51,6 +51,7 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	s.manager.addOnlyFlag(f)
 	s.addons.addGitFlag(f)
 	s.addons.addRemoteHostsFlag(f)
+	s.addons.sops.addFlags(f)
 	s.notify.addFlags(f)
 	s.api.addLeasePolicyFlags(f)
 	return c

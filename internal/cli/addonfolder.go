@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -49,9 +48,6 @@ func (r *renderOptions) repository(ctx context.Context, source *addons.GitSource
 
 // namedRepository returns the files of git.repo at git.revision.
 func (r *renderOptions) namedRepository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
-	if !filepath.IsAbs(source.Repo) && !strings.Contains(source.Repo, "://") {
-		return nil, fmt.Errorf("git.repo %s is not fetched here: pass --%s, the directory of a working copy of it", source.Repo, flagRepo)
-	}
 	warnCredentialsSkipped("git", source.CredentialsSecretRef, warn)
 	files, err := filesAtRevision(ctx, reader, source.Repo, source.Revision)
 	if err != nil {

@@ -18,18 +18,24 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 // sourceFlags configure the commands that render definitions without a cluster.
 type sourceFlags struct {
 	remoteHosts []string
+	gitBaseURL  string
 	ageKeyFile  string
+	keyService  string
 	showSecrets bool
 }
 
 func (s *sourceFlags) addFlags(f *pflag.FlagSet) {
 	f.StringSliceVar(&s.remoteHosts, "allow-remote-hosts", nil, "`hosts` from which kustomizations may fetch bases and files, such as github.com or *.example.com")
 	f.StringVar(&s.ageKeyFile, "age-key-file", "", "`file` with age identities that decrypt SOPS files (default: $SOPS_AGE_KEY_FILE, and $SOPS_AGE_KEY)")
+	f.StringVar(&s.keyService, "sops-key-service", "", "`address` of a sops keyservice for decryption.keyService: unix:///path or tcp://127.0.0.1:port")
+	f.StringVar(&s.gitBaseURL, "git-base-url", giturl.DefaultBase, "base `URL` for git repositories written as owner/name, as on the worker")
 	f.BoolVar(&s.showSecrets, "show-secrets", false, "print decrypted values instead of masking them")
 }
 
@@ -43,6 +49,12 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 		}
 		keys = append(append(keys, '\n'), text...)
 	}
+	var keyService *keyservice.Client
+	if s.keyService != "" {
+		if keyService, err = keyservice.New(s.keyService); err != nil {
+			return nil, nil, fmt.Errorf("--sops-key-service: %w", err)
+		}
+	}
 	temporary, err := os.MkdirTemp("", "fairlead-git-")
 	if err != nil {
 		return nil, nil, err
@@ -52,8 +64,8 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 		cacheDir = filepath.Join(cmp.Or(cache, temporary), "fairlead", "charts")
 	}
 	return &source.Offline{
-		Charts: &charts.Fetcher{Dir: cacheDir}, Git: &git.Reader{Dir: temporary}, RemoteHosts: s.remoteHosts,
-		Capabilities: caps, AgeKeys: keys, ShowSecrets: s.showSecrets,
+		Charts: &charts.Fetcher{Dir: cacheDir}, Git: &git.Reader{Dir: temporary, BaseURL: s.gitBaseURL}, RemoteHosts: s.remoteHosts,
+		Capabilities: caps, AgeKeys: keys, KeyService: keyService, ShowSecrets: s.showSecrets,
 	}, func() { _ = os.RemoveAll(temporary) }, nil
 }
 

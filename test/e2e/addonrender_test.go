@@ -193,7 +193,7 @@ func TestAddonRenderOfADefinitionNamesTheRemedy(t *testing.T) {
 		"a missing chart version":                {args: file("version.yaml"), says: []string{"version.yaml: ", "9.9.9"}},
 		"an invalid Kubernetes version":          {args: append(file("chart.yaml"), "--kube-version", "newest"), says: []string{"chart.yaml: --kube-version"}},
 		"a definition outside a repository":      {args: file("own.yaml"), says: []string{"own.yaml: ", "pass --repo"}},
-		"a repository by its name":               {args: file("github.yaml"), says: []string{"github.yaml: git.repo owner/name is not fetched here: pass --repo"}},
+		"a repository by its name":               {args: append(file("github.yaml"), "--git-base-url", dir), says: []string{"git.repo cannot be read", dir + "/owner/name"}},
 		"a path that is not a repository":        {args: file("missing.yaml"), says: []string{"missing.yaml: git.repo cannot be read", "pass --repo"}},
 		"a directory that is not a repository":   {args: append(file("github.yaml"), "--repo", dir), says: []string{"--repo must be the top of a working copy, or a bare repository"}},
 		"a folder missing from the working copy": {args: []string{"-f", filepath.Join(repo, "addons", "gone.yaml")}, says: []string{"gone.yaml: ", "the repository has no such folder"}},

@@ -71,10 +71,10 @@ func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, d
 	if err != nil {
 		return Package{}, err
 	}
-	return pack(ctx, fetcher, files)
+	return pack(ctx, fetcher, nil, files)
 }
 
-func pack(ctx context.Context, fetcher *charts.Fetcher, files folder.ChartFiles) (Package, error) {
+func pack(ctx context.Context, fetcher *charts.Fetcher, logins chartLogins, files folder.ChartFiles) (Package, error) {
 	missing, err := files.Missing()
 	if err != nil {
 		return Package{}, err
@@ -85,7 +85,7 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, files folder.ChartFiles)
 			// from `helm repo add`. Rendering the chart then reports the missing dependency.
 			continue
 		}
-		sub, err := FetchChart(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version}, nil)
+		sub, err := logins.fetch(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version})
 		if err != nil {
 			return Package{}, fmt.Errorf("dependency %s: %w", d.Name, err)
 		}

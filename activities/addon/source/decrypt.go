@@ -69,6 +69,9 @@ func (p *pipeline) decryptWith(name string, data []byte, edit func(string) strin
 		alter = nil // an altered kustomization would fetch from other hosts
 	}
 	file, err := p.in.keys.DecryptAltered(name, data, func(value string) string { return edit(alter.Text(value)) })
+	if fetch.HasClass(err) { // from the key service
+		return nil, nil, err
+	}
 	if err != nil {
 		return nil, nil, fetch.Permanent("%w", err)
 	}

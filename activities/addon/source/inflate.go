@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 // inflater renders the helmCharts of kustomizations. It implements folder.Helm.
@@ -27,9 +28,9 @@ type inflater struct {
 	known map[string]string
 }
 
-// Pull downloads a chart without credentials.
+// Pull downloads a chart.
 func (inf *inflater) Pull(ctx context.Context, repo, name, version string) (folder.ChartFiles, error) {
-	chart, err := FetchChart(ctx, inf.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version}, nil)
+	chart, err := inf.in.logins.fetch(ctx, inf.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version})
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func (inf *inflater) Pull(ctx context.Context, repo, name, version string) (fold
 
 // Template renders a chart as `helm template` does, for the cluster's version and APIs.
 func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error) {
-	chart, err := pack(ctx, inf.fetcher, files)
+	chart, err := pack(ctx, inf.fetcher, inf.in.logins, files)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +81,7 @@ func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.R
 	req := render.Request{
 		Release: cmp.Or(options.NameTemplate, options.ReleaseName, "release-name"), Namespace: cmp.Or(options.Namespace, "default"),
 		Capabilities: inf.in.capabilities, HelmVersion: inf.spec.HelmVersion, SkipSchemaValidation: inf.spec.SkipSchemaValidation,
-		AllHooks: true, Hash: inf.hash, Secrets: inf.in.secrets,
+		AllHooks: true, Helm3Values: true, Hash: inf.hash, Secrets: inf.in.secrets,
 	}
 	req.APIVersions = slices.Concat(req.APIVersions, options.ApiVersions)
 	if options.KubeVersion != "" {
@@ -90,6 +91,9 @@ func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.R
 		file, err := render.HelmValues(text)
 		if err != nil { // the error is dropped because it may quote a secret
 			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)
+		}
+		if _, ignored := helmvalues.Documents(text, false); ignored {
+			inf.warn("values file %d of the helmCharts entry %s has several YAML documents, and only the first is read: merge them", i+1, options.Name)
 		}
 		req.Values = render.Merge(req.Values, file)
 	}

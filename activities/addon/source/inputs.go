@@ -38,6 +38,7 @@ type inputs struct {
 	variables    map[string]variable
 	keys         sops.Keys
 	credentials  *fetch.Credentials
+	logins       chartLogins
 	access       git.Access
 	capabilities render.Capabilities
 	// partial describes the API groups whose discovery failed, and which the capabilities therefore lack.
@@ -108,7 +109,7 @@ type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remed
 func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
 	ctx = account.With(ctx, a)
 	in := &inputs{}
-	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.readData))
+	return in, mostSevere(s.readCredentials(ctx, a, in), s.readChartLogins(ctx, a, in), in.read(ctx, &a.Spec, s.readData), s.addKeyService(ctx, a, in))
 }
 
 // mostSevere returns the first error that is not a missingError, or else the first error.
@@ -136,7 +137,7 @@ func (in *inputs) read(ctx context.Context, spec *addons.AddonSpec, get dataRead
 			err = mostSevere(err, in.define(name, value, false))
 		}
 	}
-	if spec.Decryption != nil {
+	if spec.Decryption != nil && spec.Decryption.SecretRef.Name != "" {
 		if next := in.readKeys(ctx, spec.Decryption.SecretRef, get); next != nil {
 			err = mostSevere(err, fmt.Errorf("spec.decryption.secretRef: %w", next))
 		}

@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/derived"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 // ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.
@@ -45,6 +46,8 @@ type Offline struct {
 	// AgeKeys are age identities for spec.decryption. Without any key, encrypted values become
 	// placeholders.
 	AgeKeys []byte
+	// KeyService serves spec.decryption.keyService. It may be nil.
+	KeyService *keyservice.Client
 	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
 	ShowSecrets bool
 	// Lenient turns the error for an invalid object in a chart's output into a warning. It has no effect if the
@@ -94,7 +97,7 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 		p.warn("%s: %s %s is skipped: rendering without a cluster", field, kind, name)
 	}
 	p.redact = func(name string, _ []byte) {
-		p.warn("%s is not decrypted: no age key was given, so its values are placeholders", name)
+		p.warn("%s is not decrypted: no age key was given and no key service is used, so its values are placeholders", name)
 	}
 	out, err := o.render(ctx, a, p)
 	if err != nil {
@@ -173,7 +176,9 @@ func (o *Offline) read(ctx context.Context, a *addons.Addon, in *inputs) (err er
 			return fmt.Errorf("read the age keys: %w", err)
 		}
 	}
-	return in.read(ctx, &a.Spec, o.readData)
+	err = in.read(ctx, &a.Spec, o.readData)
+	o.addKeyService(ctx, a, in)
+	return err
 }
 
 // readData implements dataReader with o.Objects.

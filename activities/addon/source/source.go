@@ -23,6 +23,7 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/keyservice"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -50,6 +51,10 @@ type Sources struct {
 	// RemoteHosts are the hosts from which kustomizations may fetch bases and files: name,
 	// name:port, *.domain, or * for all.
 	RemoteHosts []string
+	// KeyService serves spec.decryption.keyService, and may be nil. A confined add-on may use it only if
+	// KeyServiceNamespaces holds the namespace of its ServiceAccount, or *.
+	KeyService           *keyservice.Client
+	KeyServiceNamespaces []string
 	// Hash must be a keyed hash, because its input may contain secrets.
 	Hash func([]byte) string
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,8 +14,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops/checkout"
 )
-
-var shortRepo = regexp.MustCompile(`^[\w.-]+/[\w.-]+$`)
 
 // tree holds the add-on definitions that were read from either the git working copy or a commit.
 type tree struct {
@@ -113,15 +110,11 @@ func (t *tree) repository(ctx context.Context, from *addons.GitSource) (fs.FS, e
 	case from.Repo == "":
 		return t.revision(ctx, from.Revision)
 	}
-	url := from.Repo
-	if shortRepo.MatchString(url) {
-		url = "https://github.com/" + url
-	}
-	commit, err := t.Renderer.Git.Resolve(ctx, url, from.Revision, nil)
+	commit, err := t.Renderer.Git.Resolve(ctx, from.Repo, from.Revision, nil)
 	if err != nil {
 		return nil, err
 	}
-	return t.Renderer.Git.Files(ctx, url, commit, nil)
+	return t.Renderer.Git.Files(ctx, from.Repo, commit, nil)
 }
 
 // checkTogether finds the problems that involve several definitions: dependency cycles, missing dependencies,
