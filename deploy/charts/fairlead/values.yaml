@@ -19,6 +19,21 @@ addons:
   # Hosts from which kustomizations may fetch bases and files, such as github.com or "*.example.com".
   allowRemoteHosts: []
 
+sops:
+  # Runs `sops keyservice` beside the worker, for add-ons with decryption.keyService; see
+  # docs/sops-key-service.md. For workload identity, set worker.serviceAccountAnnotations.
+  keyService:
+    enabled: false
+    image: ghcr.io/getsops/sops:v3.13.2-alpine # must have sh
+    # Confined add-ons may use it only if their ServiceAccount is in one of these namespaces
+    # ("*" for all). They can then decrypt every file that the service can.
+    allowedNamespaces: []
+    env: []
+    volumes: []
+    volumeMounts: []
+    resources:
+      requests: {cpu: 10m, memory: 64Mi}
+
 # Entries of the providers file; see docs/providers.md.
 providers:
   - name: squid
@@ -75,8 +90,8 @@ leases:
     key: uri
     leaderLease: 2s
 
-# Each component also accepts extraArgs, env, volumes, volumeMounts, podSpec, podAnnotations
-# and serviceAccountAnnotations.
+# Each component also accepts extraArgs, env, volumes, volumeMounts, podSpec, podLabels,
+# podAnnotations and serviceAccountAnnotations.
 starter:
   replicas: 1
   resources:

@@ -51,3 +51,10 @@ networkPolicy:
   monitoring: [{namespaceSelector: {matchLabels: {team: monitoring}}}]
 podDisruptionBudget: {enabled: true}
 monitoring: {serviceMonitor: true, prometheusRule: true, dashboard: true, labels: {release: prometheus}}
+sops:
+  keyService:
+    enabled: true
+    allowedNamespaces: [a, b]
+    env: [{name: GNUPGHOME, value: /mnt/pgp}]
+    volumes: [{name: pgp, secret: {secretName: sops-pgp}}]
+    volumeMounts: [{name: pgp, mountPath: /mnt/pgp}]

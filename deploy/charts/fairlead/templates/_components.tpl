@@ -30,6 +30,12 @@ args:
   {{- with .Values.addons.allowRemoteHosts }}
   - {{ print "--allow-remote-hosts=" (join "," .) | quote }}
   {{- end }}
+  {{- with include "fairlead.keyService" . | fromYaml }}
+  - --sops-key-service=unix:///mnt/sops/keyservice.sock
+  {{- with .allowedNamespaces }}
+  - {{ print "--sops-key-service-namespaces=" (join "," .) | quote }}
+  {{- end }}
+  {{- end }}
   {{- with .Values.defaultProbeURL }}
   - {{ print "--default-probe-url=" . | quote }}
   {{- end }}
@@ -38,6 +44,9 @@ env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes:
   {{- include "fairlead.controllerVolumes" . | nindent 2 }}
   tokens: {{ include "fairlead.secretKey" (list (include "fairlead.tokenSecret" .) "read") }}
+  {{- if include "fairlead.keyService" . }}
+  sops: {emptyDir: {}}
+  {{- end }}
 {{- end }}
 
 {{- define "fairlead.api" -}}

@@ -11,6 +11,7 @@
 {{- range $userEnv }}{{ $_ := unset $c.env .name }}{{ end }}
 {{- $probe := "port: health" }}
 {{- if eq $name "api" }}{{ $probe = print "port: http, scheme: " (include "fairlead.apiScheme" $ | upper) }}{{ end }}
+{{- $sops := ternary (include "fairlead.keyService" $) "" (eq $name "worker") | fromYaml }}
 {{- $exclusive := and (eq $name "api") (not $.Values.leases.postgres.secret) }}
 ---
 apiVersion: v1
@@ -36,11 +37,16 @@ spec:
     matchLabels: {{- include "fairlead.labels" $id | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "fairlead.labels" $id | nindent 8 }}
+      labels: {{- merge (include "fairlead.labels" $id | fromYaml) ($values.podLabels | default dict) | toYaml | nindent 8 }}
       {{- /* The emptyDir would otherwise keep the cluster autoscaler from removing the node. */}}
       annotations: {{ mergeOverwrite (dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "true") ($values.podAnnotations | default dict) | toJson }}
     spec:
-      {{- include "fairlead.podSpec" (list $ $values.podSpec) | nindent 6 }}
+      {{- $pod := include "fairlead.podSpec" (list $ $values.podSpec) | fromYaml }}
+      {{- if $sops }}
+      {{- $sidecar := include "fairlead.keyServiceContainer" (list $ $sops) | fromYaml }}
+      {{- $_ := set $pod "initContainers" (append ($pod.initContainers | default list) $sidecar) }}
+      {{- end }}
+      {{- toYaml $pod | nindent 6 }}
       serviceAccountName: {{ include "fairlead.name" $ }}-{{ $name }}
       containers:
         - name: {{ $name }}
@@ -98,6 +104,10 @@ spec:
           {{- toYaml $source | nindent 10 }}
         {{- end }}
         {{- with $values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if $sops }}
+        - {name: sops-tmp, emptyDir: {medium: Memory}}
+        {{- with $sops.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- end }}
 {{- if and $.Values.podDisruptionBudget.enabled (gt (int $values.replicas) 1) }}
 ---
 apiVersion: policy/v1
