@@ -1,6 +1,7 @@
 package gitsync
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -135,6 +136,17 @@ func (p *plan) changedWith(ctx context.Context, addon *addons.Addon, files []str
 		}
 		return !changed
 	})
+}
+
+// unchangedSince returns the commit that last changed an existing Addon, if w only moves it to the tip because its
+// folder cannot be built here (see plan.digest). Otherwise a broken add-on would seem to change with every other one.
+func (p *plan) unchangedSince(ctx context.Context, w write) string {
+	followsTip := strings.HasPrefix(strings.TrimPrefix(w.pin, followPrefix), p.tip.Commit)
+	if !followsTip || len(p.changedWith(ctx, w.current, []string{w.file})) > 0 {
+		return ""
+	}
+	_, commit := w.current.DefinedIn()
+	return cmp.Or(w.current.Annotations[addons.AnnotationUnchangedSince], commit)
 }
 
 // differs reports whether a file or folder has different content in two commits.

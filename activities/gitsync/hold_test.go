@@ -60,3 +60,13 @@ func (c rejecting) Create(ctx context.Context, o client.Object, options ...clien
 	o.(*addons.Addon).Spec.Namespace = "Not Valid"
 	return c.Client.Create(ctx, o, options...)
 }
+
+func TestABrokenFolderDoesNotChangeWithEveryCommit(t *testing.T) {
+	w := newFixture(t, files{"addons/a.yaml": "name: a\nnamespace: a\ngit: {path: a}\n", "a/a.yaml": "{"})
+	first := w.sync("Synced").Commit
+	for _, step := range [][3]string{{"other", "1", first}, {"other", "2", first}, {"a/a.yaml", "[", ""}} {
+		w.Push("Edit", files{step[0]: step[1]})
+		w.sync("Synced")
+		equal(t, w.addon("a").Annotations[addons.AnnotationUnchangedSince], step[2])
+	}
+}

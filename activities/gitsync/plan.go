@@ -68,6 +68,8 @@ type write struct {
 	pin     string
 	// hold lists the files for addons.AnnotationPruneWaitsFor. If it is empty, the annotation is left as it is.
 	hold []string
+	// unchangedSince is the value of addons.AnnotationUnchangedSince, or "".
+	unchangedSince string
 }
 
 // plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
@@ -188,6 +190,7 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(want.Spec, current.Spec) {
 			return nil
 		}
+		w.unchangedSince = p.unchangedSince(ctx, w)
 	}
 	p.writes = append(p.writes, w)
 	return nil
@@ -208,6 +211,10 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(p.commit.Author), truncateLine(p.commit.Subject)
 	if a.Annotations[annotationPin] = w.pin; w.pin == "" {
 		delete(a.Annotations, annotationPin)
+	}
+	delete(a.Annotations, addons.AnnotationUnchangedSince)
+	if w.unchangedSince != "" {
+		a.Annotations[addons.AnnotationUnchangedSince] = w.unchangedSince
 	}
 	if len(w.hold) > 0 {
 		a.Annotations[addons.AnnotationPruneWaitsFor] = holdText(w.hold)

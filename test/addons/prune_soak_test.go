@@ -36,6 +36,12 @@ func retainsAnObjectThatMovesToATypo(e env) {
 		e.must(client.IgnoreNotFound(e.client.Get(e.Context(), client.ObjectKey{Namespace: "web", Name: name}, &s)))
 		return s.UID
 	}
+	await := func(what string, ok func(addons.AddonStatus) bool) {
+		eventually.Sees(e, what, time.Minute, func() (bool, string) {
+			s := e.await("the status is read", func(addons.AddonStatus) bool { return true })
+			return ok(s), fmt.Sprintf("%s: %s; warning: %s; %v", s.Phase, s.Message, s.Warning, s.History)
+		})
+	}
 	repo := gittest.New(e.T, map[string]string{
 		"addons/web.yaml": definition("web"), "apps/web/web.yaml": object("web"), "apps/web/db.yaml": object("db"), "apps/web/old.yaml": object("old"),
 	})
@@ -52,16 +58,20 @@ func retainsAnObjectThatMovesToATypo(e env) {
 		return e.client.Get(e.Context(), client.ObjectKey{Name: "broken"}, &a) == nil && a.Status.Phase == addons.PhaseError
 	})
 	repo.Push("Drop a Secret", map[string]string{"apps/web/old.yaml": ""})
-	eventually.Within(e, "it is pruned", timeout, func() bool { return uid("old") == "" })
+	await("it is pruned", func(addons.AddonStatus) bool { return uid("old") == "" })
 
 	repo.Push("Move with a typo", map[string]string{
 		"apps/web/db.yaml": "", "apps/db/db.yaml": object("db"), "addons/db.yaml": definition("db") + "manualsync: true\n", "addons/broken.yaml": "",
 	})
-	e.await("the prune waits", func(s addons.AddonStatus) bool {
+	await("the prune waits", func(s addons.AddonStatus) bool {
 		return s.Phase == addons.PhaseSynced && strings.Contains(s.Warning, "Secret web/db is not deleted yet: it may be moving to addons/db.yaml")
 	})
 	repo.Push("Fix the typo", map[string]string{"addons/db.yaml": definition("db")})
-	e.await("the Secret is handed over", func(s addons.AddonStatus) bool { return s.Warning == "" && s.ObjectsTotal == 1 })
+	await("the Secret is handed over", func(s addons.AddonStatus) bool {
+		var db corev1.Secret
+		e.must(e.client.Get(e.Context(), client.ObjectKey{Namespace: "web", Name: "db"}, &db))
+		return s.Warning == "" && db.Labels[addons.LabelAddon] == "db"
+	})
 	if after := uid("db"); after != before {
 		e.Errorf("the Secret's UID is %q, want %q", after, before)
 	}

@@ -58,6 +58,8 @@ type setSummary struct {
 	shares map[manifest.ID]bool
 	// uids are the UIDs in an inventory.
 	uids map[manifest.ID]types.UID
+	// prunes holds the objects that a plan deletes.
+	prunes map[manifest.ID]bool
 	// retired holds the objects in an inventory whose prune waits for a rollout.
 	retired map[manifest.ID]bool
 	// owners are the tools and other add-ons that own a plan's blocked objects, in the format of plan.Item.Owner.
@@ -180,12 +182,14 @@ type summaryReader func(ctx context.Context, addon string, digest setstore.Diges
 
 func (d *Directory) summarizePlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	p, err := d.Store.Plan(ctx, addon, digest)
-	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
+	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, prunes: map[manifest.ID]bool{}, owners: map[string]bool{}}
 	for _, item := range p.Items {
 		switch {
 		case item.Shared:
 			summary.shares[item.ID] = true
-		case item.Action != plan.Prune && item.Action != plan.Keep:
+		case item.Action == plan.Prune:
+			summary.prunes[item.ID] = true
+		case item.Action != plan.Keep:
 			summary.owns[item.ID] = true
 		}
 		if item.Blocked != "" && item.Owner != "" {

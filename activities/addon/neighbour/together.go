@@ -1,6 +1,7 @@
 package neighbour
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -39,6 +40,10 @@ func (v *view) postponed(ctx context.Context, id manifest.ID) (bool, error) {
 	if !ok || applied.owns[id] {
 		return false, err
 	}
+	// A sync records its render before it prunes, so only its plan shows whether the object was retained.
+	if planned, _, err := v.d.planned(ctx, v.a); planned.prunes[id] || err != nil {
+		return false, err
+	}
 	inventory, _, err := v.d.inventory(ctx, v.a)
 	return !inventory.retired[id], err
 }
@@ -48,13 +53,22 @@ func changedTogether(a, b *addons.Addon) bool {
 	if name := a.Labels[addons.LabelGitSync]; name != "" && name == b.Labels[addons.LabelGitSync] && !followsBranch(a) {
 		_, ours := a.DefinedIn()
 		_, theirs := b.DefinedIn()
-		return ours == theirs || lastEdit(b).After(changeBegan(a))
+		return ours == cmp.Or(b.Annotations[addons.AnnotationUnchangedSince], theirs) || lastChange(b).After(changeBegan(a))
 	}
-	changed := lastEdit(b)
+	changed := lastChange(b)
 	if sameBranch(a, b) {
 		changed = slices.MaxFunc([]time.Time{changed, notReadySince(b)}, time.Time.Compare)
 	}
 	return !observed(b) || !changed.Before(changeBegan(a).Add(-sameChange))
+}
+
+// lastChange is lastEdit, unless that edit only moved b to a newer commit. The time at which b broke is then the best
+// estimate, which also covers a change to a base outside its folder.
+func lastChange(b *addons.Addon) time.Time {
+	if b.Annotations[addons.AnnotationUnchangedSince] != "" {
+		return notReadySince(b)
+	}
+	return lastEdit(b)
 }
 
 // changeBegan returns the time of the oldest change of a that is not applied yet, as far as it is known.

@@ -26,16 +26,20 @@ func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
 		a.Labels, a.Annotations = map[string]string{addons.LabelGitSync: "main"}, map[string]string{addons.AnnotationSource: "a.yaml@" + commit}
 		return a
 	}
+	repinned := fromGit("web", "2", 0)
+	repinned.Annotations[addons.AnnotationUnchangedSince] = "1"
+	inErrorFor(time.Minute)(repinned)
 	for name, tt := range map[string]struct {
 		me, other *addons.Addon
 		waits     bool
 	}{
-		"the same commit":     {fromGit("shop", "2", 0), fromGit("web", "2", time.Minute), true},
-		"an earlier commit":   {fromGit("shop", "2", 0), fromGit("web", "1", 0), false},
-		"a later commit":      {fromGit("shop", "2", time.Minute), fromGit("web", "3", 0), true},
-		"a later edit":        {byHand("shop", time.Hour), byHand("web", 30*time.Minute), true},
-		"an edit just before": {byHand("shop", 0), byHand("web", time.Minute), true},
-		"an older edit":       {byHand("shop", 0), byHand("web", 10*time.Minute), false},
+		"the same commit":               {fromGit("shop", "2", 0), fromGit("web", "2", time.Minute), true},
+		"an earlier commit":             {fromGit("shop", "2", 0), fromGit("web", "1", 0), false},
+		"only moved to the same commit": {fromGit("shop", "2", 0), repinned, false},
+		"a later commit":                {fromGit("shop", "2", time.Minute), fromGit("web", "3", 0), true},
+		"a later edit":                  {byHand("shop", time.Hour), byHand("web", 30*time.Minute), true},
+		"an edit just before":           {byHand("shop", 0), byHand("web", time.Minute), true},
+		"an older edit":                 {byHand("shop", 0), byHand("web", 10*time.Minute), false},
 	} {
 		tt.other.Status.Phase = addons.PhaseError
 		got, err := othersOf(t, tt.me, &fixedSource{fail: errors.New("no such chart")}, tt.other).Takes(t.Context(), settingsID)

@@ -296,7 +296,7 @@ func (v *view) worthWaitingFor(b *addons.Addon) bool {
 	switch {
 	case deleted != nil:
 		return !observed(b) && time.Since(deleted.Time) < maxPostponement
-	case !observed(b), time.Since(lastEdit(b)) < maxPostponement:
+	case !observed(b), time.Since(lastChange(b)) < maxPostponement:
 		return true
 	}
 	return sameBranch(v.a, b) && time.Since(notReadySince(b)) < maxPostponement

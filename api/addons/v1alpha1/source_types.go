@@ -5,6 +5,10 @@ package v1alpha1
 // add-ons.
 const AnnotationPruneWaitsFor = "rendimiento.ai/prune-waits-for"
 
+// AnnotationUnchangedSince on an Addon is the commit that last changed its definition or folder. It is set only if the
+// GitSync has since updated the Addon to later commits, which it does when it cannot tell what the folder renders.
+const AnnotationUnchangedSince = "rendimiento.ai/unchanged-since"
+
 // AddonSource is a Helm chart, a git folder, or both.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.helm) || has(self.git)",message="set source.helm, source.git or both"
