@@ -126,6 +126,10 @@ func TestFileImportAccountsForEverything(t *testing.T) {
 				archived(".git/config", "[remote \"origin\"]\nurl = https://git.example/b"),
 			has: []string{"repo: https://git.example/a", incomplete, "git.example/a was not read"},
 		},
+		"a source without a path": {
+			archive: web + archived("a.yaml", applicationText("web", "path: web")) + archived("b.yaml", applicationText("typo", "targetRevision: main")),
+			has:     []string{"ready    Application argocd/web", "blocked  Application argocd/typo: its source git.example/a has no path or chart"},
+		},
 		"a hidden folder": {
 			archive: archived("a.yaml", plainApp) + archived(".archive/web.yaml", releaseText("")), has: []string{"skipped  HelmRelease web/web: .archive/web.yaml is in a hidden"},
 		},

@@ -83,9 +83,14 @@ func (c *sourceConverter) convert() {
 		c.helm(repository{})
 		return
 	}
+	if s.Path == "" {
+		// Argo CD rejects such an Application, so reading the top of the repository would deploy objects that it never did.
+		c.app.refuse(`its source %s has no path or chart, which Argo CD rejects; for the top of the repository, set path to "."`, identity(s.RepoURL))
+		return
+	}
 	r := c.argoRepository(*s)
 	dir := r.at(s.Path)
-	d.Spec.Source.Git, d.checkout, d.suffix = c.gitSource(c.app, r, cmp.Or(s.Path, ".")), r.top.in, cmp.Or(s.Name, path.Base(dir.path))
+	d.Spec.Source.Git, d.checkout, d.suffix = c.gitSource(c.app, r, s.Path), r.top.in, cmp.Or(s.Name, path.Base(dir.path))
 	c.readOverrides(dir)
 	switch c.sourceType(dir) {
 	case "Plugin":
