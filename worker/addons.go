@@ -43,6 +43,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 
 	waiting := wire.WaitsOf(wire.QueueAddons)
 	waits := sdkworker.New(o.Temporal, waiting, addonWorkerOptions(o, waiting))
+	register(waits, wire.ActivityAddonHold, acts.AwaitHold)
 	register(waits, wire.ActivityAddonHook, acts.RunHook)
 	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
 	register(waits, wire.ActivityAddonTest, acts.RunTests)

@@ -101,6 +101,9 @@ type loadedPlan struct {
 
 func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*loadedPlan, error) {
 	o, err := a.getActive(ctx, in.Addon)
+	if err == nil {
+		err = a.refuseIfFrozen(ctx, o)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -76,6 +76,10 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	if claim.Problem = missingInventory(o); claim.Problem != "" || !o.Uninstalls() {
 		return nil
 	}
+	claim.Holds, _, err = a.checkHolds(ctx, o, wire.AddonHolds{Addon: addonRef(o), Scheduled: true})
+	if err != nil {
+		return err
+	}
 	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
 	if err != nil {
 		return err

@@ -36,8 +36,9 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 		return wire.AddonHealed{}, err
 	}
 	ctx = account.With(ctx, o)
-	if !healsAutomatically(o) {
-		return wire.AddonHealed{Reconcile: true}, nil
+	freeze, err := a.gate().Freeze(ctx)
+	if err != nil || freeze.Reason != "" || !healsAutomatically(o) {
+		return wire.AddonHealed{Reconcile: true}, err
 	}
 	d, err := a.Look.Drift(ctx, o, objectMatcher(in.Objects))
 	if err == nil {

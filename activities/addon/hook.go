@@ -39,6 +39,9 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 		read = a.getUninstalling
 	}
 	o, err := read(ctx, in.Addon)
+	if err == nil {
+		err = a.refuseIfFrozen(ctx, o)
+	}
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}

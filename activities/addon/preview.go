@@ -43,6 +43,13 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if o.Ejects() {
 		out.EjectRefusal = a.ejectRefusal(ctx, o)
 	}
+	// A sync in progress may have only hooks or its health check left, and a freeze stops those too.
+	if observed.ToDo() || o.Status.Sync != nil {
+		out.Holds, err = a.holdsOfPlan(ctx, o, observed)
+		if err != nil {
+			return wire.AddonPreview{}, err
+		}
+	}
 	err = classify(a.storeSets(ctx, o.Name, observed, &out))
 	return out, err
 }
@@ -65,7 +72,7 @@ func (a *Activities) signalLaggingDependencies(ctx context.Context, o *addons.Ad
 func previewOf(observed *look.Look) wire.AddonPreview {
 	out := wire.AddonPreview{
 		Revision: observed.Render.Revision, Version: observed.Render.Version, Digest: observed.Render.Digest, Hash: observed.Render.Content,
-		Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
+		Commit: observed.Commit, Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
 		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
 		Risk: observed.Risk, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
 		Definition: observed.Definition,

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/rollout"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -48,6 +49,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if in.Ended != nil {
 		a.attributeSync(ctx, o, old, &status)
 	}
+	rollout.RecordProvenance(o, &status, a.Now())
 	// Save the release history, which outlives the Addon, before writing the status. Once the status is stored, a
 	// retry of Publish skips this function.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {

@@ -28,6 +28,9 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	report, stop := startHeartbeat(ctx)
 	defer stop()
 	o, err := a.getUninstalling(ctx, in.Addon)
+	if err == nil {
+		err = a.refuseIfFrozen(ctx, o)
+	}
 	if err != nil {
 		return wire.AddonRemoved{}, err
 	}

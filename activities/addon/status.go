@@ -23,6 +23,7 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		ObservedInputs:     w.ObservedInputs,
 		Sequence:           w.Sequence,
 		NextTry:            toTime(w.NextTry),
+		Hold:               toHold(w.Hold),
 		Revision:           w.Revision,
 		Plan:               toPlan(w),
 		Adopted:            w.Adopted,
@@ -37,7 +38,7 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		s.Tests = &addons.TestStatus{Result: addons.TestResult(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
 	if w.Version != "" || w.Digest != "" {
-		s.Resolved = &addons.Resolved{Version: w.Version, Digest: w.Digest}
+		s.Resolved = &addons.Resolved{Version: w.Version, Digest: w.Digest, Commit: w.Commit}
 	}
 	if w.Sets != (wire.AddonSets{}) {
 		s.Sets = &addons.Sets{Plan: w.Sets.Plan, Render: w.Sets.Render, Inventory: w.Sets.Inventory}
@@ -92,6 +93,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		AppliedHash:        s.AppliedHash,
 		AppliedSyncRequest: s.AppliedSyncRequest,
 		Sync:               fromProgress(s.Sync),
+		Hold:               fromHold(s.Hold),
 		Definition:         s.DefinitionHash,
 		EjectRefusal:       s.EjectRefusal,
 	}
@@ -99,7 +101,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		w.Tests = wire.AddonTests{Result: string(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
 	if s.Resolved != nil {
-		w.Version, w.Digest = s.Resolved.Version, s.Resolved.Digest
+		w.Version, w.Digest, w.Commit = s.Resolved.Version, s.Resolved.Digest, s.Resolved.Commit
 	}
 	if p := s.Plan; p != nil {
 		w.PlanHash, w.Risk = p.Hash, p.Risk

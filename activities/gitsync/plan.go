@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops/checkout"
+	"example.com/fairlead/internal/pkg/rollout"
 )
 
 // plan holds the changes that make the cluster match a commit. After apply, it also holds their outcome.
@@ -35,6 +36,8 @@ type plan struct {
 	// findUnread returns the definition files that this GitSync does not read, such as those outside its folder.
 	// It searches the whole commit on first use.
 	findUnread func() ([]checkout.Unread, error)
+	// followed returns the reports of the followed clusters. It asks them on first use.
+	followed func() ([]rollout.Report, error)
 
 	writes   []write
 	removals []removal
@@ -77,6 +80,7 @@ type write struct {
 func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 	p := &plan{sync: g, source: a.source, digests: a.digests}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
+	p.followed = a.followedReports(ctx, p)
 	// Addons are read before git, so none of them comes from a newer commit than the tip.
 	var all addons.AddonList
 	var syncs addons.GitSyncList
@@ -179,6 +183,7 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 	w := write{file: f.Path, current: current, name: f.Name, spec: f.Definition.Addon().Spec}
 	setDefaults(&w.spec)
 	w.spec.ServiceAccountRef = cmp.Or(p.sync.Spec.ServiceAccountRef, w.spec.ServiceAccountRef)
+	p.pinVersion(&w)
 	if err := p.completeSource(ctx, &w); err != nil {
 		return err
 	}
@@ -208,6 +213,9 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitOps, "true")
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitSync, p.sync.Name)
 	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, w.file+"@"+p.tip.Commit)
+	if _, first := base.DefinedIn(); first != "" && p.owns(base) {
+		a.Annotations[addons.AnnotationPrevious] = first + ".." + rollout.LastCommit(p.sync, base)
+	}
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(p.commit.Author), truncateLine(p.commit.Subject)
 	if a.Annotations[annotationPin] = w.pin; w.pin == "" {
 		delete(a.Annotations, annotationPin)

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/activities/internal/ratelimit"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/rollout"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -22,6 +23,7 @@ const (
 	reasonPathNotFound = addons.GitSyncPathNotFound
 	reasonApplyFailed  = addons.GitSyncApplyFailed
 	reasonInvalid      = "InvalidDefinitions"
+	reasonWindows      = "InvalidWindows"
 	reasonRemoval      = "RemovalNeedsApproval"
 	reasonDeleting     = "WaitingForDeletion"
 )
@@ -63,9 +65,12 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 
 func (p *plan) ready() metav1.Condition {
 	c := metav1.Condition{Type: addons.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: p.sync.Generation}
+	_, invalidWindows := rollout.ParseWindows(p.sync.Spec.Windows)
 	switch skipped := p.skipped(); {
 	case p.err != nil:
 		c.Reason, c.Message = p.reason, p.err.Error()
+	case invalidWindows != nil:
+		c.Reason, c.Message = reasonWindows, "all changes wait: spec."+invalidWindows.Error()
 	case p.pending != nil:
 		c.Reason, c.Message = reasonRemoval, fmt.Sprintf("removing %d add-ons at once needs approval: set spec.approveRemoval to %q, or restore their files", len(p.pending.Addons), p.pending.Hash)
 	case len(skipped) > 0:

@@ -27,8 +27,8 @@ object, which may have been deleted. A pool's name includes its members.`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	f := cmd.Flags()
-	f.StringVar(&filter.Action, "action", "", "only this `action`: sync, approval, rollback, heal, removal, replacement, scale, import or notification")
-	f.StringVar(&filter.Kind, "kind", "", "only this `kind`: Addon, GitSync, Proxy, ProxyPool or Provider")
+	f.StringVar(&filter.Action, "action", "", "only this `action`: sync, approval, rollback, heal, removal, replacement, scale, import, notification or freeze")
+	f.StringVar(&filter.Kind, "kind", "", "only this `kind`: Addon, GitSync, Proxy, ProxyPool, Provider or Cluster")
 	f.StringVar(&filter.Who, "who", "", "only entries caused by someone whose name contains this `text`")
 	f.StringVar(&filter.Search, "search", "", "only entries that contain all these `words`")
 	f.StringVar(&filter.Since, "since", "", "only entries after this `time`, such as 90m, 7d or 2026-01-02T03:10:00Z")

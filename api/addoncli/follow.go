@@ -121,6 +121,9 @@ func (w *syncWatcher) endedInPhase(a client.AddonDetails) (bool, error) {
 	switch a.Phase {
 	case phaseSynced:
 		return latestRelease(a).Tests != testsPending, nil
+	case "Pending":
+		// The approval is stored, and the wait can last days. The last line printed says why.
+		return a.WaitingFor == "Window" || a.WaitingFor == "Freeze", nil
 	case phaseError, phaseBlocked, phaseSuspended:
 		return true, fmt.Errorf("add-on %s is %s", w.name, describePhase(a.Addon))
 	case phaseOutOfSync:

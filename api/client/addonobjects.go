@@ -19,6 +19,8 @@ type ObjectHealth struct {
 	Health  string `json:"health"`
 	Message string `json:"message,omitempty"`
 	Hook    bool   `json:"hook,omitempty"`
+	// Leftover marks an object that the add-on no longer renders. It does not count towards the add-on's health.
+	Leftover bool `json:"leftover,omitempty"`
 }
 
 // LiveObject is an object of an add-on as it is in the cluster, with secrets masked.

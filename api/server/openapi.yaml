@@ -489,8 +489,8 @@ paths:
       operationId: listActivity
       summary: List syncs, approvals, rollbacks, heals, removals, replacements, pool changes and notifications, newest first. Requires scope read or operator.
       parameters:
-        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, scale, import, notification]}}
-        - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider]}}
+        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, scale, import, notification, freeze]}}
+        - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster]}}
         - {name: name, in: query, description: An object's name. A pool includes its members., schema: {type: string}}
         - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
         - {name: q, in: query, description: Words that must all occur in the entry., schema: {type: string}}
@@ -592,6 +592,80 @@ paths:
       responses:
         "202": {description: "The sync was requested.", content: {application/json: {schema: {type: object, properties: {status: {type: string}}}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/rollouts:
+    get:
+      operationId: getRollouts
+      summary: Report what this cluster has run, for the clusters that follow it.
+      parameters:
+        - {name: addon, in: query, description: Only this add-on., schema: {type: string}}
+      responses:
+        "200":
+          description: The report. An add-on that is not listed is not defined here.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [time, gitSyncs, addons]
+                properties:
+                  time: {type: string, format: date-time, description: This cluster's clock.}
+                  gitSyncs:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        repo: {type: string}
+                        branch: {type: string}
+                        commit: {type: string, description: The last commit that was synced.}
+                        failing: {type: boolean}
+                        skipped: {type: array, items: {type: string}, description: The add-ons whose definitions are invalid.}
+                  addons: {type: array, items: {$ref: "#/components/schemas/Rollout"}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/clusters:
+    get:
+      operationId: listClusters
+      summary: List the add-ons of the followed clusters, and then those of this cluster, whose name is empty.
+      responses:
+        "200":
+          description: The clusters. One that is unreachable has an error.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [clusters]
+                properties:
+                  clusters:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name: {type: string}
+                        url: {type: string}
+                        error: {type: string}
+                        addons: {type: array, items: {$ref: "#/components/schemas/Rollout"}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/freeze:
+    get:
+      operationId: getFreeze
+      summary: Get the state of the freeze.
+      responses:
+        "200": {$ref: "#/components/responses/Freeze"}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      operationId: freeze
+      summary: Stop all changes to add-ons. Requires the operator scope.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [reason], properties: {reason: {type: string}}}}}
+      responses:
+        "200": {$ref: "#/components/responses/Freeze"}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: unfreeze
+      summary: End the freeze. Requires the operator scope.
+      responses:
+        "200": {$ref: "#/components/responses/Freeze"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/webhooks/{host}:
     parameters:
       - {name: host, in: path, required: true, schema: {enum: [github, gitlab, gitea, bitbucket, azure]}}
@@ -635,11 +709,40 @@ components:
   responses:
     Problem: {description: The request failed., headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
     NoAddons: {description: "`no_addons`: add-ons are disabled, or the Addon CRD is not installed. The general 503 codes also apply.", headers: {Retry-After: {$ref: "#/components/headers/RetryAfter"}}, content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+    Freeze: {description: The state of the freeze., content: {application/json: {schema: {type: object, required: [frozen], properties: {frozen: {type: boolean}, reason: {type: string}, who: {type: string}, since: {type: string, format: date-time}}}}}}
     UnknownAddon: {description: "`unknown_addon`: there is no such add-on.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
     DefinitionConflict: {description: "`conflict`: the file is at another version, given in current. `not_in_git`: the Addon was not created from git. `no_gitsync`: no GitSync is selected. `duplicate_definition`: several files define the add-on.", content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {type: object, properties: {current: {$ref: "#/components/schemas/Definition"}}}]}}}}
     InvalidDefinition: {description: "`invalid_definition`: the message gives each line and cause.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
     PushRejected: {description: "`push_rejected`: the git server refused the commit, and the message gives its reason.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
   schemas:
+    Rollout:
+      type: object
+      required: [name, phase, running]
+      properties:
+        name: {type: string}
+        gitSync: {type: string}
+        phase: {type: string}
+        health: {type: string}
+        tests: {enum: [Pending, Passed, Failed]}
+        rolledBack: {type: boolean}
+        running: {type: string}
+        pending: {type: string}
+        waitingFor: {type: string}
+        until: {type: string, format: date-time}
+        files: {type: object, description: The fields of the spec that select files in source.git.}
+        runs:
+          type: array
+          description: The releases that were healthy and tested, and were not rolled back, oldest first.
+          items:
+            type: object
+            properties:
+              revision: {type: string}
+              firstCommit: {type: string}
+              lastCommit: {type: string}
+              sourceCommit: {type: string}
+              healthySince: {type: string, format: date-time, description: Set for the running release.}
+              healthySeconds: {type: integer, description: Set for a release that an upgrade replaced.}
+              current: {type: boolean, description: The release is running and matches its definition.}
     Status:
       type: object
       required: [status]
@@ -1122,9 +1225,9 @@ components:
       required: [time, action, kind]
       properties:
         time: {type: string, format: date-time}
-        action: {enum: [sync, approval, rollback, heal, removal, replacement, scale, import, notification]}
+        action: {enum: [sync, approval, rollback, heal, removal, replacement, scale, import, notification, freeze]}
         outcome: {enum: [Succeeded, Failed, Stopped]}
-        kind: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider]}
+        kind: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster]}
         namespace: {type: string}
         name: {type: string, description: Absent if the entry summarizes several proxies.}
         count: {type: integer, description: The number of summarized proxies.}
@@ -1147,6 +1250,7 @@ components:
             health: {enum: [Healthy, Progressing, Degraded, Missing, Unknown]}
             message: {type: string}
             hook: {type: boolean}
+            leftover: {type: boolean, description: "The add-on no longer renders the object, so its health does not count."}
     LiveObject:
       allOf:
         - $ref: "#/components/schemas/ObjectHealth"

@@ -174,6 +174,7 @@ func (s *server) routes() *chi.Mux {
 		r.Get("/v1/whoami", whoami)
 		s.activityRoutes(r, s.Activity)
 		s.gitRoutes(r)
+		s.rolloutRoutes(r)
 		s.gatewayRoutes(r)
 		s.trafficRoutes(r)
 		s.poolRoutes(r)

@@ -74,6 +74,8 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		leasecli.SitesCommand(),
 		proxyCommand(),
 		addonCommand(),
+		freezeCommand(),
+		unfreezeCommand(),
 		addoncli.ActivityCommand(),
 		backup.Command(),
 		backup.RestoreCommand(),

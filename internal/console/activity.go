@@ -28,7 +28,7 @@ func (a activity) Tone() string {
 	switch {
 	case a.Outcome == client.SyncFailed, a.Outcome == client.SyncStopped, a.Action == client.ActionSync:
 		return tone(a.Outcome)
-	case a.Action == client.ActionRollback, a.Action == client.ActionRemoval:
+	case a.Action == client.ActionRollback, a.Action == client.ActionRemoval, a.Action == client.ActionFreeze:
 		return "warn"
 	case a.Action == client.ActionNotification:
 		return "idle"
@@ -50,7 +50,7 @@ func (a activity) Page() string {
 		return ""
 	}
 	name := url.PathEscape(a.Namespace) + "/" + url.PathEscape(a.Name)
-	return map[string]string{"Addon": "/addons" + name, "Proxy": "/proxies/" + name, "ProxyPool": "/pools/" + name, "GitSync": "/git", "Provider": "/providers"}[a.Kind]
+	return map[string]string{"Addon": "/addons" + name, "Proxy": "/proxies/" + name, "ProxyPool": "/pools/" + name, "GitSync": "/git", "Provider": "/providers", "Cluster": "/addons"}[a.Kind]
 }
 
 func activityList(r *request) error {

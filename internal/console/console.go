@@ -67,7 +67,7 @@ func New(o Options) (http.Handler, error) {
 	pages := http.NewCrossOriginProtection().Handler(limitForms(c.routes()))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch section(r) {
-		case "", "activity", "addons", "catalog", "git", "proxies", "pools", "sites", "providers", "login", "logout", "static":
+		case "", "activity", "addons", "catalog", "clusters", "freeze", "unfreeze", "git", "proxies", "pools", "sites", "providers", "login", "logout", "static":
 			h := w.Header()
 			h.Set("Content-Security-Policy", contentSecurityPolicy)
 			h.Set("X-Content-Type-Options", "nosniff")
@@ -153,6 +153,10 @@ func signedInPages() map[string]handler {
 		"POST /catalog/{id}":           install,
 		"GET /git":                     gitSyncList,
 		"POST /git/{name}/sync":        syncGit,
+
+		"GET /clusters":  clusterList,
+		"POST /freeze":   freeze,
+		"POST /unfreeze": unfreeze,
 
 		"GET /activity": activityList,
 		"GET /addons/{name}/objects/{kind}/{object}": addonObject,

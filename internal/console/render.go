@@ -27,10 +27,11 @@ type page struct {
 	Notice, Error       string
 	Form                url.Values
 	Data                any
+	Freeze              freezeBanner
 
 	Live template.HTML
-	// Version is a hash of Live, the rendered "live" block. The browser sends its version with each poll, and gets
-	// 204 No Content if the block is unchanged.
+	// Version is a hash of Freeze and Live, the rendered "live" block. The browser sends its version with each poll,
+	// and gets 204 No Content if both are unchanged.
 	Version string
 }
 
@@ -53,6 +54,7 @@ var notices = map[string]string{
 	"scaled":    "Scaling requested.",
 	"imported":  "List imported. Its proxies can be leased once they pass a probe.",
 	"cleared":   "Cooldown cleared.",
+	"unfrozen":  "The freeze has ended.",
 }
 
 func (c *console) parseTemplates() error {
@@ -86,7 +88,7 @@ func (r *request) show(name, title string, data any, problem error) error {
 	httpErr, done := httpErrorOf(problem), r.URL.Query().Get("done")
 	p := page{
 		Title: title, Section: section(r.Request), URL: r.URL.RequestURI(), User: r.user,
-		Notice: notices[done], Error: httpErr.Message, Form: r.Form, Data: data,
+		Notice: notices[done], Error: httpErr.Message, Form: r.Form, Data: data, Freeze: r.freezeBanner(),
 	}
 	if commitID.MatchString(done) {
 		p.Notice = "Committed " + short(done) + "."
@@ -96,9 +98,10 @@ func (r *request) show(name, title string, data any, problem error) error {
 	if err := t.ExecuteTemplate(&out, "live", p); err != nil {
 		return err
 	}
-	p.Live, p.Version = template.HTML(out.String()), fmt.Sprintf("%.8x", sha256.Sum256(out.Bytes())) // #nosec G203 -- output of html/template
+	p.Live = template.HTML(out.String()) // #nosec G203 -- output of html/template
+	p.Version = fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(out.Bytes(), p.Freeze)))
 	if r.isHTMX() {
-		if root = "poll"; r.Header.Get("Live-Version") == p.Version {
+		if root = "update"; r.Header.Get("Live-Version") == p.Version {
 			r.w.WriteHeader(http.StatusNoContent)
 			return nil
 		}

@@ -64,7 +64,7 @@ type Inspector struct {
 type member struct {
 	health.Owned
 
-	hook bool
+	hook, leftover bool
 }
 
 // release holds the stored inventory and renders of an add-on.
@@ -172,7 +172,7 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		// o.New is true if the object is planned but not yet recorded as created. Skip such an object unless a sync
 		// is running. A running sync may have just created it.
 		if !o.New || a.Status.Sync != nil {
-			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}})
+			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}, leftover: o.Leftover || o.Retired})
 		}
 	}
 	if r.rendered, err = i.recentRenders(ctx, store, a); err != nil {
@@ -228,7 +228,7 @@ func (i *Inspector) assessHealth(ctx context.Context, members []member) ([]api.O
 		}
 		all[n] = api.ObjectHealth{
 			Object: api.Object{Group: m.Group, Version: versions[m.GroupKind.String()], Kind: m.Kind, Namespace: m.Namespace, Name: m.Name},
-			Health: string(verdicts[n].Status), Message: verdicts[n].Message, Hook: m.hook,
+			Health: string(verdicts[n].Status), Message: verdicts[n].Message, Hook: m.hook, Leftover: m.leftover,
 		}
 	}
 	return all, nil

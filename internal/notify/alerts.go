@@ -22,6 +22,7 @@ const (
 	approvalNeeded = "approval-needed"
 	syncFailed     = "sync-failed"
 	rolledBack     = "rolled-back"
+	holdOverdue    = "hold-overdue"
 	gitSyncFailing = "git-sync-failing"
 	poolStalled    = "pool-stalled"
 	providerDown   = "provider-down"
@@ -32,6 +33,7 @@ var titles = map[string][2]string{
 	approvalNeeded: {"Approval needed", "Approval no longer needed"},
 	syncFailed:     {"Sync failed", "Sync recovered"},
 	rolledBack:     {"Rolled back", "Synced again after a rollback"},
+	holdOverdue:    {"Change waiting unexpectedly long", "Change no longer overdue"},
 	gitSyncFailing: {"Git sync failing", "Git sync recovered"},
 	poolStalled:    {"Pool stalled", "Pool recovered"},
 	providerDown:   {"Provider down", "Provider recovered"},
@@ -40,6 +42,13 @@ var titles = map[string][2]string{
 // failingMembersGrace is the time that a pool has to replace an unhealthy member before a notification is sent.
 // It applies only while the pool still has a ready member.
 const failingMembersGrace = 2 * time.Minute
+
+// A hold is overdue this long after its expected end, or after its start if the end is not known. A freeze has no
+// expected end, and is often meant to last a night.
+const holdGrace, freezeGrace = time.Hour, 24 * time.Hour
+
+// overdueGrace keeps a brief outage of the followed cluster, late in a long soak, from notifying.
+const overdueGrace = 10 * time.Minute
 
 // subject identifies the Kubernetes object that an alert is about.
 type subject struct {
@@ -61,7 +70,26 @@ type finding struct {
 	grace time.Duration
 }
 
-func addonFindings(a *addons.Addon) []finding {
+func addonFindings(a *addons.Addon, now time.Time) []finding {
+	return append(syncFindings(a), holdFinding(a.Status.Hold, now))
+}
+
+func holdFinding(hold *addons.Hold, now time.Time) finding {
+	if hold == nil || hold.Since == nil {
+		return finding{alert: holdOverdue, message: "the change is no longer held"}
+	}
+	overdue := cmp.Or(hold.Until, hold.Since).Add(holdGrace)
+	if hold.Reason == addons.HoldFreeze {
+		overdue = hold.Since.Add(freezeGrace)
+	}
+	f := finding{alert: holdOverdue, active: now.After(overdue), message: "waiting since " + hold.Since.UTC().Format(time.RFC3339) + ": " + hold.Message}
+	if f.active {
+		f.grace = overdueGrace
+	}
+	return f
+}
+
+func syncFindings(a *addons.Addon) []finding {
 	s := &a.Status
 	switch {
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:

@@ -96,7 +96,7 @@ func (m *Monitor) Check(ctx context.Context) error {
 	if err := m.load(ctx); err != nil {
 		return fmt.Errorf("read ConfigMap %s: %w", m.State, err)
 	}
-	seen, err := m.observe(ctx)
+	seen, err := m.observe(ctx, m.Now())
 	changes, started := m.changes(seen), 0
 	for _, c := range changes {
 		if startErr := m.announce(ctx, c); startErr != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -32,10 +33,11 @@ type observation struct {
 	findings map[subject][]finding
 	// listed has the kinds that were listed completely. Only for those kinds does a missing key prove a deletion.
 	listed map[string]bool
+	now    time.Time
 }
 
-func (o Objects) observe(ctx context.Context) (observation, error) {
-	obs := observation{findings: map[subject][]finding{}, listed: map[string]bool{}}
+func (o Objects) observe(ctx context.Context, now time.Time) (observation, error) {
+	obs := observation{findings: map[subject][]finding{}, listed: map[string]bool{}, now: now}
 	var err error
 	if o.Addons != nil {
 		err = errors.Join(obs.list(ctx, o.Addons, "Addon", &addons.AddonList{}), obs.list(ctx, o.Live, "GitSync", &addons.GitSyncList{}))
@@ -60,7 +62,7 @@ func (obs observation) list(ctx context.Context, from client.Reader, kind string
 		if err := meta.EachListItem(list, func(item runtime.Object) error {
 			o, err := meta.Accessor(item)
 			if err == nil {
-				obs.findings[subject{kind, o.GetNamespace(), o.GetName()}] = findingsOf(item)
+				obs.findings[subject{kind, o.GetNamespace(), o.GetName()}] = findingsOf(item, obs.now)
 			}
 			return err
 		}); err != nil {
@@ -71,10 +73,10 @@ func (obs observation) list(ctx context.Context, from client.Reader, kind string
 	return nil
 }
 
-func findingsOf(item runtime.Object) []finding {
+func findingsOf(item runtime.Object, now time.Time) []finding {
 	switch o := item.(type) {
 	case *addons.Addon:
-		return addonFindings(o)
+		return addonFindings(o, now)
 	case *addons.GitSync:
 		return gitSyncFindings(o)
 	case *crawl.ProxyPool:

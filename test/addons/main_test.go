@@ -91,8 +91,9 @@ type env struct {
 	name string
 }
 
-func newEnv(t *testing.T) env {
-	config := localtest.ControlPlane(t)
+func newEnv(t *testing.T) env { return envOf(t, localtest.ControlPlane(t)) }
+
+func envOf(t *testing.T, config *rest.Config) env {
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	e := env{T: t, config: config, client: localtest.Client(t, config), kubeconfig: localtest.Kubeconfig(t, config), home: t.TempDir()}
 	e.must(controlplane.Apply(t.Context(), config, deploy.Files, "rbac/*.yaml"))

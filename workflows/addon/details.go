@@ -53,6 +53,9 @@ func (r *run) describeStep(s Step) string {
 		if f := r.state.Failure; f != nil {
 			return "retry at " + f.Until.UTC().Format("15:04:05") + " UTC, or at the next change"
 		}
+		if hold := r.state.Stored.Hold; hold.Reason != "" {
+			return "wait: " + hold.Message
+		}
 		return "wait for a change"
 	case Publish:
 		return "publish " + headline(s.Status)

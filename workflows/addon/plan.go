@@ -54,14 +54,15 @@ func (s *State) parkUntilRetry(c wire.AddonClaim) Step {
 	return publishOr(*s, status, Step{Kind: Park, Until: s.Failure.Until})
 }
 
-// nextOfPreview decides whether the previewed plan may be synced. The plan must pass four checks, called gates:
+// nextOfPreview decides whether the previewed plan may be synced. The plan must pass these checks, called gates:
 //   - The plan is not blocked.
 //   - If adopting existing objects would change them, the user has allowed that.
 //   - The add-on's dependencies are ready.
+//   - The followed clusters have run the change, or the plan is approved.
 //   - The plan is approved, or needs no approval.
+//   - A window is open, and there is no freeze.
 func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
-	waits := cmp.Or(c.Waits, p.Waits)
 	switch {
 	case p.Blocked != "":
 		return publishOr(s, s.planned(c, wire.AddonBlocked, asRollback(p, p.Blocked)), Step{Kind: Park})
@@ -69,12 +70,37 @@ func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 		return publishOr(s, s.planned(c, wire.AddonBlocked, p.Adopts), Step{Kind: Park})
 	case !s.pending(c):
 		return nextOfNoChanges(s, c, now)
+	}
+	return nextOfGates(s, c, now)
+}
+
+// nextOfGates decides whether a plan that has work to do must wait.
+func nextOfGates(s State, c wire.AddonClaim, now time.Time) Step {
+	p := s.Work.Preview
+	waits := cmp.Or(c.Waits, p.Waits)
+	switch {
 	case waits != "" && s.waitsForDependencies():
-		return publishOr(s, s.planned(c, wire.AddonPending, waits+", then: "+p.Summary), Step{Kind: Park})
+		return publishOr(s, s.waiting(c, wire.AddonPending, waits+", then: "+p.Summary), Step{Kind: Park})
+	case s.waitsForFollowed(c):
+		return nextOfHeldPlan(s, c, p.Holds.Follow, now)
 	case !s.approved(c):
 		return nextOfApproval(s, c)
+	case waitsForSchedule(p.Holds, s.stage() != stageNone && s.Stored.Phase == wire.AddonSyncing):
+		return nextOfHeldPlan(s, c, p.Holds.Schedule, now)
 	}
 	return nextOfSync(s, c, now)
+}
+
+// waiting returns the status of a plan that is not executed yet.
+func (s *State) waiting(c wire.AddonClaim, phase, message string) wire.AddonStatus {
+	status := s.planned(c, phase, message)
+	// Runs before version 5 did this only while they waited for an approval.
+	if s.requested(c) && !s.approvedByUser(c) && (s.Version >= 5 || phase == wire.AddonOutOfSync) {
+		// The pending sync request was for an earlier plan. Mark the request as handled, so that it cannot approve
+		// this plan once the status shows it.
+		status.AppliedSyncRequest = c.SyncRequest
+	}
+	return status
 }
 
 // waitsForDependencies reports whether the sync must wait until the add-on's dependencies are ready. A broken
@@ -146,13 +172,7 @@ func nextOfApproval(s State, c wire.AddonClaim) Step {
 	if p.Held {
 		message = s.heldMessage() + "; " + message
 	}
-	status := s.planned(c, wire.AddonOutOfSync, asRollback(p, message))
-	if s.requested(c) {
-		// The pending sync request was for an earlier plan. Mark the request as handled, so that it cannot approve
-		// this plan once the status shows it.
-		status.AppliedSyncRequest = c.SyncRequest
-	}
-	return publishOr(s, status, Step{Kind: Park})
+	return publishOr(s, s.waiting(c, wire.AddonOutOfSync, asRollback(p, message)), Step{Kind: Park})
 }
 
 // publishOr returns a Publish step if status differs from the stored one, or if hook or sync results are

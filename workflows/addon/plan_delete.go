@@ -18,6 +18,8 @@ func nextOfDeletion(s State, c wire.AddonClaim, now time.Time) Step {
 		return s.parkUntilRetry(c)
 	case c.Eject:
 		return Step{Kind: Eject}
+	case waitsForSchedule(c.Holds, s.Stored.Phase == wire.AddonUninstalling):
+		return s.held(s.status(c, wire.AddonPending, c.Holds.Schedule.Message+"; then: uninstall"), c.Holds, c.Holds.Schedule, now)
 	}
 	return nextOfUninstall(s, c)
 }

@@ -197,7 +197,7 @@ func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	p := s.Work.Preview
 	status.LastSynced = wholeSeconds(now)
 	status.Sequence = s.Stored.Sequence + 1
-	end := s.historyEntry(wire.OutcomeSucceeded, asRollback(p, cmp.Or(p.Summary, "no changes")), now)
+	end := s.historyEntry(wire.OutcomeSucceeded, s.withHoldNote(asRollback(p, cmp.Or(p.Summary, "no changes"))), now)
 	if s.Stored.AppliedHash == p.Hash && p.Writes > 0 && s.Sync != nil && s.Sync.Approver == (wire.Approver{}) && s.Sync.Lifecycle == "" {
 		end.Message = "healed: " + end.Message
 	}

@@ -54,6 +54,8 @@ type State struct {
 	// Settled is the time at which the workflow stops polling the health of the applied objects, even if they are
 	// not healthy yet.
 	Settled time.Time `json:"settled,omitzero"`
+	// Holds is set while the plan or an uninstall is held. The workflow polls until it changes.
+	Holds *wire.AddonHolds `json:"holds,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
 }
@@ -132,6 +134,7 @@ func (s *State) fail(message, inputs string, now time.Time) (repeated bool) {
 // preview.
 func (s *State) merge(c wire.AddonClaim) {
 	s.Work = Work{Ran: s.Work.Ran, Ended: s.Work.Ended, Stopped: s.Work.Stopped}
+	s.Holds = nil
 	if c.Gone {
 		return
 	}

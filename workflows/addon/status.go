@@ -17,6 +17,7 @@ const maxMessage = 1000
 func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	status := s.Stored
 	status.Phase, status.Message, status.NextTry = phase, clip(message), time.Time{}
+	status.Hold = wire.AddonHold{}
 	status.ObservedGeneration, status.ObservedInputs = c.Generation, c.Inputs
 	status.Sync = cloneSync(s.Sync)
 	if a := s.Work.Applied; a != nil && a.Inventory != "" { // record what was applied, even if a later step fails
@@ -69,6 +70,7 @@ func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory str
 	}
 	status.ReleaseRevision = p.ReleaseRevision
 	status.Revision, status.Version, status.Digest = p.Revision, p.Version, p.Digest
+	status.Commit = p.Commit
 	status.Health = healthOf(health)
 	status.PlanHash, status.Sets.Plan, status.Sync = "", "", nil
 	status.Rollback, status.Risk = wire.AddonRollback{}, ""

@@ -46,6 +46,8 @@ type Step struct {
 	Kind StepKind
 	// Until is the deadline of Park or Verify; zero for none.
 	Until time.Time
+	// Holds, if set, is what Park polls.
+	Holds *wire.AddonHolds
 	// Status is the status to publish, and Render is the digest of the render that it describes.
 	Status wire.AddonStatus
 	Render string

@@ -12,8 +12,8 @@ import (
 // add-on sweep checks their health.
 const settleTimeout = time.Hour
 
-// sleep waits for a signal, the next retry, or a change in the health of the applied objects. It also returns when
-// the workflow's event history has grown so long that the workflow should continue as new.
+// sleep waits for a signal, the next retry, or a change in the holds or the health of the applied objects. It also
+// returns when the workflow's event history has grown so long that the workflow should continue as new.
 func (r *run) sleep(ctx workflow.Context) error {
 	if r.hasWork() {
 		return nil
@@ -39,6 +39,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 			}
 		})
 	}
+	r.awaitHolds(wait, selector)
 	r.inbox.add(selector, r)
 	for !r.hasWork() && r.health == nil && !r.historyFull(ctx) {
 		selector.Select(ctx)

@@ -50,7 +50,8 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
-		if !r.dirty || r.historyFull(ctx) {
+		// A held plan stays in its run, so that the Temporal UI shows the wait together with the sync that ends it.
+		if !r.dirty && r.state.Holds == nil || r.historyFull(ctx) {
 			next := Input{Addon: in.Addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted}
 			return workflow.NewContinueAsNewError(ctx, Workflow, next)
 		}
@@ -144,7 +145,7 @@ func (r *run) runSteps(ctx workflow.Context, claim wire.AddonClaim) (done bool, 
 			if step.Until.IsZero() {
 				r.state.Failure = nil // no retry is scheduled
 			}
-			r.state.Work = Work{}
+			r.state.Work, r.state.Holds = Work{}, step.Holds
 			return false, nil
 		case End:
 			return true, nil

@@ -41,6 +41,8 @@ type Looker struct {
 // secrets.
 type Look struct {
 	Render kept.Render
+	// Commit is the commit of source.git that was read. It can be newer than that of a reused Render.
+	Commit string
 	// RenderDigest identifies Render in the set store, which holds renders, plans and inventories in Secrets. It is
 	// empty if Render is not stored yet.
 	RenderDigest setstore.Digest
@@ -102,6 +104,7 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	if p.rendered, err = l.desired(ctx, a, before, out); err != nil {
 		return nil, err
 	}
+	out.Commit = p.rendered.Commit
 	if len(p.rendered.Set.Objects) == 0 && len(before.inventory) > 0 {
 		return nil, plan.ErrEmpty
 	}

@@ -80,6 +80,8 @@ type Rendered struct {
 
 	// Secrets are the values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
+	// Commit is the commit of source.git that was read, or empty.
+	Commit string
 	// Warning is a message for the user, or empty.
 	Warning string
 	// Partial describes the unavailable API groups that the chart may depend on. If it is not empty, Set may lack
@@ -163,6 +165,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	if err != nil {
 		return r, err
 	}
+	r.Commit = c.commit
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
 	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, nameWarnings(r.Set), plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")

@@ -8,6 +8,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/pkg/rollout"
 )
 
 // These rules mirror the validation of the Addon CRD, using the field paths of a definition
@@ -57,6 +58,9 @@ func (p *problems) checkRules(d *Definition) {
 	p.ignoreDifferences(d.Spec.IgnoreDifferences)
 	p.dependsOn(d.Name, d.Spec.DependsOn)
 	p.policies(&d.Spec)
+	if _, err := rollout.ParseWindows(d.Spec.Windows); err != nil {
+		p.add("windows", "%s", err)
+	}
 	if ref := d.Spec.ServiceAccountRef; ref != nil {
 		p.label("serviceAccountRef.namespace", ref.Namespace)
 		p.matches("serviceAccountRef.name", ref.Name, maxName, releaseForm, "use lowercase letters, digits, dashes and dots, and start and end with a letter or digit")

@@ -81,17 +81,23 @@ func Read(files fs.FS, folder string, recursive bool) (*Checkout, error) {
 	return c, c.read()
 }
 
-// Open fetches the current tip and parses its definitions.
-func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error) {
+// OpenRepository returns the repository of a GitSync, without fetching from it.
+func (s *Source) OpenRepository(ctx context.Context, g *addons.GitSync) (*git.Repo, error) {
 	access, err := s.access(ctx, g.Spec.CredentialsSecretRef)
 	if err != nil {
 		return nil, fmt.Errorf("credentialsSecretRef %s/%s: %w", s.Namespace, g.Spec.CredentialsSecretRef.Name, err)
 	}
-	s.once.Do(func() { s.guesses = lru.New(cachedGuesses) })
-	c := &Checkout{Layout: LayoutOf(g), guesses: s.guesses}
-	if c.Repo, err = s.Git.Open(ctx, giturl.Expand(g.Spec.Repo, s.BaseURL), access); err != nil {
+	return s.Git.Open(ctx, giturl.Expand(g.Spec.Repo, s.BaseURL), access)
+}
+
+// Open fetches the current tip and parses its definitions.
+func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error) {
+	repo, err := s.OpenRepository(ctx, g)
+	if err != nil {
 		return nil, err
 	}
+	s.once.Do(func() { s.guesses = lru.New(cachedGuesses) })
+	c := &Checkout{Layout: LayoutOf(g), Repo: repo, guesses: s.guesses}
 	if c.Tip, err = c.Repo.Tip(ctx, g.Spec.Branch); err != nil {
 		return nil, err
 	}

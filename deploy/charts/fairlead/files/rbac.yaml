@@ -76,6 +76,9 @@ api:
     - {apiGroups: [""], resources: [events], verbs: [list]}
   addonsRelease:
     - {apiGroups: [""], resources: [secrets], verbs: [get]}
+    # For the freeze, and its entries in the timeline.
+    - {apiGroups: [""], resources: [configmaps], verbs: [create, update]}
+    - {apiGroups: [""], resources: [configmaps], resourceNames: [fairlead-freeze], verbs: [delete]}
   signIn:
     - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
     - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [fairlead-sign-in], verbs: [get, update]}

@@ -1,0 +1,146 @@
+package addon
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"example.com/fairlead/activities/addon/internal/gate"
+	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/outcome"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	// A hold is checked at the GitSync's interval, within these limits. A freeze is checked every freezePoll.
+	minHoldPoll, maxHoldPoll = time.Second, 30 * time.Second
+	freezePoll               = 5 * time.Second
+	// maxHoldBytes bounds the message of a hold.
+	maxHoldBytes = 700
+)
+
+// AwaitHold checks an add-on's holds once, and returns them if they differ from the given ones. Otherwise it
+// returns an *outcome.NotYet, so that polling adds no events to the workflow's history.
+func (a *Activities) AwaitHold(ctx context.Context, was wire.AddonHolds) (wire.AddonHolds, error) {
+	_, stop := startHeartbeat(ctx)
+	defer stop()
+	o, found, err := a.get(ctx, was.Addon)
+	if err != nil || !found {
+		return wire.AddonHolds{}, err
+	}
+	now, poll, err := a.checkHolds(ctx, o, was)
+	if err != nil || now != was {
+		return now, err
+	}
+	for _, hold := range []wire.AddonHold{now.Follow, now.Schedule} {
+		if left := time.Unix(hold.Until, 0).Sub(a.Now()); left > 0 {
+			poll = min(poll, left)
+		}
+	}
+	return now, &outcome.NotYet{After: max(poll, minHoldPoll), What: cmp.Or(now.Follow.Message, now.Schedule.Message)}
+}
+
+// holdsOfPlan returns what holds back a plan that has work to do.
+func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed *look.Look) (wire.AddonHolds, error) {
+	subject := wire.AddonHolds{Addon: addonRef(o)}
+	switch counts := observed.Plan.Counts; {
+	case observed.Rollback.Revision > 0 && !observed.Rollback.Automatic:
+		return wire.AddonHolds{}, nil // a person's rollback waits for nothing
+	case observed.Rollback.Revision > 0, observed.Lifecycle == look.Prune: // these complete an earlier sync
+	case !o.Status.Adopted || observed.Render.Content != o.Status.AppliedHash:
+		subject.Scheduled, subject.Revision, subject.Commit = true, observed.Render.Revision, observed.Commit
+	case counts.Prune+counts.Replace > 0:
+		subject.Scheduled = true
+	}
+	holds, _, err := a.checkHolds(ctx, o, subject)
+	return holds, err
+}
+
+// checkHolds fills in the current holds of the plan that subject describes. poll is when to check again.
+func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wire.AddonHolds) (holds wire.AddonHolds, poll time.Duration, err error) {
+	holds = wire.AddonHolds{Addon: subject.Addon, Scheduled: subject.Scheduled, Revision: subject.Revision, Commit: subject.Commit}
+	g := a.gate()
+	schedule, err := g.Freeze(ctx)
+	holds.Schedule = wireHold(schedule)
+	if err != nil || !subject.Scheduled {
+		return holds, freezePoll, err
+	}
+	sync, err := g.GitSync(ctx, o)
+	if err != nil {
+		return holds, 0, err
+	}
+	poll = freezePoll
+	if schedule.Reason == "" {
+		holds.Schedule = wireHold(g.Window(o, sync))
+		poll = min(cmp.Or(sync, &addons.GitSync{}).PollInterval(), maxHoldPoll)
+	}
+	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" {
+		return holds, poll, nil
+	}
+	// The GitSync's commit describes o only if o is still the latest version.
+	latest, err := a.getActive(ctx, subject.Addon)
+	if err != nil {
+		return holds, 0, err
+	}
+	if latest.Generation != o.Generation || latest.Annotations[addons.AnnotationSource] != o.Annotations[addons.AnnotationSource] {
+		return holds, 0, fmt.Errorf("%w: the definition of Addon %s changed", outcome.ErrSuperseded, o.Name)
+	}
+	follow, note := g.Follow(ctx, o, sync, subject.Revision, subject.Commit)
+	holds.Follow, holds.Note = wireHold(follow), text.Head(note, maxHoldBytes, "…")
+	return holds, poll, nil
+}
+
+// refuseIfFrozen stops a step that was scheduled before a freeze began, which can be long before if Temporal or
+// the workers were down. The workflow then reads the Addon again, and finds the hold.
+func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error {
+	if s := &o.Status; o.DeletionTimestamp.IsZero() && s.Sync != nil && s.Sync.RollbackTo > 0 && s.Rollback != nil && !s.Rollback.Automatic {
+		return nil
+	}
+	hold, err := a.gate().Freeze(ctx)
+	if hold.Reason != "" {
+		return fmt.Errorf("%w: add-ons are frozen", outcome.ErrSuperseded)
+	}
+	return err
+}
+
+func (a *Activities) gate() gate.Gate {
+	sources, _ := a.Look.Sources.(*source.Sources)
+	return gate.Gate{Client: a.Client, Namespace: a.System, Sources: sources, Now: a.Now(), Log: a.Log}
+}
+
+func wireHold(h gate.Hold) wire.AddonHold {
+	out := wire.AddonHold{Reason: string(h.Reason), Message: text.Head(h.Message, maxHoldBytes, "…")}
+	if !h.Until.IsZero() {
+		out.Until = h.Until.Unix()
+	}
+	return out
+}
+
+func toHold(w wire.AddonHold) *addons.Hold {
+	if w.Reason == "" {
+		return nil
+	}
+	h := &addons.Hold{Reason: addons.HoldReason(w.Reason), Message: w.Message, Since: toTime(time.Unix(w.Since, 0))}
+	if w.Until != 0 {
+		h.Until = toTime(time.Unix(w.Until, 0))
+	}
+	return h
+}
+
+func fromHold(h *addons.Hold) (w wire.AddonHold) {
+	if h == nil {
+		return w
+	}
+	w.Reason, w.Message = string(h.Reason), h.Message
+	if h.Since != nil {
+		w.Since = h.Since.Unix()
+	}
+	if h.Until != nil {
+		w.Until = h.Until.Unix()
+	}
+	return w
+}

@@ -1,0 +1,159 @@
+// Package gate finds what holds back an add-on's plan: a followed cluster, a window or a freeze.
+package gate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+// Gate evaluates holds.
+type Gate struct {
+	// Client has Fairlead's own identity, and must bypass the cache.
+	Client    client.Client
+	Namespace string
+	// Sources is needed only if a GitSync follows another cluster.
+	Sources *source.Sources
+	Now     time.Time
+	Log     *slog.Logger
+}
+
+// Hold is one reason to wait. The zero value means none.
+type Hold struct {
+	Reason  addons.HoldReason
+	Message string
+	Until   time.Time
+}
+
+// GitSync returns the GitSync that manages the add-on, or nil.
+func (g Gate) GitSync(ctx context.Context, a *addons.Addon) (*addons.GitSync, error) {
+	name := a.Labels[addons.LabelGitSync]
+	if name == "" {
+		return nil, nil //nolint:nilnil // nil means none
+	}
+	sync := &addons.GitSync{}
+	err := g.Client.Get(ctx, client.ObjectKey{Name: name}, sync)
+	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
+		return nil, nil //nolint:nilnil // deleting a GitSync leaves its Addons on their own
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read GitSync %s: %w", name, err)
+	}
+	return sync, nil
+}
+
+// Freeze returns the hold of a freeze.
+func (g Gate) Freeze(ctx context.Context) (Hold, error) {
+	freeze, err := rollout.FreezeSwitch{Client: g.Client, Namespace: g.Namespace}.Get(ctx)
+	if !freeze.Frozen {
+		return Hold{}, err
+	}
+	return Hold{Reason: addons.HoldFreeze, Message: text.Joined(strings.TrimSuffix("frozen by "+freeze.Who, " by "), freeze.Reason)}, nil
+}
+
+// Window returns the hold of the windows of an add-on and of its GitSync, which may be nil. An invalid window is
+// never open.
+func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
+	own, err := rollout.ParseWindows(a.Spec.Windows)
+	if err != nil {
+		return Hold{Reason: addons.HoldWindow, Message: "invalid spec." + err.Error()}
+	}
+	imposed, err := rollout.ParseWindows(cmp.Or(sync, &addons.GitSync{}).Spec.Windows)
+	if err != nil {
+		return Hold{Reason: addons.HoldWindow, Message: "GitSync " + sync.Name + " has an invalid spec." + err.Error()}
+	}
+	opens, err := rollout.Opening(g.Now, own, imposed)
+	if err != nil {
+		return Hold{Reason: addons.HoldWindow, Message: err.Error()}
+	}
+	if !opens.After(g.Now) {
+		return Hold{}
+	}
+	return Hold{addons.HoldWindow, "the next window opens at " + opens.Format(time.RFC3339), opens}
+}
+
+// Follow returns the hold of the clusters that sync follows, for the given revision and source commit of a. If
+// there is none, note says what those clusters could not vouch for. a must have been read after sync.
+func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, revision, sourceCommit string) (hold Hold, note string) {
+	change := changeOf(a, sync, revision, sourceCommit)
+	if onlyInputsChanged(a, change) {
+		return Hold{}, ""
+	}
+	repos := newRepositories(g, a, sync, change)
+	var waits, notes []string
+	var ends []time.Time
+	for _, cluster := range sync.Spec.Follow {
+		v := g.ask(ctx, cluster, sync.SoakTime(), change, repos)
+		if v.Waits != "" {
+			waits, ends = append(waits, v.Waits), append(ends, v.Until)
+		} else if v.Note != "" {
+			notes = append(notes, v.Note)
+		}
+	}
+	if len(waits) == 0 {
+		return Hold{}, strings.Join(notes, "; ")
+	}
+	hold = Hold{Reason: addons.HoldFollow, Message: strings.Join(waits, "; ")}
+	if !slices.ContainsFunc(ends, time.Time.IsZero) {
+		hold.Until = slices.MaxFunc(ends, time.Time.Compare)
+	}
+	return hold, ""
+}
+
+func changeOf(a *addons.Addon, sync *addons.GitSync, revision, sourceCommit string) rollout.Change {
+	c := rollout.Change{Addon: a.Name, LastCommit: rollout.LastCommit(sync, a), SourceCommit: sourceCommit, Pinned: a.SourcePinned()}
+	_, c.FirstCommit = a.DefinedIn()
+	if a.Spec.Source.Helm != nil {
+		c.Chart = revision
+	}
+	return c
+}
+
+// onlyInputsChanged reports whether the add-on already runs this chart and these commits. The plan then comes from
+// something that no other cluster shares, such as a rotated Secret.
+func onlyInputsChanged(a *addons.Addon, c rollout.Change) bool {
+	running := a.Status.CurrentRelease()
+	return running != nil && c.FirstCommit != "" && running.Provenance.FirstCommit == c.FirstCommit &&
+		running.Provenance.SourceCommit == c.SourceCommit && (c.Chart == "" || running.Revision == c.Chart)
+}
+
+// ask returns one cluster's verdict. Whatever cannot be found out makes the change wait.
+func (g Gate) ask(ctx context.Context, cluster addons.FollowedCluster, soak time.Duration, change rollout.Change, repos rollout.Git) rollout.Verdict {
+	remote := rollout.Remote{Secrets: g.Client, Namespace: g.Namespace}
+	report, err := remote.Report(ctx, cluster, change.Addon)
+	if err != nil {
+		return rollout.Verdict{Waits: fmt.Sprintf("%s is unreachable: %s", cluster.Name, err)}
+	}
+	v, err := rollout.Judge{Cluster: cluster.Name, Report: report, Soak: soak, Git: repos}.Verdict(ctx, change)
+	if err != nil {
+		g.Log.WarnContext(ctx, "cannot compare commits with a followed cluster", "addon", change.Addon, "cluster", cluster.Name, "error", err)
+		return rollout.Verdict{Waits: "cannot compare commits with " + cluster.Name + " because git is unavailable; the worker's log has the error"}
+	}
+	if v.Waits != "" || !v.Running {
+		return v
+	}
+	// The report is only as fresh as that cluster's last sweep, and does not change at all while its worker is down.
+	objects, err := remote.Objects(ctx, cluster, change.Addon)
+	if err != nil {
+		return rollout.Verdict{Waits: fmt.Sprintf("%s cannot confirm that its objects are healthy: %s", cluster.Name, err)}
+	}
+	for _, o := range objects {
+		if !o.Hook && !o.Leftover && o.Health != string(addons.HealthHealthy) {
+			return rollout.Verdict{Waits: fmt.Sprintf("%s %s is not healthy in %s", o.Kind, o.Name, cluster.Name)}
+		}
+	}
+	return v
+}

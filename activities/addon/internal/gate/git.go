@@ -1,0 +1,120 @@
+package gate
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/git"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/gitops/checkout"
+	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/pkg/rollout"
+)
+
+// repositories implements rollout.Git for one change. It contacts a git server only when commits differ.
+type repositories struct {
+	sources  *source.Sources
+	checkout *checkout.Source
+	addon    *addons.Addon
+	sync     *addons.GitSync
+	change   rollout.Change
+}
+
+func newRepositories(g Gate, a *addons.Addon, sync *addons.GitSync, change rollout.Change) *repositories {
+	from := &checkout.Source{Git: g.Sources.Git, Secrets: g.Client, Namespace: g.Namespace, BaseURL: g.Sources.GitBase}
+	return &repositories{g.Sources, from, a, sync, change}
+}
+
+// Shares implements rollout.Git.
+func (r *repositories) Shares(ctx context.Context, theirs rollout.GitSync, commit string) (bool, error) {
+	same := r.sameRepository(theirs.Repo, r.sync.Spec.Repo)
+	if theirs.Commit == r.change.LastCommit || same && (theirs.Branch == r.sync.Status.Branch || theirs.Branch == "") {
+		return true, nil
+	}
+	// On another branch, the commit is shared if it was promoted by a fast-forward. Under another address, the
+	// repository is shared if it is a mirror: the other cluster's commit is then on this cluster's branch.
+	branch := theirs.Branch
+	if !same {
+		branch, commit = r.sync.Status.Branch, theirs.Commit
+	}
+	repo, err := r.checkout.OpenRepository(ctx, r.sync)
+	if err != nil {
+		return false, err
+	}
+	tip, err := repo.Tip(ctx, branch)
+	if err != nil {
+		return false, err
+	}
+	return repo.IsAncestor(ctx, commit, tip.Commit)
+}
+
+// IsAncestor implements rollout.Git.
+func (r *repositories) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
+	repo, err := r.checkout.OpenRepository(ctx, r.sync)
+	if err != nil {
+		return false, err
+	}
+	is, err := repo.IsAncestor(ctx, ancestor, commit)
+	return is, ignoreNotFound(err)
+}
+
+// SharesSource implements rollout.Git.
+func (r *repositories) SharesSource(theirs *addons.AddonSpec) bool {
+	return theirs.Source.Git != nil && r.sameRepository(theirs.Source.Git.Repo, r.addon.Spec.Source.Git.Repo)
+}
+
+// CoversSource implements rollout.Git. A cluster records a source's commit only when it reconciles, so two clusters
+// rarely record the same one. The files decide instead.
+func (r *repositories) CoversSource(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error) {
+	ours := r.change.SourceCommit
+	if commit == ours || commit == "" {
+		return commit == ours, nil
+	}
+	repo, err := r.sources.Repository(account.With(ctx, r.addon), r.addon)
+	if err != nil {
+		return false, err
+	}
+	// The other cluster ran a commit at which this cluster's files are those of the change.
+	same, err := sameFiles(ctx, repo, &r.addon.Spec, commit, ours)
+	if same || err != nil {
+		return same, err
+	}
+	// Or it ran an earlier commit, and nothing up to the change's commit has touched its own files.
+	earlier, err := repo.IsAncestor(ctx, commit, ours)
+	if !earlier || err != nil {
+		return false, err
+	}
+	return sameFiles(ctx, repo, theirs, commit, ours)
+}
+
+func (r *repositories) sameRepository(a, b string) bool {
+	base := r.sources.GitBase
+	return giturl.Identity(giturl.Expand(a, base)) == giturl.Identity(giturl.Expand(b, base))
+}
+
+// sameFiles reports whether the files that spec selects are the same at two commits.
+func sameFiles(ctx context.Context, repo *git.Repo, spec *addons.AddonSpec, a, b string) (bool, error) {
+	var contents [2][]byte
+	for i, commit := range []string{a, b} {
+		files, err := repo.Files(ctx, commit)
+		if err != nil {
+			return false, ignoreNotFound(err)
+		}
+		contents[i], err = source.Content(ctx, spec, files)
+		if err != nil {
+			return false, ctx.Err() // files that cannot be built prove nothing
+		}
+	}
+	return bytes.Equal(contents[0], contents[1]), nil
+}
+
+// ignoreNotFound treats a commit that a force push has removed as unrelated to every other.
+func ignoreNotFound(err error) error {
+	if errors.As(err, new(*git.NotFoundError)) {
+		return nil
+	}
+	return err
+}

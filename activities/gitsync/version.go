@@ -1,0 +1,49 @@
+package gitsync
+
+import (
+	"context"
+	"sync"
+
+	"example.com/fairlead/internal/pkg/rollout"
+)
+
+// followedReports returns a function that asks the followed clusters for their reports on its first call.
+func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rollout.Report, error) {
+	return sync.OnceValues(func() (reports []rollout.Report, _ error) {
+		remote := rollout.Remote{Secrets: a.source.Secrets, Namespace: a.source.Namespace}
+		for _, cluster := range p.sync.Spec.Follow {
+			report, err := remote.Report(ctx, cluster, "")
+			if err != nil {
+				return nil, err
+			}
+			reports = append(reports, report)
+		}
+		return reports, nil
+	})
+}
+
+// pinVersion replaces a chart's version range with the version that the followed clusters have reached. Otherwise
+// a release that they reject would also hold back every earlier release and every change of values.
+//
+// Pinning only chooses the version. The Addon's hold decides whether it may be applied, even if the range remains.
+func (p *plan) pinVersion(w *write) {
+	helm := w.spec.Source.Helm
+	versions, isRange := rollout.RangeOf(helm)
+	if !isRange || len(p.sync.Spec.Follow) == 0 {
+		return
+	}
+	var running, pinned string
+	if w.current != nil && w.current.Spec.Source.Helm != nil {
+		running = w.current.Status.Summarize().Running
+		if _, unpinned := rollout.RangeOf(w.current.Spec.Source.Helm); !unpinned {
+			pinned = w.current.Spec.Source.Helm.Version
+		}
+	}
+	// While a cluster is unreachable, the previous choice stands.
+	if reports, err := p.followed(); err == nil {
+		pinned = versions.Pin(w.name, running, p.sync.SoakTime(), reports)
+	}
+	if versions.Allows(pinned) {
+		helm.Version = pinned
+	}
+}

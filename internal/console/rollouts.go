@@ -1,0 +1,87 @@
+package console
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/rollout"
+)
+
+// freezeTimeout bounds the read of the freeze. Every page waits for it, even one that works without Kubernetes.
+const freezeTimeout = 2 * time.Second
+
+// freezeBanner is the state of the freeze, which every page shows.
+type freezeBanner struct {
+	client.Freeze
+	// Unknown is true if the state cannot be read.
+	Unknown bool
+}
+
+// cluster is a column of the Clusters page. The name of this cluster is empty.
+type cluster struct {
+	Name, URL, Error string
+	Addons           []rollout.Addon
+}
+
+// clusterRow has an add-on's state in each cluster, or nil where it is not defined.
+type clusterRow struct {
+	Name  string
+	Cells []*rollout.Addon
+}
+
+func (r *request) freezeBanner() (banner freezeBanner) {
+	if !r.user.ReadsAll() {
+		return banner
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), freezeTimeout)
+	defer cancel()
+	bounded := *r
+	bounded.Request = r.WithContext(ctx)
+	err := bounded.get("/v1/freeze", &banner.Freeze)
+	banner.Unknown = err != nil && httpErrorOf(err).Code != "no_addons"
+	return banner
+}
+
+func freeze(r *request) error {
+	err := r.call(http.MethodPut, "/v1/freeze", map[string]string{"reason": r.Form.Get("reason")}, nil)
+	if err != nil {
+		return err
+	}
+	return r.redirect("/addons")
+}
+
+func unfreeze(r *request) error {
+	err := r.call(http.MethodDelete, "/v1/freeze", nil, nil)
+	if err != nil {
+		return err
+	}
+	return r.redirect("/addons?done=unfrozen")
+}
+
+func clusterList(r *request) error {
+	var data struct {
+		Clusters []cluster
+		Rows     []clusterRow
+	}
+	err := r.get("/v1/clusters", &data)
+	if err != nil {
+		return err
+	}
+	cells := map[string][]*rollout.Addon{}
+	for column, c := range data.Clusters {
+		for i, a := range c.Addons {
+			if cells[a.Name] == nil {
+				cells[a.Name] = make([]*rollout.Addon, len(data.Clusters))
+			}
+			cells[a.Name][column] = &c.Addons[i]
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(cells)) {
+		data.Rows = append(data.Rows, clusterRow{name, cells[name]})
+	}
+	return r.show("clusters", "Clusters", data, nil)
+}

@@ -1,0 +1,173 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// Report is what a cluster tells the clusters that follow it. It is the response of GET /v1/rollouts.
+type Report struct {
+	// Time is the reporting cluster's clock. Soaks are measured with it, so the clocks need not agree.
+	Time     time.Time `json:"time"`
+	GitSyncs []GitSync `json:"gitSyncs"`
+	Addons   []Addon   `json:"addons"`
+}
+
+// GitSync is the progress of one GitSync.
+type GitSync struct {
+	Name   string `json:"name"`
+	Repo   string `json:"repo"`
+	Branch string `json:"branch"`
+	// Commit is the last commit that was synced.
+	Commit string `json:"commit"`
+	// Failing is true if the last sync did not complete.
+	Failing bool `json:"failing"`
+	// Skipped names the add-ons whose definitions were not applied. An unreadable name is empty.
+	Skipped []string `json:"skipped,omitempty"`
+}
+
+// Addon is the rollout state of one add-on.
+type Addon struct {
+	addons.Summary
+
+	Name    string              `json:"name"`
+	GitSync string              `json:"gitSync,omitempty"`
+	Phase   addons.Phase        `json:"phase"`
+	Health  addons.HealthStatus `json:"health,omitempty"`
+	Tests   addons.TestResult   `json:"tests,omitempty"`
+	// RolledBack is true while the add-on runs an earlier release than its definition asks for.
+	RolledBack bool `json:"rolledBack,omitempty"`
+	// Files has only the fields of the spec that select files in source.git.
+	Files *addons.AddonSpec `json:"files,omitempty"`
+	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first.
+	Runs []Run `json:"runs,omitempty"`
+}
+
+// Run is a release that can count towards a soak.
+type Run struct {
+	addons.Provenance
+
+	Revision string `json:"revision"`
+	// HealthySince is set for the running release. An earlier release has HealthySeconds instead.
+	HealthySince time.Time `json:"healthySince,omitzero"`
+	// Current is true if the release is running and matches the add-on's definition.
+	Current bool `json:"current,omitempty"`
+}
+
+// Read builds this cluster's report, for all add-ons or for the named one. The reader must bypass the cache.
+func Read(ctx context.Context, live client.Reader, name string, now time.Time) (Report, error) {
+	// A GitSync records a commit after it has written that commit's Addons. Reading the GitSyncs first therefore
+	// never pairs a commit with the Addon of an earlier one.
+	var syncs addons.GitSyncList
+	err := live.List(ctx, &syncs)
+	if err != nil && !meta.IsNoMatchError(err) {
+		return Report{}, fmt.Errorf("list GitSyncs: %w", err)
+	}
+	var selection []client.ListOption
+	if name != "" {
+		selection = append(selection, client.MatchingFields{"metadata.name": name})
+	}
+	var all addons.AddonList
+	err = live.List(ctx, &all, selection...)
+	if err != nil {
+		return Report{}, fmt.Errorf("list Addons: %w", err)
+	}
+	return NewReport(syncs.Items, all.Items, now), nil
+}
+
+// Find returns the named add-on, or nil.
+func (r *Report) Find(name string) *Addon {
+	i := slices.IndexFunc(r.Addons, func(a Addon) bool { return a.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &r.Addons[i]
+}
+
+// LastCommit returns the newest commit that is known to have a's definition. g is a's GitSync, and must have been
+// read before a.
+func LastCommit(g *addons.GitSync, a *addons.Addon) string {
+	_, first := a.DefinedIn()
+	if g == nil || g.Status.ProblemOf(a.Name) != "" {
+		return first
+	}
+	return cmp.Or(g.Status.Commit, first)
+}
+
+// NewReport builds a report from the given objects.
+func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report {
+	r := Report{Time: now.UTC(), GitSyncs: []GitSync{}, Addons: []Addon{}}
+	byName := map[string]*addons.GitSync{}
+	for i := range syncs {
+		g := &syncs[i]
+		byName[g.Name] = g
+		entry := GitSync{Name: g.Name, Repo: g.Spec.Repo, Branch: g.Status.Branch, Commit: g.Status.Commit, Failing: g.Status.Incomplete()}
+		for _, f := range g.Status.Invalid {
+			entry.Skipped = append(entry.Skipped, f.Addon)
+		}
+		r.GitSyncs = append(r.GitSyncs, entry)
+	}
+	for i := range all {
+		a := &all[i]
+		r.Addons = append(r.Addons, reportAddon(a, byName[a.Labels[addons.LabelGitSync]]))
+	}
+	return r
+}
+
+func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
+	s := &a.Status
+	out := Addon{
+		Summary: s.Summarize(), Name: a.Name, GitSync: a.Labels[addons.LabelGitSync], Phase: cmp.Or(s.Phase, addons.PhasePending),
+		RolledBack: s.Rollback != nil, Runs: runsOf(a, g),
+	}
+	if s.Health != nil {
+		out.Health = s.Health.Status
+	}
+	if current := s.CurrentRelease(); current != nil {
+		out.Tests = current.Tests
+	}
+	if spec := &a.Spec; spec.Source.Git != nil {
+		out.Files = &addons.AddonSpec{
+			Source: spec.Source, ValuesFiles: spec.ValuesFiles, Directory: spec.Directory, Kustomize: spec.Kustomize, Decryption: spec.Decryption,
+		}
+	}
+	return out
+}
+
+func runsOf(a *addons.Addon, g *addons.GitSync) (runs []Run) {
+	for _, release := range a.Status.Releases {
+		if release.Provenance.HealthySeconds > 0 {
+			runs = append(runs, Run{Provenance: release.Provenance, Revision: release.Revision})
+		}
+	}
+	current := a.Status.CurrentRelease()
+	if current == nil || !passing(a, current) || !a.DeletionTimestamp.IsZero() {
+		return runs
+	}
+	run := Run{Provenance: current.Provenance, Revision: current.Revision, HealthySince: healthySince(current)}
+	if a.Status.Phase == addons.PhaseSynced && a.Status.ObservedGeneration == a.Generation {
+		_, run.FirstCommit = a.DefinedIn()
+		run.LastCommit, run.Current = LastCommit(g, a), true
+	}
+	return append(runs, run)
+}
+
+// passing reports whether the running release is healthy and tested, and nobody has asked to roll it back.
+func passing(a *addons.Addon, running *addons.ReleaseRecord) bool {
+	_, rollingBack := a.RollbackRequest()
+	tested := running.Tests == addons.TestsPassed || running.Tests == "" && !a.Spec.Test
+	return running.HealthySince != nil && running.Outcome == addons.OutcomeSucceeded && tested && !rollingBack
+}
+
+// healthySince rounds up the time that the API server has rounded down, so that a soak is never cut short.
+func healthySince(running *addons.ReleaseRecord) time.Time {
+	return running.HealthySince.UTC().Add(time.Second)
+}

@@ -1,0 +1,98 @@
+// Package rollout decides when a change to an add-on may be applied: after the followed clusters have run it,
+// inside a window, and not during a freeze.
+package rollout
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	_ "time/tzdata" // the container image has no time zone database
+
+	"github.com/robfig/cron/v3"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// maxOpenings bounds the search for a time that two lists of windows have in common.
+const maxOpenings = 2000
+
+// ErrNoCommonWindow means that no time was found at which all lists of windows are open.
+var ErrNoCommonWindow = errors.New("the windows of the add-on and of its GitSync are never open together")
+
+// Windows is a parsed list of windows. It is open while any of them is. An empty list is always open.
+type Windows []window
+
+type window struct {
+	schedule cron.Schedule
+	length   time.Duration
+	zone     *time.Location
+}
+
+// ParseWindows validates a spec's windows.
+func ParseWindows(specs []addons.Window) (Windows, error) {
+	var all Windows
+	for i, spec := range specs {
+		w, err := parseWindow(spec)
+		if err != nil {
+			return nil, fmt.Errorf("windows[%d]: %w", i, err)
+		}
+		all = append(all, w)
+	}
+	return all, nil
+}
+
+// Opening returns the first time, from now on, at which every list is open.
+func Opening(now time.Time, lists ...Windows) (time.Time, error) {
+	at := now
+	for range maxOpenings {
+		before := at
+		for _, list := range lists {
+			at = list.opening(at)
+		}
+		if at.Equal(before) {
+			return at, nil
+		}
+	}
+	return time.Time{}, ErrNoCommonWindow
+}
+
+func parseWindow(spec addons.Window) (w window, err error) {
+	// The parser would also accept a TZ= prefix, which conflicts with timeZone.
+	if len(strings.Fields(spec.Cron)) != 5 || strings.Contains(spec.Cron, "=") {
+		return w, fmt.Errorf(`cron %q must have five fields, such as "0 22 * * MON-THU"`, spec.Cron)
+	}
+	w.schedule, err = cron.ParseStandard(spec.Cron)
+	if err != nil {
+		return w, fmt.Errorf("cron %q: %w", spec.Cron, err)
+	}
+	// Start before a leap year, because the library searches only five years ahead.
+	if w.schedule.Next(time.Date(2023, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
+		return w, fmt.Errorf("cron %q matches no date", spec.Cron)
+	}
+	w.length, err = time.ParseDuration(spec.Duration)
+	if err != nil || w.length <= 0 {
+		return w, fmt.Errorf("duration %q must be positive, such as 90m or 2h", spec.Duration)
+	}
+	w.zone, err = time.LoadLocation(spec.TimeZone)
+	if err != nil || spec.TimeZone == "Local" {
+		return w, fmt.Errorf("timeZone %q must be an IANA name, such as Europe/Berlin", spec.TimeZone)
+	}
+	return w, nil
+}
+
+// opening returns the first time, from now on, at which a window is open.
+func (all Windows) opening(now time.Time) time.Time {
+	first := now
+	for i, w := range all {
+		// The first start after now-length is either that of the open window, or the next one.
+		start := w.schedule.Next(now.Add(-w.length).In(w.zone))
+		if !start.After(now) {
+			return now
+		}
+		if i == 0 || start.Before(first) {
+			first = start
+		}
+	}
+	return first
+}
