@@ -71,6 +71,9 @@ hookTimeout: 900
 helmVersion: v4.0.0
 crds: Create
 remediation: {rollback: true, timeout: 1h30m}
+healthChecks: [{apiVersion: cert-manager.io/v1, kind: Certificate, current: status.ready}]
+test: true
+windows: [{cron: "0 22 * * MON-THU", duration: 4h, timeZone: Europe/Berlin}]
 git: {path: web}
 valuesFiles: [web/values.yaml]
 ignoreMissingValuesFiles: true

@@ -131,7 +131,8 @@ type AddonSpec struct {
 	// +optional
 	SkipSchemaValidation bool `json:"skipSchemaValidation,omitempty"`
 	// helmVersion is the version that the chart sees as .Capabilities.HelmVersion, such as v4.0.0.
-	// The template engine and its functions remain those of Helm 3.
+	// From v4, the documents of a values file are merged and null defaults are dropped, as in Helm 4. The template
+	// engine and its functions remain those of Helm 3.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^(v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?)?$`
 	// +optional
