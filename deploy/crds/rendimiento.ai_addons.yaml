@@ -236,7 +236,8 @@ spec:
               helmVersion:
                 description: |-
                   helmVersion is the version that the chart sees as .Capabilities.HelmVersion, such as v4.0.0.
-                  The template engine and its functions remain those of Helm 3.
+                  From v4, the documents of a values file are merged and null defaults are dropped, as in Helm 4. The template
+                  engine and its functions remain those of Helm 3.
                 maxLength: 63
                 pattern: ^(v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?)?$
                 type: string
