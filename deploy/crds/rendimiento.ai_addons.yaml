@@ -1856,6 +1856,7 @@ spec:
                   waitingFor:
                     description: waitingFor is Approval, Dependencies, Health, Resume,
                       Retry, or the reason of status.hold.
+                    maxLength: 16
                     type: string
                 type: object
               sync:

@@ -33,7 +33,7 @@ const (
 	nameBytes = 64
 
 	objectsBytes  = 80 << 10
-	previewBytes  = 64 << 10
+	previewBytes  = 57 << 10
 	planBytes     = 32 << 10
 	hooksBytes    = 8 << 10
 	hookRunsBytes = 14 << 10
@@ -60,6 +60,7 @@ func (s *AddonStatus) Fit() {
 	s.fitPlan()
 	s.fitHooks()
 	s.fitReleases()
+	s.fitRollout()
 	for i := range s.History {
 		e := &s.History[i]
 		e.Revision, e.Who, e.Message = truncate(e.Revision, reasonBytes), truncate(e.Who, whoBytes), truncate(e.Message, messageBytes)
@@ -103,6 +104,19 @@ func (s *AddonStatus) fitReleases() {
 		s.Tests.Message = truncate(s.Tests.Message, messageBytes)
 	}
 	s.EjectRefusal = truncate(s.EjectRefusal, messageBytes)
+}
+
+func (s *AddonStatus) fitRollout() {
+	if s.Hold != nil {
+		s.Hold.Message = truncate(s.Hold.Message, messageBytes)
+	}
+	if s.Summary != nil {
+		s.Summary.Running, s.Summary.Pending = truncate(s.Summary.Running, reasonBytes), truncate(s.Summary.Pending, reasonBytes)
+	}
+	for i := range s.Releases {
+		p := &s.Releases[i].Provenance
+		p.FirstCommit, p.LastCommit, p.SourceCommit = truncate(p.FirstCommit, nameBytes), truncate(p.LastCommit, nameBytes), truncate(p.SourceCommit, nameBytes)
+	}
 }
 
 func (s *AddonStatus) fitHooks() {

@@ -27,6 +27,7 @@ type Summary struct {
 	// +optional
 	Pending string `json:"pending,omitempty"`
 	// waitingFor is Approval, Dependencies, Health, Resume, Retry, or the reason of status.hold.
+	// +kubebuilder:validation:MaxLength=16
 	// +optional
 	WaitingFor string `json:"waitingFor,omitempty"`
 	// until is when the wait ends, if that is known.

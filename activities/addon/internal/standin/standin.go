@@ -22,7 +22,7 @@ type Kind struct {
 var (
 	SOPS = Kind{
 		regexp.MustCompile(`ENC\[AES256_GCM,`),
-		"is encrypted with SOPS: set decryption.secretRef to a Secret with the age key; it applies to manifests, the data of their Secrets, generator inputs and values files",
+		"is encrypted with SOPS: set decryption.secretRef to a Secret with the age key, or decryption.keyService; it applies to manifests, the data of their Secrets, generator inputs and values files",
 	}
 	LFS = Kind{
 		regexp.MustCompile(`version https://(git-lfs|hawser)\.github\.com/spec/v1\s+(ext-\S+ \S+\s+)*oid sha256:[0-9a-f]{64}`),
