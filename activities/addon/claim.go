@@ -76,7 +76,7 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	if claim.Problem = missingInventory(o); claim.Problem != "" || !o.Uninstalls() {
 		return nil
 	}
-	claim.Holds, _, err = a.checkHolds(ctx, o, wire.AddonHolds{Addon: addonRef(o), Scheduled: true})
+	claim.Holds, err = a.holdsOf(ctx, o, wire.AddonHolds{Addon: addonRef(o), Scheduled: true})
 	if err != nil {
 		return err
 	}

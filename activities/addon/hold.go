@@ -56,7 +56,16 @@ func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed 
 	case counts.Prune+counts.Replace > 0:
 		subject.Scheduled = true
 	}
+	return a.holdsOf(ctx, o, subject)
+}
+
+// holdsOf returns the holds of a plan or an uninstall. If there are none, it leaves out the description, which only
+// a poll needs.
+func (a *Activities) holdsOf(ctx context.Context, o *addons.Addon, subject wire.AddonHolds) (wire.AddonHolds, error) {
 	holds, _, err := a.checkHolds(ctx, o, subject)
+	if holds.Follow.Reason == "" && holds.Schedule.Reason == "" {
+		return wire.AddonHolds{Note: holds.Note}, err
+	}
 	return holds, err
 }
 
