@@ -293,6 +293,9 @@ linters:
       - linters: [depguard] # the local stack's internal packages are not production code
         path: ^deploy/local/internal/
         text: production-code
+      - linters: [depguard] # these only parse a field of a definition
+        path: ^api/addons/definition/
+        text: internal/pkg/(giturl|window)'
       - linters: [gosec] # tests run programs, write files and listen on loopback
         path: _test\.go$
       - linters: [gocyclo] # all subtests of a test count as one function

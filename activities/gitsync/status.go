@@ -12,8 +12,8 @@ import (
 
 	"example.com/fairlead/activities/internal/ratelimit"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/rollout"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/window"
 )
 
 // Reasons of the Ready condition.
@@ -65,7 +65,7 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 
 func (p *plan) ready() metav1.Condition {
 	c := metav1.Condition{Type: addons.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: p.sync.Generation}
-	_, invalidWindows := rollout.ParseWindows(p.sync.Spec.Windows)
+	_, invalidWindows := window.Parse(p.sync.Spec.Windows)
 	switch skipped := p.skipped(); {
 	case p.err != nil:
 		c.Reason, c.Message = p.reason, p.err.Error()

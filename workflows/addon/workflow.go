@@ -50,8 +50,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
-		// A held plan stays in its run, so that the Temporal UI shows the wait together with the sync that ends it.
-		if !r.dirty && r.state.Holds == nil || r.historyFull(ctx) {
+		if r.finished(ctx) {
 			next := Input{Addon: in.Addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted}
 			return workflow.NewContinueAsNewError(ctx, Workflow, next)
 		}
@@ -125,6 +124,12 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	return false, nil
 }
 
+// finished reports whether the run should continue as new. A held plan stays in its run, so that the Temporal UI
+// shows the wait together with the sync that ends it.
+func (r *run) finished(ctx workflow.Context) bool {
+	return !r.dirty && r.state.Holds == nil || r.historyFull(ctx)
+}
+
 // historyFull reports whether Temporal suggests continuing as new.
 func (r *run) historyFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
@@ -179,6 +184,15 @@ func (r *run) runStep(ctx workflow.Context, step Step, claim wire.AddonClaim) (d
 		return false, r.verify(ctx, step, claim)
 	case Test:
 		return false, r.test(ctx, claim)
+	default:
+		return r.runDeletionStep(ctx, step, claim)
+	}
+	return false, nil
+}
+
+// runDeletionStep is runStep for the steps that only a deletion has.
+func (r *run) runDeletionStep(ctx workflow.Context, step Step, claim wire.AddonClaim) (done bool, err error) {
+	switch step.Kind {
 	case Eject:
 		return false, r.eject(ctx, claim)
 	case Remove:

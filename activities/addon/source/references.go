@@ -18,7 +18,7 @@ import (
 // something else. To find out, each reference is first replaced by a token that YAML leaves alone, and that text
 // is compared with the result.
 
-const tokenFormat = "fairlead0ref%dx"
+const tokenFormat = "fairlead0ref%dx" // #nosec G101 -- a placeholder, not a credential
 
 var (
 	// referenceSyntax matches an escaped dollar sign, and the braces of a ${…} expression.

@@ -8,7 +8,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/giturl"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/pkg/window"
 )
 
 // These rules mirror the validation of the Addon CRD, using the field paths of a definition
@@ -58,7 +58,7 @@ func (p *problems) checkRules(d *Definition) {
 	p.ignoreDifferences(d.Spec.IgnoreDifferences)
 	p.dependsOn(d.Name, d.Spec.DependsOn)
 	p.policies(&d.Spec)
-	if _, err := rollout.ParseWindows(d.Spec.Windows); err != nil {
+	if _, err := window.Parse(d.Spec.Windows); err != nil {
 		p.add("windows", "%s", err)
 	}
 	if ref := d.Spec.ServiceAccountRef; ref != nil {

@@ -36,13 +36,19 @@ func (h *handover) protections(imported []*app) (commands []string) {
 	if h.cluster != "" { // the parents' objects are in this cluster, and the apps' are not
 		return commands
 	}
+	return slices.Concat(commands, h.protectInParents(targets, homes), h.protectNamespaces(targets))
+}
+
+// protectInParents protects the objects of retained parents that are in the namespaces that the imported apps deploy
+// to (targets) or read from (homes).
+func (h *handover) protectInParents(targets, homes map[string]bool) (commands []string) {
 	for _, a := range appsWhere(h.affected, func(a *app) bool { return h.retained[a] && !h.imports(a) && a.kind != kindFluxInstance }) {
 		commands = append(commands, h.protect(a, func(o object) bool {
 			read := homes[o.GetNamespace()] && slices.Contains([]string{kindSecret, kindConfigMap, "ServiceAccount"}, o.GetKind())
 			return (read || targets[o.GetNamespace()]) && o.GetKind() != kindNamespace && !h.live.replaces(o)
 		})...)
 	}
-	return append(commands, h.protectNamespaces(targets)...)
+	return commands
 }
 
 // protectNamespaces protects Namespaces from every app that deploys them and is not imported, parent or not.

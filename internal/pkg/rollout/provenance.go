@@ -19,9 +19,7 @@ func RecordProvenance(a *addons.Addon, next *addons.AddonStatus, now time.Time) 
 			p.LastCommit = last
 		}
 		switch {
-		case undone(release, next):
-			p.HealthySeconds = 0
-		case release.HealthySince != nil: // still running, or running again after an upgrade that changed nothing
+		case undone(release, next), release.HealthySince != nil: // rolled back, or still running
 			p.HealthySeconds = 0
 		case was != nil && release.Number == was.Number && passing(a, was) && replacedWhileHealthy(was, next):
 			p.HealthySeconds = max(int64(now.Sub(healthySince(was))/time.Second), 1)

@@ -18,6 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/rollout"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/pkg/window"
 )
 
 // Gate evaluates holds.
@@ -67,15 +68,15 @@ func (g Gate) Freeze(ctx context.Context) (Hold, error) {
 // Window returns the hold of the windows of an add-on and of its GitSync, which may be nil. An invalid window is
 // never open.
 func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
-	own, err := rollout.ParseWindows(a.Spec.Windows)
+	own, err := window.Parse(a.Spec.Windows)
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "invalid spec." + err.Error()}
 	}
-	imposed, err := rollout.ParseWindows(cmp.Or(sync, &addons.GitSync{}).Spec.Windows)
+	imposed, err := window.Parse(cmp.Or(sync, &addons.GitSync{}).Spec.Windows)
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "GitSync " + sync.Name + " has an invalid spec." + err.Error()}
 	}
-	opens, err := rollout.Opening(g.Now, own, imposed)
+	opens, err := window.Opening(g.Now, own, imposed)
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: err.Error()}
 	}

@@ -1,4 +1,4 @@
-package rollout
+package window
 
 import (
 	"strings"
@@ -26,9 +26,9 @@ func TestOpening(t *testing.T) {
 		"both lists":            {list{{Cron: "0 0 * * WED", Duration: "24h"}}, nights, "2026-01-05T12:00:00Z", "2026-01-07T00:00:00Z"},
 		"never together":        {list{{Cron: "0 12 * * *", Duration: "1h"}}, nights, "2026-01-05T12:00:00Z", "0001-01-01T00:00:00Z"},
 	} {
-		own, err := ParseWindows(c.own)
+		own, err := Parse(c.own)
 		check(t, err)
-		imposed, err := ParseWindows(c.imposed)
+		imposed, err := Parse(c.imposed)
 		check(t, err)
 		now, err := time.Parse(time.RFC3339, c.now)
 		check(t, err)
@@ -51,7 +51,7 @@ func TestInvalidWindowsAreRefused(t *testing.T) {
 		"Europe/Bern": {Cron: "0 0 * * *", Duration: "1h", TimeZone: "Europe/Bern"},
 		"Local":       {Cron: "0 0 * * *", Duration: "1h", TimeZone: "Local"},
 	} {
-		_, err := ParseWindows([]addons.Window{w})
+		_, err := Parse([]addons.Window{w})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: error %v, want one with %s", w, err, want)
 		}

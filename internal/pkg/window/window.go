@@ -1,6 +1,5 @@
-// Package rollout decides when a change to an add-on may be applied: after the followed clusters have run it,
-// inside a window, and not during a freeze.
-package rollout
+// Package window evaluates the recurring periods in which add-ons may change.
+package window
 
 import (
 	"errors"
@@ -20,8 +19,8 @@ const maxOpenings = 2000
 // ErrNoCommonWindow means that no time was found at which all lists of windows are open.
 var ErrNoCommonWindow = errors.New("the windows of the add-on and of its GitSync are never open together")
 
-// Windows is a parsed list of windows. It is open while any of them is. An empty list is always open.
-type Windows []window
+// List is a parsed list of windows. It is open while any of them is. An empty list is always open.
+type List []window
 
 type window struct {
 	schedule cron.Schedule
@@ -29,9 +28,9 @@ type window struct {
 	zone     *time.Location
 }
 
-// ParseWindows validates a spec's windows.
-func ParseWindows(specs []addons.Window) (Windows, error) {
-	var all Windows
+// Parse validates a spec's windows.
+func Parse(specs []addons.Window) (List, error) {
+	var all List
 	for i, spec := range specs {
 		w, err := parseWindow(spec)
 		if err != nil {
@@ -43,7 +42,7 @@ func ParseWindows(specs []addons.Window) (Windows, error) {
 }
 
 // Opening returns the first time, from now on, at which every list is open.
-func Opening(now time.Time, lists ...Windows) (time.Time, error) {
+func Opening(now time.Time, lists ...List) (time.Time, error) {
 	at := now
 	for range maxOpenings {
 		before := at
@@ -82,7 +81,7 @@ func parseWindow(spec addons.Window) (w window, err error) {
 }
 
 // opening returns the first time, from now on, at which a window is open.
-func (all Windows) opening(now time.Time) time.Time {
+func (all List) opening(now time.Time) time.Time {
 	first := now
 	for i, w := range all {
 		// The first start after now-length is either that of the open window, or the next one.
