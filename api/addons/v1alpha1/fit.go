@@ -32,8 +32,8 @@ const (
 	// nameBytes is enough for a commit ID, a render digest or a release description.
 	nameBytes = 64
 
-	objectsBytes  = 80 << 10
-	previewBytes  = 57 << 10
+	objectsBytes  = 72 << 10
+	previewBytes  = 64 << 10
 	planBytes     = 32 << 10
 	hooksBytes    = 8 << 10
 	hookRunsBytes = 14 << 10
