@@ -19,6 +19,8 @@ func TestOnlyChangedDefinitionsAreWritten(t *testing.T) {
 	commit := w.Push("Prune a", files{"addons/a.yaml": chart("a") + "prune: true\n"})
 	status := w.sync("Synced")
 	equal(t, status.Applied, []string{"a"})
+	_, first := a.DefinedIn()
+	a.Annotations[addons.AnnotationPrevious] = first + ".." + first
 	a.Spec.Prune, a.Annotations[addons.AnnotationSource] = true, "addons/a.yaml@"+commit
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = "test", "Prune a"
 	equal(t, w.addon("a").Spec, a.Spec)
