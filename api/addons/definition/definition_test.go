@@ -137,6 +137,8 @@ func TestParseValidDefinitions(t *testing.T) {
 			DependsOn:  []addons.Dependency{{Name: "longhorn"}, {Name: "umami"}},
 			ManualSync: true, Suspend: true, SkipHooks: true, HookTimeout: 900,
 			HelmVersion: "v4.0.0", CRDs: addons.CRDsCreate, Remediation: &addons.Remediation{Rollback: true, Timeout: "1h30m"},
+			HealthChecks: []addons.HealthCheck{{APIVersion: "cert-manager.io/v1", Kind: "Certificate", Current: "status.ready"}}, Test: true,
+			Windows: []addons.Window{{Cron: "0 22 * * MON-THU", Duration: "4h", TimeZone: "Europe/Berlin"}},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
