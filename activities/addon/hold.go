@@ -87,7 +87,7 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 		holds.Schedule = wireHold(g.Window(o, sync))
 		poll = min(cmp.Or(sync, &addons.GitSync{}).PollInterval(), maxHoldPoll)
 	}
-	if sync == nil || len(sync.Spec.Follow) == 0 || subject.Revision == "" {
+	if sync == nil || len(sync.Followed()) == 0 || subject.Revision == "" {
 		return holds, poll, nil
 	}
 	// The GitSync's commit describes o only if o is still the latest version.

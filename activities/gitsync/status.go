@@ -65,7 +65,7 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 
 func (p *plan) ready() metav1.Condition {
 	c := metav1.Condition{Type: addons.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: p.sync.Generation}
-	_, invalidWindows := window.Parse(p.sync.Spec.Windows)
+	_, invalidWindows := window.Parse(p.sync.Windows())
 	switch skipped := p.skipped(); {
 	case p.err != nil:
 		c.Reason, c.Message = p.reason, p.err.Error()

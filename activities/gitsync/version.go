@@ -11,7 +11,7 @@ import (
 func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rollout.Report, error) {
 	return sync.OnceValues(func() (reports []rollout.Report, _ error) {
 		remote := rollout.Remote{Secrets: a.source.Secrets, Namespace: a.source.Namespace}
-		for _, cluster := range p.sync.Spec.Follow {
+		for _, cluster := range p.sync.Followed() {
 			report, err := remote.Report(ctx, cluster, "")
 			if err != nil {
 				return nil, err
@@ -29,7 +29,7 @@ func (a *Activities) followedReports(ctx context.Context, p *plan) func() ([]rol
 func (p *plan) pinVersion(w *write) {
 	helm := w.spec.Source.Helm
 	versions, isRange := rollout.RangeOf(helm)
-	if !isRange || len(p.sync.Spec.Follow) == 0 {
+	if !isRange || len(p.sync.Followed()) == 0 {
 		return
 	}
 	var running, pinned string

@@ -70,7 +70,7 @@ func (s *server) listClusters(w http.ResponseWriter, r *http.Request, a *Addons,
 	}
 	var followed []addons.FollowedCluster
 	for _, g := range syncs {
-		followed = append(followed, g.Spec.Follow...)
+		followed = append(followed, g.Followed()...)
 	}
 	slices.SortStableFunc(followed, func(a, b addons.FollowedCluster) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.URL, b.URL))

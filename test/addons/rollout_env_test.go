@@ -77,7 +77,7 @@ func newPipeline(t *testing.T, soak, interval time.Duration, sweep string) *pipe
 	token := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "staging-read"}, StringData: map[string]string{"token": readToken + "\n"}}
 	e.must(p.production.client.Create(t.Context(), token))
 	spec.Path, spec.Soak = "production", soak.String()
-	spec.Follow = []addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}}
+	spec.Follow = &[]addons.FollowedCluster{{Name: "staging", URL: p.staging.apiURL, TokenSecretRef: &addons.SecretRef{Name: token.Name}}}
 	e.must(p.production.client.Create(t.Context(), &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: spec}))
 	return p
 }

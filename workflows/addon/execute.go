@@ -36,7 +36,10 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if r.state.Work.Ended == nil {
 		r.state.Work.Ended = s.Ended
 	}
-	in := wire.AddonPublishInput{Addon: r.addon, Status: s.Status, Render: s.Render, Ran: slices.Concat(r.state.Work.Ran, s.Ran), Ended: r.state.Work.Ended}
+	in := wire.AddonPublishInput{Addon: r.addon, Status: s.Status, Render: s.Render, Ran: r.state.Work.Ran, Ended: r.state.Work.Ended}
+	if s.Ran != nil {
+		in.Ran = slices.Concat(in.Ran, *s.Ran)
+	}
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, headline(s.Status)), wire.ActivityAddonPublish, in).Get(ctx, nil)
 	if err != nil {
 		return r.publishFailed(ctx, err)

@@ -53,8 +53,8 @@ type Step struct {
 	Render string
 	// Ended is the sync history entry to publish with the status.
 	Ended *wire.AddonSyncEnd
-	// Ran lists the test hooks to publish with the status.
-	Ran []wire.AddonHookRun
+	// Ran lists the test hooks to publish with the status. It is a pointer, so that Step stays comparable.
+	Ran *[]wire.AddonHookRun
 	// Done means that this status completes the sync.
 	Done bool
 	// Replan is set on the Publish step that starts an automatic rollback, or that ends a failed requested one.

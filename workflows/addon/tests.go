@@ -72,7 +72,7 @@ func nextOfTests(s State, c wire.AddonClaim, now time.Time) Step {
 		}
 		step.Ended = new(s.historyEntry(wire.OutcomeFailed, failure, now))
 	}
-	step.Ran = s.Work.Tested.Ran
+	step.Ran = &s.Work.Tested.Ran
 	return step
 }
 

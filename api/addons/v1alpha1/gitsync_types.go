@@ -89,7 +89,7 @@ type GitSyncSpec struct {
 	// +listType=map
 	// +listMapKey=name
 	// +optional
-	Follow []FollowedCluster `json:"follow,omitempty"`
+	Follow *[]FollowedCluster `json:"follow,omitempty"`
 	// soak is how long each followed cluster must have run a change while healthy, such as 2h. Defaults to 0s.
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s)){1,3}$')",message="soak must be a duration in hours, minutes and seconds, such as 48h or 1h30m"
@@ -99,7 +99,7 @@ type GitSyncSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic
 	// +optional
-	Windows []Window `json:"windows,omitempty"`
+	Windows *[]Window `json:"windows,omitempty"`
 	// approveRemoval approves the Addon deletions that are listed in status.pendingRemoval. Set it to the value of
 	// status.pendingRemoval.hash.
 	// +kubebuilder:validation:MaxLength=64

@@ -72,7 +72,7 @@ func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "invalid spec." + err.Error()}
 	}
-	imposed, err := window.Parse(cmp.Or(sync, &addons.GitSync{}).Spec.Windows)
+	imposed, err := window.Parse(cmp.Or(sync, &addons.GitSync{}).Windows())
 	if err != nil {
 		return Hold{Reason: addons.HoldWindow, Message: "GitSync " + sync.Name + " has an invalid spec." + err.Error()}
 	}
@@ -96,7 +96,7 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	repos := newRepositories(g, a, sync, change)
 	var waits, notes []string
 	var ends []time.Time
-	for _, cluster := range sync.Spec.Follow {
+	for _, cluster := range sync.Followed() {
 		v := g.ask(ctx, cluster, sync.SoakTime(), change, repos)
 		if v.Waits != "" {
 			waits, ends = append(waits, v.Waits), append(ends, v.Until)
