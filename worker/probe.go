@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/probestate"
+	"example.com/fairlead/internal/pkg/providertype"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -133,7 +134,7 @@ func (p *prober) target(ctx context.Context, logins client.Reader, proxy *crawl.
 	if err != nil && t.Problem == nil {
 		t.Problem = &probe.Result{Verdict: probe.Misconfigured, Message: "not probed: healthCheck.caSecretRef: " + err.Error()}
 	}
-	if p.isVM(proxy) {
+	if p.Providers != nil && providertype.Named(p.Providers.Type(proxy.Spec.Provider)).VM {
 		t.GraceUntil = probe.GraceUntil(proxy, probe.VMStartupGracePeriod)
 	}
 	t.Requested = proxy.Annotations[probestate.AnnotationRequested]
@@ -168,14 +169,6 @@ func (r listedSecrets) Get(ctx context.Context, key client.ObjectKey, obj client
 		return nil
 	}
 	return r.Reader.Get(ctx, key, obj, opts...)
-}
-
-func (p *prober) isVM(proxy *crawl.Proxy) bool {
-	if p.Providers == nil || proxy.Spec.Provider == "" {
-		return false
-	}
-	kind := p.Providers.Type(proxy.Spec.Provider)
-	return kind == "gcp" || kind == "kvm"
 }
 
 // publishedVerdict maps the reason of the Healthy condition back to a verdict.

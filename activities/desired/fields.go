@@ -8,6 +8,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/providertype"
 )
 
 // RequestFor is like Request, but clears the spec fields that prov does not use, so that they do not affect the
@@ -60,18 +61,15 @@ func clearIgnored(spec *crawl.ProxySpec, prov provider.Provider) []string {
 		return nil
 	}
 	used := user.UsedFields()
-	return slices.Concat(
-		clearUnused(&spec.CloudInit, provider.FieldCloudInit, used),
-		clearUnused(&spec.Kubernetes, provider.FieldKubernetes, used),
-		clearUnused(&spec.GCP, provider.FieldGCP, used),
-		clearUnused(&spec.KVM, provider.FieldKVM, used),
-	)
-}
-
-func clearUnused[T any](value **T, field provider.Field, used []provider.Field) []string {
-	if *value == nil || slices.Contains(used, field) {
-		return nil
+	var ignored []string
+	if spec.CloudInit != nil && !slices.Contains(used, provider.FieldCloudInit) {
+		spec.CloudInit = nil
+		ignored = append(ignored, string(provider.FieldCloudInit))
 	}
-	*value = nil
-	return []string{string(field)}
+	for name, block := range providertype.Blocks {
+		if !slices.Contains(used, provider.Field(name)) && block.Clear(spec) {
+			ignored = append(ignored, name)
+		}
+	}
+	return ignored
 }

@@ -16,6 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/providertype"
 	"example.com/fairlead/internal/pkg/proxylist"
 	"example.com/fairlead/temporal/wire"
 )
@@ -114,11 +115,14 @@ func listMember(pool *crawl.ProxyPool, name string, e proxylist.Entry, bulk bool
 
 func fromTemplate(pool *crawl.ProxyPool) *crawl.Proxy {
 	t := pool.Spec.Template.Spec.DeepCopy()
-	return &crawl.Proxy{ObjectMeta: ownedBy(pool), Spec: crawl.ProxySpec{
+	spec := crawl.ProxySpec{
 		Provider: t.Provider, Port: t.Port, AuthSecretRef: t.AuthSecretRef, Attributes: pool.MemberAttributes(), MaxLeases: t.MaxLeases,
-		CloudInit: t.CloudInit, Kubernetes: t.Kubernetes, GCP: t.GCP, KVM: t.KVM,
-		HealthCheck: t.HealthCheck, Replacement: t.Replacement, Rotating: t.Rotating,
-	}}
+		CloudInit: t.CloudInit, HealthCheck: t.HealthCheck, Replacement: t.Replacement, Rotating: t.Rotating,
+	}
+	for _, block := range providertype.Blocks {
+		block.Copy(&spec, t)
+	}
+	return &crawl.Proxy{ObjectMeta: ownedBy(pool), Spec: spec}
 }
 
 func ownedBy(pool *crawl.ProxyPool) metav1.ObjectMeta {

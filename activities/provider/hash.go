@@ -9,6 +9,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/providertype"
 )
 
 // HashVersion prefixes every hash. Hashes of different versions are not comparable.
@@ -19,37 +20,23 @@ const HashVersion = "v1:"
 const hashIterations = 20_000
 
 // Hash digests the inputs whose change requires a new instance: the port, the user data, the credentials, and
-// the kubernetes, gcp and kvm blocks of spec without their zones and host. uid salts the user data and
-// credentials.
+// the provider blocks of spec without the fields that choose a place. uid salts the user data and credentials.
 func Hash(uid string, spec *crawl.ProxySpec, userData []byte, cred *secrets.Credentials) (string, error) {
-	shape := struct {
-		Port       int32
-		Kubernetes *crawl.KubernetesSettings
-		GCP        *crawl.GCPSettings
-		KVM        *crawl.KVMSettings
-		Sealed     string
-	}{Port: spec.Port, Kubernetes: spec.Kubernetes}
-	if spec.GCP != nil {
-		gcp := *spec.GCP
-		gcp.Zone, gcp.Zones = "", nil
-		shape.GCP = &gcp
-	}
-	if spec.KVM != nil {
-		kvm := *spec.KVM
-		kvm.Host = ""
-		shape.KVM = &kvm
-	}
+	var sealed string
+	var err error
 	if userData != nil || cred != nil {
-		secret, err := hashSecret(uid, userData, cred)
-		if err != nil {
+		if sealed, err = hashSecret(uid, userData, cred); err != nil {
 			return "", err
 		}
-		shape.Sealed = secret
 	}
-	data, err := json.Marshal(shape)
-	if err != nil {
-		return "", fmt.Errorf("hash the instance spec: %w", err)
+	// The digest is of a JSON object. Any change to its bytes replaces every instance.
+	data := fmt.Appendf(nil, `{"Port":%d,`, spec.Port)
+	for _, block := range providertype.Blocks {
+		if data, err = block.AppendHashed(data, spec); err != nil {
+			return "", fmt.Errorf("hash the instance spec: %w", err)
+		}
 	}
+	data = fmt.Appendf(data, `"Sealed":%q}`, sealed)
 	sum := sha256.Sum256(data)
 	return HashVersion + hex.EncodeToString(sum[:8]), nil
 }

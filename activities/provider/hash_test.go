@@ -12,7 +12,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// These are the hashes of release 0.2.0. If one changes, an upgrade replaces every instance.
+// These are the hashes of releases 0.2.0 to 0.4.0. If one changes, an upgrade replaces every instance.
 func TestHashesArePinned(t *testing.T) {
 	login := &secrets.Credentials{Username: "crawler", Password: "s3cret", Version: "7"}
 	for name, tt := range map[string]struct {

@@ -50,7 +50,7 @@ type Leftover struct {
 // Field is a field of the Proxy spec that only some providers use.
 type Field string
 
-// The provider-specific fields.
+// The provider-specific fields. The block of a newer provider type has no constant: its Field is the type's name.
 const (
 	FieldCloudInit  Field = "cloudInit"
 	FieldKubernetes Field = "kubernetes"

@@ -22,6 +22,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/providertype"
 	"example.com/fairlead/internal/pkg/squid"
 )
 
@@ -98,9 +99,7 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	return places, nil
 }
 
-func (*backend) UsedFields() []provider.Field {
-	return []provider.Field{provider.FieldCloudInit, provider.FieldGCP}
-}
+func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
 
 func (s settings) validate() error {
 	u, err := url.Parse(s.endpoint())

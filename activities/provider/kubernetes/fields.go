@@ -1,6 +1,9 @@
 package kubernetes
 
-import "example.com/fairlead/activities/provider"
+import (
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/internal/pkg/providertype"
+)
 
 // UsedFields implements provider.FieldUser.
-func (*Provider) UsedFields() []provider.Field { return []provider.Field{provider.FieldKubernetes} }
+func (*Provider) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }

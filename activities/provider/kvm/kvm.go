@@ -18,6 +18,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/providertype"
 	"example.com/fairlead/internal/pkg/squid"
 )
 
@@ -78,9 +79,7 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	return places, nil
 }
 
-func (*backend) UsedFields() []provider.Field {
-	return []provider.Field{provider.FieldCloudInit, provider.FieldKVM}
-}
+func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
 
 func (b *backend) host(id provider.ID) (*host, error) {
 	if len(validation.IsDNS1123Label(id.Name)) > 0 {

@@ -1,6 +1,9 @@
 package process
 
-import "example.com/fairlead/activities/provider"
+import (
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/internal/pkg/providertype"
+)
 
 // UsedFields implements provider.FieldUser.
-func (*Provider) UsedFields() []provider.Field { return nil }
+func (*Provider) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }

@@ -1,0 +1,52 @@
+package providertype
+
+import (
+	"encoding/json"
+	"fmt"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
+
+// Block accesses the settings of one provider type in a spec.
+type Block interface {
+	// Clear unsets the block, and reports whether it was set.
+	Clear(spec *crawl.ProxySpec) bool
+	// Copy sets the block to that of the template. Both then share its memory.
+	Copy(spec *crawl.ProxySpec, from *crawl.ProxyTemplateSpec)
+	// AppendHashed appends the block's member of the JSON object that provider.Hash digests, with a trailing comma.
+	AppendHashed(object []byte, spec *crawl.ProxySpec) ([]byte, error)
+}
+
+type block[T any] struct {
+	hashKey string
+	// hashedIfUnset is for the blocks of release 0.1.0, whose hashes contain null for an unset block. Setting it
+	// for another block would change every hash, and so replace every instance.
+	hashedIfUnset bool
+	inSpec        func(*crawl.ProxySpec) **T
+	inTemplate    func(*crawl.ProxyTemplateSpec) *T
+	// clearPlace unsets the fields that choose a place. They are not hashed, because an instance is retained for
+	// as long as the spec allows its place.
+	clearPlace func(*T)
+}
+
+func (b block[T]) Clear(spec *crawl.ProxySpec) bool {
+	wasSet := *b.inSpec(spec) != nil
+	*b.inSpec(spec) = nil
+	return wasSet
+}
+
+func (b block[T]) Copy(spec *crawl.ProxySpec, from *crawl.ProxyTemplateSpec) {
+	*b.inSpec(spec) = b.inTemplate(from)
+}
+
+func (b block[T]) AppendHashed(object []byte, spec *crawl.ProxySpec) ([]byte, error) {
+	settings := *b.inSpec(spec)
+	if settings != nil {
+		settings = new(*settings)
+		b.clearPlace(settings)
+	} else if !b.hashedIfUnset {
+		return object, nil
+	}
+	value, err := json.Marshal(settings)
+	return fmt.Appendf(object, "%q:%s,", b.hashKey, value), err
+}
