@@ -49,7 +49,8 @@ func BenchmarkAddonSync100(b *testing.B) {
 	}
 }
 
-// BenchmarkAddonSync1000 shows how first syncs scale. It runs no Helm and reports no ratio.
+// BenchmarkAddonSync1000 shows how first syncs scale. It has the method and metrics of BenchmarkAddonSync100, but
+// runs no Helm and reports no ratio.
 func BenchmarkAddonSync1000(b *testing.B) {
 	for b.Loop() {
 		firstSyncs(b, *addonSize)

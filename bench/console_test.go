@@ -32,8 +32,8 @@ var (
 // busySite is crawled through every proxy, and has banned a tenth of them.
 const busySite = "shop.test"
 
-// BenchmarkConsole runs `fairlead api` with one pool. It reports how much its resident memory
-// grows while gateways send the traffic of many hosts, and then the latency of each page.
+// BenchmarkConsole runs `fairlead api` with one pool of 5,000 proxies. It reports how much its resident memory
+// grows while gateways send the traffic of 100,000 hosts, and then the p99 response time of each page.
 func BenchmarkConsole(b *testing.B) {
 	w := newWorld(b)
 	w.seedPool("vendor", *consoleProxies)

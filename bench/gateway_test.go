@@ -71,7 +71,8 @@ func (r gatewayRig) measureLimit(b *testing.B) {
 	r.compare(b, load{"req", frontClients, front.dial, func(f front, c *frontConn) error { return c.get(hosts[f.name]) }}, limited, unlimited)
 }
 
-// measureStatistics compares the gateway's rate with traffic statistics on and off.
+// measureStatistics compares the gateway's rate with traffic statistics on and off. Their ratio, x-off, varies
+// by about 0.1.
 func (r gatewayRig) measureStatistics(b *testing.B) {
 	for _, hosts := range []int{1, *gatewayHosts} {
 		var turn atomic.Int64

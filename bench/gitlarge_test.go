@@ -21,9 +21,9 @@ import (
 
 var repositoryFiles = flag.Int("repository-files", 12_000, "number of files in BenchmarkGitLargeRepository")
 
-// BenchmarkGitLargeRepository measures a one-line push to a repository of 12,000 files whose pack
-// has 64 MiB, from its webhook until the Addon is Synced at that commit. The server is git
-// http-backend. The reference is git fetch of the same commit into a shallow clone.
+// BenchmarkGitLargeRepository measures 10 one-line pushes to a repository of 12,000 files whose pack
+// has 64 MiB, from the webhook until the Addon is Synced at that commit. The server is git
+// http-backend. The reference is git fetch --depth=1 into a shallow clone, which applies nothing.
 func BenchmarkGitLargeRepository(b *testing.B) {
 	w := newWorld(b)
 	f, api := w.newAddonFleet(nil), w.startConsole()

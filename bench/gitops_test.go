@@ -24,9 +24,11 @@ import (
 var definitionCount = flag.Int("definitions", 500, "number of definitions in BenchmarkGitSync")
 
 // BenchmarkGitSync measures a push from its webhook to the cluster, with starter, worker and api
-// as separate processes. Every definition is a kustomization in the same repository, which is
-// the most work per commit. They are suspended, so that only the git sync is measured. The
-// reference is a shallow git clone of the same commit.
+// as separate processes. Each of 500 definitions is a kustomization in the same repository, which is
+// the most work per commit. They are suspended, so that only the git sync is measured.
+//
+// x-git-clone divides the median by that of a shallow git clone of the same commit.
+// unchanged-addon-writes counts the Addon writes when no definition changed.
 func BenchmarkGitSync(b *testing.B) {
 	w := newWorld(b)
 	f, api := w.newAddonFleet(nil), w.startConsole()
@@ -79,7 +81,7 @@ func BenchmarkGitSync(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// BenchmarkConsolePages measures response times with 1,000 proxies and 100 add-ons of 50 objects.
+// BenchmarkConsolePages reports the p99 response time of each page with 1,000 proxies and 100 add-ons of 50 objects.
 func BenchmarkConsolePages(b *testing.B) {
 	w := newWorld(b)
 	for i := range 1000 {

@@ -27,9 +27,18 @@ const (
 	wakeSample = 20
 )
 
-// BenchmarkParked10000 measures the memory of one worker with 10,000 Ready proxies, 90% of them External, and
-// then restarts the worker and the starter. Both run the real binary, with sweeps and probes. A single process
-// serves all the proxies.
+// BenchmarkParked10000 measures the memory of one worker with 10,000 Ready proxies, 1,000 of them Managed, and then
+// restarts the worker and the starter. Both run the real binary with --only proxies, with sweeps, and with a probe of
+// each proxy every 30 s. A single process serves all the proxies. Statuses and workflows are seeded, because
+// provisioning them would take most of an hour; a sample is reconciled to check that nothing is left to do.
+//
+// The metrics are:
+//   - MiB, cores: the worker's RSS and CPU after 150 s idle, with a full cache of 2,000 workflows and no forced GC.
+//   - MiB-peak, MiB-restarted: the peak RSS, and the idle RSS after the restart.
+//   - restart-seconds: the time from restarting both components until a new Proxy is Ready.
+//   - signals/restart: the signals received up to one round of sweeps and probes after the restart.
+//   - health-signals/restart: the latency updates in that period, counted separately because a busy host causes them.
+//   - provider-calls/restart: the provider activities run by the proxies' workflows, without the sweeps.
 func BenchmarkParked10000(b *testing.B) {
 	f := newWorld(b).newFleet(newCalls(), "process")
 	for b.Loop() {

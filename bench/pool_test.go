@@ -20,8 +20,8 @@ const importedMaxLeases = 10_000
 
 var importSize = flag.Int("imported", 500, "how many proxies BenchmarkPoolImport500 imports")
 
-// BenchmarkPoolImport500 times `fairlead pool import` until every proxy is Ready. Each has
-// its own credentials, and the health check has its defaults.
+// BenchmarkPoolImport500 reports s-to-ready, the time until `fairlead pool import` reports 500 proxies as Ready.
+// Each has its own credentials, and the health check has its defaults.
 func BenchmarkPoolImport500(b *testing.B) {
 	w := newWorld(b)
 	upstream := w.stubUpstream()

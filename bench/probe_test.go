@@ -32,7 +32,8 @@ import (
 var probeSize = flag.Int("probe.proxies", 5000, "proxies in BenchmarkProbeSchedule")
 
 // BenchmarkProbeTargetDown checks that none of 500 proxies is marked unhealthy when their probe target is down.
-// The outage lasts for twice as many probes as the failure threshold.
+// The outage lasts for twice as many probes as the failure threshold. Only the prober runs. flipped counts the
+// proxies that were wrongly marked.
 func BenchmarkProbeTargetDown(b *testing.B) {
 	const size, interval = 500, 2 * time.Second
 	for b.Loop() {
@@ -50,9 +51,9 @@ func BenchmarkProbeTargetDown(b *testing.B) {
 	}
 }
 
-// BenchmarkProbeSchedule probes 5,000 proxies every 10 s, a tenth of which never answer. Lateness
-// is how far the time between two results of one proxy exceeds the interval. The descriptor counts
-// include the server side of each connection.
+// BenchmarkProbeSchedule probes 5,000 proxies every 10 s, a tenth of which never answer. Only the prober runs.
+// p99-late-ms is how far the time between two results of one proxy exceeds the interval. fds-early and fds-late
+// count the open descriptors, including the server side of each connection.
 func BenchmarkProbeSchedule(b *testing.B) {
 	const interval = 10 * time.Second
 	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
@@ -82,7 +83,7 @@ func BenchmarkProbeSchedule(b *testing.B) {
 	}
 }
 
-// BenchmarkProbeWithdrawal measures how long the real worker and API keep offering a proxy that
+// BenchmarkProbeWithdrawal measures for how many seconds the real worker and API keep offering a proxy that
 // dies just after passing a probe.
 func BenchmarkProbeWithdrawal(b *testing.B) {
 	const interval = 2 * time.Second

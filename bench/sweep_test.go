@@ -24,8 +24,9 @@ func (w *world) newFleet(c *calls, providers ...string) *fleet {
 	return &fleet{world: w, providers: file, registry: w.registry(file, c), stateDirs: dirs, port: int32(free.Ports[0])} // #nosec G115 -- a TCP port
 }
 
-// BenchmarkSweep1000 runs the sweep workflow on a provider with 1,000 instances, all of which match their
-// Proxies.
+// BenchmarkSweep1000 runs the sweep workflow 20 times on a provider with 1,000 instances, all of which match their
+// Proxies. It reports the provider's List calls, and the median and longest duration. The instances are real records
+// of the process provider, backed by one shared process.
 func BenchmarkSweep1000(b *testing.B) {
 	providerCalls := newCalls()
 	f := newWorld(b).newFleet(providerCalls, "process")

@@ -30,8 +30,13 @@ const (
 	providerCheckInterval = 10 * time.Minute
 )
 
-// BenchmarkProxyWeek runs a week's periodic work against one idle Ready proxy: provider and object sweeps,
-// probes, cache resyncs and checks of the providers file. Any resulting signals go to the real workflow.
+// BenchmarkProxyWeek counts the history events and signals of a Ready proxy during an idle week. The servers, worker
+// and instance are real, and any signals go to the real workflow. The week is simulated by running:
+//   - 10,080 provider sweeps and object sweeps, advancing their clock a minute each time;
+//   - the probe engine on a fake clock, with synthetic healthy responses whose latency varies by up to 20 ms;
+//   - at least 17 resyncs of the starter's cache, and 1,008 checks of the providers file.
+//
+// signals/spiky-week counts the signals if 1% of probes took 200 ms longer.
 func BenchmarkProxyWeek(b *testing.B) {
 	w := newWorld(b)
 	idle := w.newIdle()
