@@ -95,7 +95,7 @@ remediation: {rollback: true, timeout: 60s}
 
 // addFollower adds a cluster that reads the given folder and follows production.
 func (p *pipeline) addFollower(folder string) *stage {
-	s := newStage(p.T, "24h")
+	s := newStage(p.T, localtest.Fairlead(p), "24h")
 	p.write(folder+"/README", "")
 	p.commit()
 	token := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "read"}, StringData: map[string]string{"token": readToken}}

@@ -47,6 +47,7 @@ type pipeline struct {
 type stage struct {
 	env
 	apiURL    string
+	binary    string
 	arguments map[string][]string
 	running   map[string]*exec.Cmd
 
@@ -65,7 +66,12 @@ type tagRun struct {
 }
 
 func newPipeline(t *testing.T, soak, interval time.Duration, sweep string) *pipeline {
-	p := &pipeline{T: t, repo: t.TempDir(), soak: soak, staging: newStage(t, sweep), production: newStage(t, "24h")}
+	return connect(t, newStage(t, localtest.Fairlead(t), sweep), newStage(t, localtest.Fairlead(t), "24h"), soak, interval)
+}
+
+// connect gives two stages a repository, and makes production follow staging.
+func connect(t *testing.T, staging, production *stage, soak, interval time.Duration) *pipeline {
+	p := &pipeline{T: t, repo: t.TempDir(), soak: soak, staging: staging, production: production}
 	e := p.staging.env
 	e.run("git", "init", "-b", "main", p.repo)
 	e.must(os.CopyFS(filepath.Join(p.repo, "chart"), os.DirFS("testdata/staged")))
@@ -123,7 +129,7 @@ func (p *pipeline) checkSoaked(name string) {
 	}
 }
 
-func newStage(t *testing.T, sweep string) *stage {
+func newStage(t *testing.T, binary, sweep string) *stage {
 	dir := t.TempDir()
 	free, err := ports.Reserve(3)
 	env{T: t}.must(err)
@@ -135,7 +141,8 @@ func newStage(t *testing.T, sweep string) *stage {
 	env{T: t}.must(controlplane.Apply(t.Context(), plane.Config, deploy.Files, "crds/*.yaml"))
 	address, tokens := fmt.Sprintf("127.0.0.1:%d", free.Ports[2]), filepath.Join(dir, "tokens.yaml")
 	s := &stage{
-		env: envOf(t, plane.Config), apiURL: "http://" + address, running: map[string]*exec.Cmd{}, broken: map[string]bool{}, runs: map[string][]*tagRun{},
+		env: envOf(t, plane.Config), apiURL: "http://" + address, binary: binary,
+		running: map[string]*exec.Cmd{}, broken: map[string]bool{}, runs: map[string][]*tagRun{},
 		arguments: map[string][]string{
 			"worker":  {"--cache-dir", t.TempDir()},
 			"starter": {"--addon-sweep-interval", sweep},
@@ -158,7 +165,7 @@ func newStage(t *testing.T, sweep string) *stage {
 }
 
 func (s *stage) launch(component string) {
-	cmd := exec.Command(localtest.Fairlead(s), append(append([]string{component}, s.arguments[component]...), s.flags...)...)
+	cmd := exec.Command(s.binary, append(append([]string{component}, s.arguments[component]...), s.flags...)...)
 	cmd.Stderr = s.Output()
 	s.must(cmd.Start())
 	s.running[component] = cmd
@@ -172,7 +179,7 @@ func (s *stage) kill(component string) {
 // fairlead runs a command as the operator olga.
 func (s *stage) fairlead(args ...string) string {
 	s.Helper()
-	cmd := exec.CommandContext(s.Context(), localtest.Fairlead(s), args...)
+	cmd := exec.CommandContext(s.Context(), s.binary, args...)
 	cmd.Env = []string{"HOME=" + s.home, "FAIRLEAD_API_URL=" + s.apiURL, "FAIRLEAD_TOKEN_FILE=" + filepath.Join(s.home, "token")}
 	out, err := cmd.CombinedOutput()
 	if err != nil {
