@@ -75,18 +75,18 @@ override PKG := $(value PKG)
 override RUN := $(value RUN)
 export PKG RUN
 test_stages = test
-verify_stages = lint race devserver node
-test: gate ## install the test dependencies and run the Go tests; STAGES, PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
-verify: gate ## run lint, the race detector, the devserver module's tests, and the tests that require root
+verify_stages = verify lint race devserver node
+test: gate ## run the package tests and the tutorial; needs no root; PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
+verify: gate ## also run the browser, differential, real-proxy and node tests, lint and the race detector; requires root; STAGES selects
 test verify:
 	@:
 
-# `make test verify` is a single run, so that the stages of both can overlap.
+# `make test verify` is a single run, so that no test runs twice.
 gate:
 	@deploy/tools/test.sh $(or $(STAGES),$(foreach goal,$(MAKECMDGOALS),$($(goal)_stages)))
 
 test-unit: ## run the Go tests that do not require root, the concurrent ones under the race detector
-	@deploy/tools/test.sh test race
+	@deploy/tools/test.sh verify race
 
 ZONE ?= us-central1-a
 test-gcp: ## run the provider tests in the real GCP project PROJECT; this creates billable VMs

@@ -7,12 +7,32 @@ on:
 permissions:
   contents: read
 jobs:
+  # This job has neither root nor extra packages, as on a new contributor's machine.
   test:
-    name: make ${{ matrix.target }}
-    strategy:
-      fail-fast: false
-      matrix:
-        target: [test, verify]
+    name: make test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+          cache: false # the next step restores the build cache
+      - uses: ./.github/actions/setup
+        with:
+          cache: test
+      - run: make test
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-reports
+          path: .bin/test-reports
+          include-hidden-files: true
+
+  verify:
+    name: make verify
     runs-on: ubuntu-24.04
     # The tests install Debian packages, and run pods and virtual machines as root.
     container:
@@ -31,11 +51,11 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:
-          cache: ${{ matrix.target }}
-      - run: make ${{ matrix.target }}
+          cache: verify
+      - run: make verify
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: ${{ matrix.target }}-reports
+          name: verify-reports
           path: .bin/test-reports
           include-hidden-files: true

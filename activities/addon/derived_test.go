@@ -1,3 +1,5 @@
+//go:build verify
+
 package addon_test
 
 import (

@@ -74,6 +74,13 @@ test_names() {
     END { exit bad }' {} +
 }
 
+# untagged_tests: everything else in the gate builds with the tag verify, so only this notices when an untagged test
+# uses a helper from a tagged file.
+untagged_tests() (
+  cd "$root"
+  go list -test -export -f ' ' $(go list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' ./...) > /dev/null
+)
+
 if [ $# -gt 0 ]; then
   in_module "$1"
   exit
@@ -85,6 +92,7 @@ check 'determinism of workflows/' workflows
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts
 check 'test names match build tags' test_names
+check 'the tests of make test compile' untagged_tests
 check 'generated files are up to date' "$here/generate.sh" --check
 
 if [ ${#failed[@]} -gt 0 ]; then

@@ -1,52 +1,38 @@
 #!/bin/bash
-# setup.sh STAGE...: installs the packages that packages.txt lists for the stages. Without
-# root it installs the rootless substitutes, and prints the apt-get command for the rest.
-# setup.sh --missing STAGE...: prints "SOURCE PACKAGES PROVIDES USER" for each unmet
-# requirement. USER is a directory or a test, or "all" if the whole stage depends on it.
+# setup.sh STAGE...: installs the packages that packages.txt lists for the stages. Without root, it prints the
+# apt-get command for the missing Debian packages. A test fails if its program is missing.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 
 installed() {
   case $1 in
     /*) compgen -G "$1" ;;
-    */) [ -d "$bin/$1" ] ;;
-    *) PATH=$bin:$bin/rootless:$PATH command -v "$1" ;;
+    *) command -v "$1" ;;
   esac > /dev/null
 }
 
+# required STAGE...: prints the SOURCE, PACKAGES and PROVIDES of each row that the stages require.
 required() {
-  local source packages provides users user names stage stages=" $* "
+  local source packages provides users user stages=" $* "
   # These stages include the requirements of others.
-  stages=${stages/ race-all / race-all race test }
-  stages=${stages/ soak / soak race test }
-  stages=${stages/ fuzz / fuzz test }
+  stages=${stages/ race-all / race-all race }
+  stages=${stages/ race / race verify }
+  stages=${stages/ soak / soak verify }
+  stages=${stages/ verify / verify test }
   stages=${stages/ soak-node / soak-node node }
   stages=${stages/ node / node kvm }
-  grep -vE '^(#|rootless)' "$here/packages.txt" | while read -r source packages provides users; do
+  grep -v '^#' "$here/packages.txt" | while read -r source packages provides users; do
     for user in $users; do
-      [[ $user == *:* ]] || user+=:all
-      names=${user%:*}
-      for stage in ${names//,/ }; do
-        [[ $stages != *" $stage "* ]] || echo "$source $packages $provides ${user#*:}"
-      done
+      [[ $stages != *" $user "* ]] || echo "$source $packages $provides"
     done
-  done
+  done | sort -u
 }
 
-# substitute DEBIAN_PACKAGE: prints the PACKAGES and PROVIDES of its rootless substitute, if it has one.
-substitute() { awk -v name="$1" '$1 == "rootless" && $4 == name { print $2, $3 }' "$here/packages.txt"; }
-
-substituted() {
-  local packages provides
-  read -r packages provides <<< "$(substitute "$1")"
-  [ -n "$provides" ] && [ -e "$bin/rootless/${provides%%,*}" ]
-}
-
-missing() {
-  local source packages provides dir
-  required "$@" | while read -r source packages provides dir; do
-    installed "$provides" || substituted "$packages" || echo "$source $packages $provides $dir"
-  done
+missing_debian() {
+  local source packages provides
+  required "$@" | while read -r source packages provides; do
+    [ "$source" != debian ] || installed "$provides" || echo "$packages"
+  done | xargs
 }
 
 install_debian() (
@@ -105,24 +91,12 @@ install_npm() {
   link_into_bin "$prefix/node_modules/${2%/}" "${2%/}"
 }
 
-if [ "${1:-}" = --missing ]; then
-  missing "${@:2}"
-  exit
-fi
-missing_debian() { missing "$@" | awk '$1 == "debian" { print $2 }' | sort -u | xargs; }
-
 debian=$(missing_debian "$@")
 if [ -n "$debian" ] && [ "$EUID" = 0 ] && command -v apt-get > /dev/null; then
   install_debian $debian
 elif [ -n "$debian" ]; then
-  for package in $debian; do
-    read -r packages provides <<< "$(substitute "$package")"
-    [ -z "$packages" ] || bin=$bin/rootless install_conda "$packages" "$provides"
-  done
-  debian=$(missing_debian "$@")
-  [ -z "$debian" ] || printf 'Some tests require these Debian packages:\n  sudo apt-get install --no-install-recommends %s\n' "$debian"
+  printf 'Some tests require these Debian packages:\n  sudo apt-get install --no-install-recommends %s\n' "$debian"
 fi
-export PATH=$bin/rootless:$PATH
 while read -r source packages provides; do
   "install_$source" "$packages" "$provides"
-done < <(required "$@" | awk '$1 == "conda" || $1 == "npm" { print $1, $2, $3 }' | sort -u)
+done < <(required "$@" | grep -v '^debian ')

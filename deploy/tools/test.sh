@@ -12,10 +12,10 @@ links=$cache/links
 # not open the state that `fairlead dev` created with those.
 prebuilt=
 if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$bin/prebuilt; fi
-export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/fairlead PATH=$bin/rootless:$PATH
+export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/fairlead
 cores=$(nproc)
 
-# The race stage runs these, and then the test stage does not. They are concurrent, and
+# The race stage runs these, and then the test and verify stages do not. They are concurrent, and
 # import neither client-go nor Temporal, which would have to be compiled a second time.
 race_packages='api/client
 api/lease
@@ -57,44 +57,55 @@ test_on_fewer_threads() { GOMAXPROCS=$(((cores + 1) / 2)) go_test -cpu "$cores" 
 
 # Packages are installed while fairlead compiles.
 stage_setup() {
-  local tools=(gotestsum helm)
+  local tools=(gotestsum)
+  [ "${setup_for[*]}" = test ] || tools+=(helm)
   [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
   "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}"
 }
 stage_lint() { "$here/lint.sh" 2>&1 | tee "$reports/lint.log"; }
+stage_test() { test_packages; }
+stage_verify() { tags=verify test_packages; }
 # Most tests wait for servers, so run more packages at once than there are cores. Within a package, keep the default
 # of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
-stage_test() {
+test_packages() {
   local code=0 elsewhere=$sharing_packages flags=(-p "${JOBS:-$((cores + 1))}" -exec "'$here/isolate.sh'")
   [[ " ${stages[*]} " != *' race '* ]] || elsewhere+=$'\n'$race_packages
+  # Every test of this package runs Helm or Flux.
+  [ "$stage" = verify ] || elsewhere+=$'\n'test/addons
   # The sharing packages mostly wait, so they run beside the others, one at a time.
-  test_sharing &> "$reports/sharing.log" | test_on_fewer_threads "${flags[@]}" <<< "$(untagged | grep -vxF "$elsewhere")" || code=1
+  test_sharing &> "$reports/sharing.log" | test_on_fewer_threads "${flags[@]}" <<< "$(slowest_first | grep -vxF "$elsewhere")" || code=1
   cat "$reports/sharing.log"
   return $code
 }
-test_sharing() { stage=test-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' test_on_fewer_threads -p 1 <<< "$sharing_packages"; }
-stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
+test_sharing() { stage=$stage-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' test_on_fewer_threads -p 1 <<< "$sharing_packages"; }
+stage_race() { tags=verify CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
 stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
-  local code=0
-  deploy/images/build.sh || return
-  containing TestNode | grep -vxF "$concurrent_node_packages" | test_on_fewer_threads -p 1 -tags node -run '^TestNode' || code=1
-  stage=node-concurrent test_on_fewer_threads -p 3 -parallel 6 -tags node -run '^TestNode' <<< "$concurrent_node_packages" && return $code
+  local code=0 tags=verify,node
+  require_root && deploy/images/build.sh || return
+  containing TestNode | grep -vxF "$concurrent_node_packages" | test_on_fewer_threads -p 1 -run '^TestNode' || code=1
+  stage=node-concurrent test_on_fewer_threads -p 3 -parallel 6 -run '^TestNode' <<< "$concurrent_node_packages" && return $code
 }
 
 stage_soak() {
   "$here/build.sh" temporal-server &&
-    containing TestSoak | go_test -p 1 -tags soak -run '^TestSoak' -skip '^TestSoakCompat' -timeout 2h
+    containing TestSoak | tags=verify,soak go_test -p 1 -run '^TestSoak' -skip '^TestSoakCompat' -timeout 2h
 }
-stage_soak-devserver() (cd temporal/devserver && go_test -tags soak -run '^TestSoak' <<< '...')
-stage_soak-node() { deploy/images/build.sh && containing TestSoakNode | go_test -p 1 -tags soak,node -run '^TestSoakNode' -timeout 2h; }
-stage_race-all() { untagged | CGO_ENABLED=1 go_test -race -timeout 1h; }
+stage_soak-devserver() (cd temporal/devserver && tags=soak go_test -run '^TestSoak' <<< '...')
+stage_soak-node() {
+  require_root && deploy/images/build.sh &&
+    containing TestSoakNode | tags=verify,soak,node go_test -p 1 -run '^TestSoakNode' -timeout 2h
+}
+stage_race-all() {
+  local tags=verify
+  slowest_first | CGO_ENABLED=1 go_test -race -timeout 1h
+}
 # Only the package under test is instrumented, because go test -fuzz would rebuild all of its dependencies.
 # A failing input is written to the package's testdata/fuzz.
 stage_fuzz() {
   local dir target code=0
-  for dir in $(containing Fuzz | grep -vxF "$blocked" | grep -E "${PKG:-}"); do
-    go test -vet=off -c -gcflags=-d=libfuzzer -o "$bin/fuzz.test" "./$dir" || { code=1; continue; }
+  for dir in $(containing Fuzz | grep -E "${PKG:-}"); do
+    go test -vet=off -tags verify -c -gcflags=-d=libfuzzer -o "$bin/fuzz.test" "./$dir" || { code=1; continue; }
     for target in $(sed -nE 's/^func (Fuzz\w+)\(.*/\1/p' "$dir"/*_test.go | grep -E "${RUN:-}"); do
       echo "--- $dir $target"
       (cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.parallel 1 \
@@ -109,62 +120,54 @@ fuzz_time_ended() { grep -qx '    context deadline exceeded' "$reports/fuzz.log"
 stage_chaos() { run_make chaos; }
 stage_chaos-gcp() { run_make chaos-gcp; }
 stage_chaos-lease() {
-  run_make chaos-lease | tee "$reports/$stage.log" || return
+  require_root && run_make chaos-lease | tee "$reports/$stage.log" || return
   if grep -q 'linearizability undecided' "$reports/$stage.log"; then result=UNDECIDED; fi
 }
 stage_chaos-addon() { run_make chaos-addon; }
 stage_compat() {
   local code=0
   "$here/compat.sh" || code=1
-  containing TestSoakCompat | go_test -tags soak -run '^TestSoakCompat' && return $code
+  containing TestSoakCompat | tags=verify,soak go_test -run '^TestSoakCompat' && return $code
 }
+
+require_root() { [ "$EUID" = 0 ] || { echo "the stage $stage requires root" >&2; false; }; }
 
 run_make() { make --no-print-directory -s BIN="$bin" "$@"; }
 
-# list_packages FLAG...: prints the directories of the packages that have tests.
+# list_packages: prints the directories of the packages that have tests under the build tags in $tags.
 list_packages() {
-  go list -e "$@" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed -E 's|^example.com/fairlead$|.|; s|^example.com/fairlead/||'
+  go list -e -tags "${tags:-}" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | sed -E 's|^example.com/fairlead$|.|; s|^example.com/fairlead/||'
 }
 
-untagged() {
-  local others
-  others=$(list_packages | grep -vxF -e "$slow_packages" -e "$waiting_packages")
-  echo "$slow_packages" && grep '^activities/' <<< "$others" && echo "$waiting_packages" && grep -v '^activities/' <<< "$others"
+slowest_first() {
+  local all
+  all=$(list_packages)
+  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" "$waiting_packages" "$all" | grep -xF "$all" | awk '!seen[$0]++'
 }
 
 # containing PREFIX: prints the packages that have a test with this prefix.
 containing() {
   local dir
-  list_packages -tags soak,node | while read -r dir; do
+  tags=verify,soak,node list_packages | while read -r dir; do
     if grep -q "^func $1" "$dir"/*_test.go; then echo "$dir"; fi
   done
 }
 
-# go_test FLAG...: tests the packages on standard input, except the blocked packages and tests. The lint stage runs vet.
+# go_test FLAG...: tests the packages on standard input, with the build tags in $tags. The lint stage runs vet.
 go_test() {
-  local packages skip
+  local packages
   touch "$reports/selected"
-  packages=$(grep -vxF "$blocked" | grep -E "${PKG:-}" | sed 's|^|./|')
+  packages=$(grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || return 0
-  skip=$(grep '^Test' <<< "$blocked" | paste -sd'|')
   GOGC=${GOGC:-300} ${wrapper:-} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" ${skip:+-skip "^($skip)\$"} "$@" ${RUN:+-run "$RUN"} $packages
+    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
-# run_stage: runs as much of $stage as this machine can, and records the result.
+# run_stage: runs $stage, and records the result.
 run_stage() {
-  local started=$SECONDS result=ok missing blocked
+  local started=$SECONDS result=ok
   echo "=== $stage"
-  missing=$("$here/setup.sh" --missing "$stage" | awk '{ print $4 " (requires " $2 ")" }' | sort -u)
-  case $stage in node | soak-node | chaos-lease) [ "$EUID" = 0 ] || missing='all (requires root)' ;; esac
-  blocked=$(cut -d' ' -f1 <<< "$missing")
-  if [ -n "$missing" ]; then
-    result=INCOMPLETE
-    sed "s/^/  $stage: /" <<< "$missing" >> "$reports/not-run"
-  fi
-  if grep -qx all <<< "$blocked"; then
-    result='NOT RUN'
-  elif ! "stage_$stage"; then
+  if ! "stage_$stage"; then
     result=FAILED
     printf ' %s' "$stage" >> "$reports/failed"
   fi
@@ -173,13 +176,14 @@ run_stage() {
 
 run_stages() { for stage; do run_stage; done; }
 
-# run_all STAGE...: runs the stages of make soak in order, and then those of the gate in two lanes, because test and
-# node often wait. Unlike background jobs, both sides of a pipeline stop on Ctrl-C.
+# run_all STAGE...: runs the stages of make soak in order, and then those of the gate in two lanes, because the
+# tests often wait. Unlike background jobs, both sides of a pipeline stop on Ctrl-C.
 run_all() {
   local all first beside
   all=$(printf '%s\n' "$@" | grep -vx setup)
-  run_stages $(grep -vxE 'test|node|lint|race|devserver' <<< "$all")
-  first=$(grep -x test <<< "$all" || grep -x node <<< "$all")
+  run_stages $(grep -vxE 'test|verify|node|lint|race|devserver' <<< "$all")
+  # The verify stage includes every test of the test stage.
+  first=$(grep -x verify <<< "$all" || grep -x test <<< "$all" || grep -x node <<< "$all")
   beside=$(grep -x node <<< "$all"; grep -xE 'lint|race|devserver' <<< "$all")
   [ -n "$first" ] || { run_stages $beside; return; }
   run_stages $(grep -vx "$first" <<< "$beside") &> "$reports/beside.log" | run_stages "$first" < /dev/null ||
@@ -205,16 +209,16 @@ for stage in "$@"; do
     { echo "unknown stage $stage; choose from:" $(compgen -A function stage_ | cut -d_ -f2) >&2; exit 2; }
 done
 stages=("$@") setup_for=("$@")
-[ "$*" != setup ] || setup_for=(test race node)
+[ "$*" != setup ] || setup_for=(verify race node)
 rm -rf "$reports" && mkdir -p "$reports"
-touch "$reports"/{failed,not-run}
+touch "$reports/failed"
 mkdir -p "$links"
 run_stages setup
 [ -s "$reports/failed" ] || run_all "$@"
 if [ -n "${PKG:-}${RUN:-}" ] && [ -e "$reports/selected" ] && ! grep -qs '"Action":"run"' "$reports"/*.json; then
   printf ' (PKG and RUN match no test)' >> "$reports/failed"
 fi
-table=$(< "$reports/table") failed=$(< "$reports/failed") not_run=$(< "$reports/not-run")
+table=$(< "$reports/table") failed=$(< "$reports/failed")
 
 if compgen -G "$reports/*.json" > /dev/null; then
   slowest packages '()'
@@ -222,6 +226,4 @@ if compgen -G "$reports/*.json" > /dev/null; then
 fi
 repeat_failures
 printf '\n%s\n%-14s %6d s\n' "$table" total $SECONDS
-[ -z "$not_run" ] || printf '\nNot run (the setup stage printed what to install):\n%s\n' "$not_run"
 [ -z "$failed" ] || { echo "failed:$failed" >&2; exit 1; }
-[ -z "$not_run" ] || [ "${CI:-}" != true ] || { echo 'failed: CI must run every test' >&2; exit 1; }

@@ -177,3 +177,11 @@ func renegotiateAndRespond(input io.Writer, output io.Reader) {
 		}
 	}
 }
+
+const (
+	skipSetting   = "insecureSkipVerify: true"
+	tunnelSetting = "intercept: false"
+	statusOK      = "HTTP/1.1 200 OK\r\n"
+	fixedOK       = "Content-Length: 2\r\n\r\nok"
+	chunkedOK     = "\r\n2\r\nok\r\n0\r\n\r\n"
+)

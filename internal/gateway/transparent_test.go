@@ -1,3 +1,5 @@
+//go:build verify
+
 package gateway
 
 import (
@@ -17,14 +19,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-)
-
-const (
-	skipSetting   = "insecureSkipVerify: true"
-	tunnelSetting = "intercept: false"
-	statusOK      = "HTTP/1.1 200 OK\r\n"
-	fixedOK       = "Content-Length: 2\r\n\r\nok"
-	chunkedOK     = "\r\n2\r\nok\r\n0\r\n\r\n"
 )
 
 // ownFields matches the fields that the gateway adds to a response or writes itself.

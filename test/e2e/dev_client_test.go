@@ -9,9 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/eventually"
@@ -150,4 +154,26 @@ func getThrough(t *testing.T, proxy *url.URL, target string) string {
 		t.Fatal(err)
 	}
 	return strings.TrimSpace(string(data))
+}
+
+// gatewayURL returns the gateway's URL with credentials for user. It reads the address from the banner, because
+// another stack may have taken the default port.
+func (s *stack) gatewayURL(user string) *url.URL {
+	banner := regexp.MustCompile(`gateway +http://(\S+)`).FindStringSubmatch(s.out.String())
+	token, err := os.ReadFile(filepath.Join(s.dir, "operator.token"))
+	if err != nil || banner == nil {
+		s.t.Fatalf("no gateway address or token: %v\n%s", err, s.out)
+	}
+	return &url.URL{Scheme: "http", Host: banner[1], User: url.UserPassword(user, strings.TrimSpace(string(token)))}
+}
+
+func (s *stack) createObject(format string, args ...any) {
+	s.t.Helper()
+	var o unstructured.Unstructured
+	if err := yaml.Unmarshal(fmt.Appendf(nil, format, args...), &o); err != nil {
+		s.t.Fatal(err)
+	}
+	if err := s.client().Create(s.t.Context(), &o); err != nil {
+		s.t.Fatal(err)
+	}
 }

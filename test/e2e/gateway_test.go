@@ -1,3 +1,5 @@
+//go:build verify
+
 package e2e
 
 import (
@@ -6,10 +8,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -55,17 +55,6 @@ func (s *stack) serveSites(h http.Handler) (urls []string) {
 		urls = append(urls, site.URL)
 	}
 	return urls
-}
-
-// gatewayURL returns the gateway's URL with credentials for user. It reads the address from the banner, because
-// another stack may have taken the default port.
-func (s *stack) gatewayURL(user string) *url.URL {
-	banner := regexp.MustCompile(`gateway +http://(\S+)`).FindStringSubmatch(s.out.String())
-	token, err := os.ReadFile(filepath.Join(s.dir, "operator.token"))
-	if err != nil || banner == nil {
-		s.t.Fatalf("no gateway address or token: %v\n%s", err, s.out)
-	}
-	return &url.URL{Scheme: "http", Host: banner[1], User: url.UserPassword(user, strings.TrimSpace(string(token)))}
 }
 
 // crawl runs a client through the gateway, with little more than the proxy variables in its environment. It

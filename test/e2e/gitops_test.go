@@ -1,3 +1,5 @@
+//go:build verify
+
 package e2e
 
 import (
@@ -11,9 +13,7 @@ import (
 
 	enumspb "go.temporal.io/api/enums/v1"
 	workflowpb "go.temporal.io/api/workflow/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/render/rendertest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -21,17 +21,6 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/temporal/wire"
 )
-
-func (s *stack) createObject(format string, args ...any) {
-	s.t.Helper()
-	var o unstructured.Unstructured
-	if err := yaml.Unmarshal(fmt.Appendf(nil, format, args...), &o); err != nil {
-		s.t.Fatal(err)
-	}
-	if err := s.client().Create(s.t.Context(), &o); err != nil {
-		s.t.Fatal(err)
-	}
-}
 
 // pushPredecessorDefinitions pushes two add-on definitions written for the add-on engine that Fairlead
 // replaces, with only the chart URL changed. It first creates Umami's ConfigMap with different content, so that

@@ -2,6 +2,7 @@ package render_test
 
 import (
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -154,3 +155,7 @@ func TestDigestChangesWithInputs(t *testing.T) {
 		t.Error("Digest succeeded without a Hash")
 	}
 }
+
+func valuesFile(name string) string { return filepath.Join("testdata", "values", name+".yaml") }
+
+func chartDir(name string) string { return filepath.Join("testdata", "charts", name) }

@@ -1,3 +1,5 @@
+//go:build verify
+
 package render_test
 
 import (
@@ -87,10 +89,6 @@ func (c templateCall) withRender(path string, hooks bool) (string, error) {
 	}
 	return result.Text(hooks), nil
 }
-
-func valuesFile(name string) string { return filepath.Join("testdata", "values", name+".yaml") }
-
-func chartDir(name string) string { return filepath.Join("testdata", "charts", name) }
 
 func TestSameBytesAsHelm(t *testing.T) {
 	cases := map[string]templateCall{

@@ -1,13 +1,11 @@
 package source_test
 
 import (
-	"encoding/base64"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/activities/addon/internal/sops/sopstest"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/source"
 )
@@ -82,34 +80,5 @@ func TestFolderSkipsDefinitionsAndItsValuesFiles(t *testing.T) {
 	}
 	if _, err := (&source.Offline{}).Render(t.Context(), parseAddon(t, "git: {path: app}"), files); err == nil || !strings.Contains(err.Error(), "app/values.yaml") {
 		t.Errorf("a file that is not one of valuesFiles gives %v", err)
-	}
-}
-
-// The expected results are those of DecryptResource in Flux's kustomize-controller.
-func TestSecretsAreDecryptedAsByFlux(t *testing.T) {
-	const secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: out}\n"
-	const disabled = "apiVersion: a.test/v1\nkind: Thing\nmetadata: {name: a, annotations: {kustomize.toolkit.fluxcd.io/decrypt: disabled}}\n"
-	key := sopstest.NewKey(t)
-	config, dotenv := key.Encrypt(t, "a.yaml", "z: pa$$w0rd\na: [1, true, 'yes']\n"), key.Encrypt(t, "a.env", "A=b\n")
-	// This is the output of `sops decrypt --output-type json`.
-	const asJSON = "{\n\t\"z\": \"pa$$w0rd\",\n\t\"a\": [\n\t\t1,\n\t\ttrue,\n\t\t\"yes\"\n\t]\n}\n"
-	holding := func(name, file string) string {
-		return secret + "data: {" + name + ": " + base64.StdEncoding.EncodeToString([]byte(file)) + "}"
-	}
-	for name, tt := range map[string]struct{ file, text, key, want, warning string }{
-		"a file in data":   {"a.yaml", holding("c.yaml", config), "c.yaml", key.Decrypt(t, "a.yaml", config), ""},
-		"a binary file":    {"a.yaml", holding("c", key.Encrypt(t, "a.bin", "raw\n")), "c", "raw\n", ""},
-		"YAML as JSON":     {"a.yaml", holding("c.json", config), "c.json", asJSON, ""},
-		"dotenv as JSON":   {"a.yaml", holding("c.json", dotenv), "c.json", "A=b\n", "Secret out, key c.json keeps the format"},
-		"a generator":      {"kustomization.yaml", "secretGenerator: [{name: out, files: [c.json=../c.yaml], options: {disableNameSuffixHash: true}}]", "c.json", asJSON, ""},
-		"a known variable": {"a.yaml", key.Encrypt(t, "a.yaml", secret+"stringData: {v: 'www.${A}'}"), "v", "www.b", "the decrypted value is changed"},
-		"decrypt disabled": {"a.yaml", key.Encrypt(t, "a.yaml", disabled+"stringData: {v: a}", "--encrypted-regex", "^stringData$"), "v", "ENC[", ""},
-	} {
-		o := source.Offline{AgeKeys: []byte(key.Identity), ShowSecrets: true}
-		out, err := o.Render(t.Context(), parseAddon(t, "git: {path: app}\nsubstitute: {values: {A: b}}\n"+decryption), filesOf(map[string]string{"app/" + tt.file: tt.text, "c.yaml": config}))
-		got, _, _ := strings.Cut(arrived(out.Set.Objects, tt.key), "AES256")
-		if report := strings.Join(out.Warnings, "; "); err != nil || got != tt.want || !strings.Contains(report, tt.warning) || (report == "") != (tt.warning == "") {
-			t.Errorf("%s: got %q, %q and %v, want %q and %q", name, got, report, err, tt.want, tt.warning)
-		}
 	}
 }

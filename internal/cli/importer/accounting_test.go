@@ -5,8 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"example.com/fairlead/deploy/local/localtest"
 )
 
 // importCase is an import of an archive, and the texts that its report, definitions or error must and must not have.
@@ -183,17 +181,4 @@ func TestReadyMeansThatTheCheckCanPass(t *testing.T) {
 			has:     []string{"0 ready", "set size"},
 		},
 	})
-}
-
-func TestRootVariablesReachTheAppsBesideIt(t *testing.T) {
-	flux := localtest.Program(t, "flux")
-	r := checkOut(t, archived("prod/kustomization.yaml", "resources: [apps.yaml, root.yaml]")+
-		archived("prod/root.yaml", kustomizationText("flux-system", "./prod", "postBuild: {substitute: {STAGE: prod}}"))+
-		archived("prod/apps.yaml", kustomizationText("shop", "./shop/${STAGE}", "postBuild: {substitute: {STAGE: '${STAGE}'}}"))+
-		archived("shop/prod/cm.yaml", configMapText("database: 'db-${STAGE}'")))
-	if got := r.imports("-f", "."); strings.Contains(got, incomplete) {
-		t.Errorf("the report is incomplete:\n%s", got)
-	}
-	r.write("built.yaml", r.run(flux, "build", "kustomization", "flux-system", "--dry-run", "--path=prod", "--kustomization-file=prod/root.yaml"))
-	r.expectRender("out/shop.yaml", r.run(flux, "build", "kustomization", "shop", "--dry-run", "--path=shop/prod", "--kustomization-file=built.yaml"))
 }

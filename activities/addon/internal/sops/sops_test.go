@@ -1,3 +1,5 @@
+//go:build verify
+
 package sops_test
 
 import (
