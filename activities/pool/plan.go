@@ -10,6 +10,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/probestate"
+	"example.com/fairlead/temporal/wire"
 )
 
 // A pool is changed in steps. A step is one Temporal activity that creates, updates, drains or deletes a batch of
@@ -119,7 +120,8 @@ func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
 
 // replaceable returns the outdated members that can be retired (taken out of service) now. The remaining outdated
 // members and the Ready current ones must add up to at least `replicas` minus maxUnavailable. While any current
-// member is failing, maxUnavailable counts as 0.
+// member is failing, maxUnavailable counts as 0. Waiting for quota is an exception, because the outdated members may
+// hold the capacity that the new ones need, such as the last free exit address.
 func replaceable(outdated, current []*crawl.Proxy, replicas, maxUnavailable int) []*crawl.Proxy {
 	n := len(outdated) - replicas
 	for _, m := range current {
@@ -127,7 +129,11 @@ func replaceable(outdated, current []*crawl.Proxy, replicas, maxUnavailable int)
 			n++
 		}
 	}
-	if !slices.ContainsFunc(current, failing) {
+	blocks := func(m *crawl.Proxy) bool {
+		c := m.Status.Condition(crawl.ConditionReady)
+		return failing(m) && (c == nil || c.Reason != wire.ReasonQuota)
+	}
+	if !slices.ContainsFunc(current, blocks) {
 		n += maxUnavailable
 	}
 	return outdated[:min(max(0, n), len(outdated))]

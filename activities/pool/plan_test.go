@@ -37,7 +37,7 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 			case "NotProbed", "ProbeTargetDown", "BlockedByTarget", "RateLimited", "ExitUnknown", "InvalidHealthCheck":
 				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseProvisioning, Conditions: append(notReady(state),
 					metav1.Condition{Type: crawl.ConditionHealthy, Status: metav1.ConditionUnknown, Reason: state})}
-			case "NoAddress":
+			case "NoAddress", "QuotaExceeded":
 				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseWaiting, Conditions: notReady(state)}
 			case "pending":
 				m.Status = crawl.ProxyStatus{}
@@ -81,6 +81,7 @@ func TestPlanReplicas(t *testing.T) {
 		"drains count as surge":      {managed(3, 1, 0, "old old old-retired-busy new"), "RollingUpdate"},
 		"no surge":                   {managed(2, 0, 0, "old old"), "RollingUpdate, retire old"},
 		"stop on failure":            {managed(3, 1, 1, "old old new unhealthy"), "RolloutStalled"},
+		"free quota for the surge":   {managed(3, 1, 1, "old old-busy new QuotaExceeded"), "RolloutStalled, retire old"},
 		"edit in place":              {managed(2, 1, 1, "edited new"), "Progressing, update edited"},
 		"no member ever passed":      {managed(2, 1, 1, "dead-unhealthy neverhealthy"), "NeverHealthy"},
 		"invalid health check":       {managed(1, 1, 1, "misconfigured"), "InvalidHealthCheck"},

@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/exitrefusal"
 	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -22,6 +23,9 @@ const maxMessage = 512
 var squidErrorCode = regexp.MustCompile(`^ERR_[A-Z_]+( \d{1,4})?$`)
 
 func (resp response) judge(c Check) Result {
+	if r, refused := resp.judgeExitRefusal(); refused {
+		return r
+	}
 	where := origin(resp.url)
 	switch {
 	case resp.throttled && resp.status != c.ExpectedStatus:
@@ -38,6 +42,19 @@ func (resp response) judge(c Check) Result {
 		return failed(Dead, "%s answered without %q in its first 64 KiB", where, c.BodyContains)
 	}
 	return Result{Verdict: Healthy, Latency: resp.latency}
+}
+
+// judgeExitRefusal recognizes a probe URL that a proxy with one of the machine's own exit addresses can never fetch.
+// That says nothing about the proxy's health, and a replacement would not help.
+func (resp response) judgeExitRefusal() (r Result, refused bool) {
+	if version := exitrefusal.Version(resp.header.Get(exitrefusal.HeaderUnroutable)); version != "" {
+		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; set healthCheck.url to a URL that has one", origin(resp.url), version), true
+	}
+	if resp.header.Get(exitrefusal.HeaderDenied) != "" {
+		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; set healthCheck.url to a public URL, "+
+			"or list the address in process.allowDestinations and replace the proxy", origin(resp.url)), true
+	}
+	return Result{}, false
 }
 
 func (resp response) judgeThrottled() Result {

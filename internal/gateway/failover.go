@@ -139,6 +139,9 @@ func (f *failover) markTried(a attempt, cause string) {
 // fail records an attempt that yielded no response from the target, and reports whether another proxy could
 // help. It reports the failure to the API only if the proxy itself is unreachable and is not rotating.
 func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
+	if f.skipUnroutable(a, err) {
+		return ctx.Err() == nil
+	}
 	f.metrics.of(a.Slot).failures.Inc()
 	f.markTried(a, client.MovedUnhealthy)
 	// An invalid certificate may come from a proxy that intercepts TLS. If a second proxy gets one too, it is the

@@ -38,8 +38,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	r.latency = time.Since(r.started)
 	r.rule = matchBan(r)
 	r.result = resultOf(r)
-	if status == http.StatusProxyAuthRequired && (x.intercepted == nil || !r.tunneled) {
-		x.handleProxyLogin(ctx, r)
+	if x.handleProxyLogin(ctx, r) || x.handleUnroutable(ctx, r) {
 		return
 	}
 	var retryAfter time.Duration
@@ -63,12 +62,16 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	}
 }
 
-// handleProxyLogin handles a 407 that is not the target's own response inside a tunnel. It is never passed on,
-// because the client would take it as a rejection of its own token.
-func (x *exchange) handleProxyLogin(ctx context.Context, r *response) {
+// handleProxyLogin handles a 407 that is not the target's own response inside a tunnel, and reports whether r is
+// one. It is never passed on, because the client would take it as a rejection of its own token.
+func (x *exchange) handleProxyLogin(ctx context.Context, r *response) bool {
+	if r.head.Status != http.StatusProxyAuthRequired || x.intercepted != nil && r.tunneled {
+		return false
+	}
 	unsent := !r.tunneled && x.stream == nil
 	x.needsAttempt = x.failRequest(ctx, r, errProxyLogin) && (unsent || x.movable())
 	x.finish(r)
+	return true
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {

@@ -23,6 +23,7 @@ const (
 	reasonProgram   = "ProgramNotExecutable"
 	reasonNoAddress = "NoFreeAddress"
 	reasonExhausted = "InstancesExhausted"
+	reasonExit      = "ExitNotConfigured"
 )
 
 // Check reports whether another instance could be created.
@@ -41,6 +42,7 @@ func (p *Provider) Check(ctx context.Context) []provider.TargetStatus {
 		{reasonProgram, p.checkProgram},
 		{reasonExhausted, func(context.Context) error { return p.checkCapacity() }},
 		{reasonNoAddress, p.checkAddresses},
+		{reasonExit, p.checkExits},
 	} {
 		if err := check.run(ctx); err != nil {
 			status.Ready, status.Reason, status.Message = false, check.reason, err.Error()

@@ -52,6 +52,11 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	} else if err != nil {
 		return err
 	}
+	if r.Exit.IsValid() { // The address may not have been configured again after a reboot.
+		if err := p.exits.Verify(r.Exit); err != nil {
+			return err
+		}
+	}
 	if err := provider.Overdue(ctx); err != nil {
 		return fmt.Errorf("start the process: %w: %w", err, provider.ErrTransient)
 	}
@@ -87,6 +92,9 @@ func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
 		DialFrom:  r.Address.String(),
 		LockFile:  filepath.Join(dir, r.LifeFile),
 		StopGrace: stopGrace / 2,
+	}
+	if r.Exit.IsValid() {
+		o.DialFrom, o.Exit, o.AllowDestinations = "", r.Exit.String(), strings.Join(r.AllowDestinations, ",")
 	}
 	if r.Auth {
 		o.AuthFile = filepath.Join(dir, authFile)

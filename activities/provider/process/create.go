@@ -75,8 +75,12 @@ func (p *Provider) prepareDir(ctx context.Context, dir string, req provider.Requ
 	r := &record{
 		Owner: req.Owner, Incarnation: req.Incarnation, Hash: req.Hash,
 		Port: req.Spec.ListenPort(), LifeFile: lockFilePrefix + rand.Text(), CreatedAt: p.now(),
+		AllowDestinations: p.allowDestinations,
 	}
 	if r.Address, err = p.chooseAddress(ctx, req, r.Port); err != nil {
+		return nil, err
+	}
+	if r.Exit, err = p.chooseExit(req); err != nil {
 		return nil, err
 	}
 	if err := provider.Overdue(ctx); err != nil {

@@ -96,6 +96,11 @@ func (p *Provider) remove(ctx context.Context, id provider.ID, ours func(provide
 		return fmt.Errorf("stop the process of instance %s: %w", id.Name, err)
 	}
 	defer release()
+	if r != nil && r.Exit.IsValid() {
+		if err := p.releaseExit(ctx, r.Exit); err != nil {
+			return err
+		}
+	}
 	return p.removeDir(dir)
 }
 

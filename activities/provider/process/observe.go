@@ -127,6 +127,9 @@ func (p *Provider) instance(id provider.ID, dir string, r *record, state process
 		ID: id, ProviderID: "processes/" + id.Name,
 		Owner: r.Owner, Incarnation: r.Incarnation, Hash: r.Hash, CreatedAt: r.CreatedAt,
 	}
+	if r.Exit.IsValid() {
+		inst.ExitIP = r.Exit.String()
+	}
 	switch state {
 	case listening:
 		inst.State, inst.Host, inst.Port = provider.Running, r.Address.String(), r.Port

@@ -1,6 +1,7 @@
-// Package process runs proxies as local processes, for development and fault
-// tests. Each instance listens on and dials from its own loopback address, so it
-// reaches only targets on this machine. It requires Linux.
+// Package process runs proxies as local processes. Each instance listens on its own
+// loopback address. It dials from one of the machine's addresses if the provider has
+// exits. Otherwise it dials from the loopback address, and reaches only targets on
+// this machine, which suits development and fault tests. It requires Linux.
 package process
 
 import (
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/process/internal/exit"
 	"example.com/fairlead/activities/provider/process/life"
 )
 
@@ -59,6 +61,9 @@ type Provider struct {
 	command      []string
 	now          func() time.Time
 	bootID       func() (string, error)
+
+	exits             exit.Ranges
+	allowDestinations []string
 }
 
 var _ provider.Provider = (*Provider)(nil)
@@ -69,11 +74,20 @@ func Builder(o Options) provider.Builder {
 		if runtime.GOOS != "linux" {
 			return nil, errors.New("the process provider requires Linux")
 		}
-		own := o
-		if err := provider.DecodeSettings(settings, &own.Settings); err != nil {
+		block := struct {
+			Settings
+			exitSettings
+		}{Settings: o.Settings}
+		if err := provider.DecodeSettings(settings, &block); err != nil {
 			return nil, fmt.Errorf("settings %q: %w", Type, err)
 		}
-		return New(own)
+		own := o
+		own.Settings = block.Settings
+		p, err := New(own)
+		if err != nil {
+			return nil, err
+		}
+		return p, p.setExits(block.exitSettings)
 	}
 }
 

@@ -39,6 +39,9 @@ type record struct {
 	Address     netip.Addr     `json:"address"`
 	Port        int32          `json:"port"`
 	Auth        bool           `json:"auth"`
+	// Exit is the address that the process dials from, if that is not Address. AllowDestinations applies only then.
+	Exit              netip.Addr `json:"exit,omitzero"`
+	AllowDestinations []string   `json:"allowDestinations,omitempty"`
 	// LifeFile is the name of the process's lock file. It is random, so that a process started for a previous
 	// instance of the same name cannot lock it.
 	LifeFile  string    `json:"lifeFile"`
@@ -176,8 +179,8 @@ func (p *Provider) instanceNames() ([]string, error) {
 	return names, nil
 }
 
-// addressOwners maps each assigned address to the name of its instance. It includes the instances of other
-// clusters. It omits instances that Fairlead has stopped managing and left running, because Disown renames their
+// addressOwners maps each assigned listening or exit address to the name of its instance, even of another
+// cluster. It omits instances that Fairlead has stopped managing and left running, because Disown renames their
 // directories and instanceNames then skips them.
 func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	names, err := p.instanceNames()
@@ -189,7 +192,7 @@ func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 		// An unreadable record is skipped. Its address is still not assigned twice while it is in use, because
 		// tryAddress test-listens on an address before it is assigned.
 		if r, err := readRecord(filepath.Join(p.stateDir, name)); err == nil {
-			owners[r.Address] = name
+			owners[r.Address], owners[r.Exit] = name, name
 		}
 	}
 	return owners, nil

@@ -114,10 +114,13 @@ func TestSettingsAreChecked(t *testing.T) {
 	for settings, says := range map[string]string{
 		`{}`:                  "stateDir is missing",
 		`{"stateDir": "rel"}`: "relative",
-		`{"stateDir": "/x", "network": "10.0.0.0/8"}`:   "127.0.0.0/8",
-		`{"stateDir": "/x", "network": "127.0.0.1/32"}`: "at least 4 addresses",
-		`{"stateDir": "/x", "network": "here"}`:         "process.network",
-		`{"stateDir": "/x", "netwrk": ""}`:              `"netwrk"`,
+		`{"stateDir": "/x", "network": "10.0.0.0/8"}`:                                "127.0.0.0/8",
+		`{"stateDir": "/x", "network": "127.0.0.1/32"}`:                              "at least 4 addresses",
+		`{"stateDir": "/x", "network": "here"}`:                                      "process.network",
+		`{"stateDir": "/x", "netwrk": ""}`:                                           `"netwrk"`,
+		`{"stateDir": "/x", "exits": []}`:                                            "process.exits is empty",
+		`{"stateDir": "/x", "exits": ["eth0"]}`:                                      `process.exits: "eth0"`,
+		`{"stateDir": "/x", "exits": ["203.0.113.1"], "allowDestinations": ["lan"]}`: `process.allowDestinations: "lan"`,
 	} {
 		_, err := process.Builder(process.Options{ClusterID: providertest.Cluster})("local", []byte(settings))
 		if err == nil || !strings.Contains(err.Error(), says) {

@@ -32,6 +32,8 @@ type fleet struct {
 	avoided recent.Map[avoidKey, time.Time]
 	// After avoidingUntil, no proxy is avoided.
 	avoidingUntil time.Time
+	// unroutable holds the hosts that have addresses of only one IP version.
+	unroutable recent.Map[string, missingVersion]
 }
 
 type turnKey struct{ selector, host string }
@@ -60,12 +62,15 @@ type proxy struct {
 	avoidUntil, avoidHostsUntil time.Time
 	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
 	strikes int
+	// exitVersion is set once the proxy has said that it reaches only one IP version (see Broker.Unroutable).
+	exitVersion string
 }
 
 func newFleet() fleet {
 	return fleet{
 		proxies: map[string]*proxy{}, paces: map[string]map[string]reservation.Pace{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
 		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, time.Time]{Limit: maxRemembered},
+		unroutable: recent.Map[string, missingVersion]{Limit: maxRemembered},
 	}
 }
 
@@ -83,6 +88,9 @@ func (f *fleet) find(state reservation.Proxy) *proxy {
 func (f *fleet) set(p *proxy, state reservation.Proxy) {
 	if !maps.Equal(p.Attributes, state.Attributes) || !slices.Equal(p.Placeholders, state.Placeholders) {
 		f.rings.Clear()
+	}
+	if p.Address != state.Address { // A new instance has another exit.
+		p.exitVersion = ""
 	}
 	p.Proxy = state
 }
@@ -187,7 +195,7 @@ func (f *fleet) avoids(p *proxy, host string, now time.Time) bool {
 			return true
 		}
 	}
-	return now.Before(p.avoidUntil)
+	return now.Before(p.avoidUntil) || f.cannotRoute(p, host, now)
 }
 
 // hasCapacity reports whether the API is likely to grant another slot on p.

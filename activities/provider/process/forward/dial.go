@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,9 +17,15 @@ const dialTimeout = 15 * time.Second
 type dialer struct {
 	net.Dialer
 	from netip.Addr // source address; the zero value lets the system choose
+	// isExit is true if from is an exit address (see Options.Exit).
+	isExit bool
 }
 
-func newDialer(from string) (*dialer, error) {
+func newDialer(o Options) (*dialer, error) {
+	if o.Exit != "" && o.DialFrom != "" || o.Exit == "" && o.AllowDestinations != "" {
+		return nil, errors.New("--exit excludes --dial-from, and --allow-destinations requires --exit")
+	}
+	from := cmp.Or(o.Exit, o.DialFrom)
 	d := &dialer{Dialer: net.Dialer{Timeout: dialTimeout, KeepAlive: 30 * time.Second}}
 	if from == "" {
 		return d, nil
@@ -29,12 +36,19 @@ func newDialer(from string) (*dialer, error) {
 	}
 	d.from = addr
 	d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(addr, 0))
+	if o.Exit != "" {
+		return d, d.useExit(o.AllowDestinations)
+	}
 	return d, nil
 }
 
 // dial connects to a target. Its errors are returned to clients.
 func (d *dialer) dial(ctx context.Context, network, target string) (net.Conn, error) {
 	conn, err := d.DialContext(ctx, network, target)
+	// The dialer skips the target's addresses of the other IP version. If none is left, its error names the source.
+	if mismatch, ok := errors.AsType[*net.AddrError](err); ok && d.isExit && mismatch.Addr == d.LocalAddr.String() {
+		return nil, fmt.Errorf("%w of the exit address %s", errUnroutable, d.from)
+	}
 	if err != nil && d.isRemoteTarget(err) {
 		return nil, fmt.Errorf("%s cannot be reached from the loopback address %s: this proxy reaches targets on its own machine only (%w)",
 			target, d.from, err)

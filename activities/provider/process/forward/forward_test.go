@@ -395,6 +395,7 @@ func dialable(t *testing.T) string {
 
 func TestFlagsCarryAllOptions(t *testing.T) {
 	want := forward.Options{Listen: "127.0.0.1:1", DialFrom: exitAddress, AuthFile: "/a b", LockFile: "/l", StopGrace: time.Minute}
+	want.Exit, want.AllowDestinations = "203.0.113.1", "10.0.0.0/8,fd00::1"
 	var got forward.Options
 	fs := pflag.NewFlagSet("proxy", pflag.ContinueOnError)
 	got.AddFlags(fs)

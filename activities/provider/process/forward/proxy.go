@@ -28,7 +28,7 @@ type proxy struct {
 }
 
 func newProxy(o Options, errorLog *log.Logger) (*proxy, error) {
-	d, err := newDialer(o.DialFrom)
+	d, err := newDialer(o)
 	if err != nil {
 		return nil, err
 	}
@@ -41,10 +41,11 @@ func newProxy(o Options, errorLog *log.Logger) (*proxy, error) {
 	// httputil.ReverseProxy strips hop-by-hop headers, including Proxy-Authorization, as RFC 9110 requires of
 	// every intermediary.
 	p.plain = &httputil.ReverseProxy{
-		Rewrite:       passThrough,
-		FlushInterval: -1, // a stream must not wait for a full buffer
-		ErrorHandler:  badGateway,
-		ErrorLog:      errorLog,
+		Rewrite:        passThrough,
+		FlushInterval:  -1, // a stream must not wait for a full buffer
+		ModifyResponse: removeRefusalHeaders,
+		ErrorHandler:   p.badGateway,
+		ErrorLog:       errorLog,
 		Transport: &http.Transport{
 			Proxy:                 nil, // ignore HTTP_PROXY and HTTPS_PROXY
 			DialContext:           d.dial,
@@ -84,6 +85,7 @@ func passThrough(r *httputil.ProxyRequest) {
 	r.Out.Host = r.In.Host
 }
 
-func badGateway(w http.ResponseWriter, r *http.Request, err error) {
+func (p *proxy) badGateway(w http.ResponseWriter, r *http.Request, err error) {
+	p.dialer.explain(w.Header(), err)
 	http.Error(w, fmt.Sprintf("no response from %s: %v", r.URL.Host, err), http.StatusBadGateway)
 }

@@ -1,6 +1,7 @@
 package forward
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"example.com/fairlead/activities/provider/process/internal/exit"
 	"example.com/fairlead/activities/provider/process/life"
 )
 
@@ -46,12 +48,19 @@ func run(ctx context.Context, o Options, listening func() error) error {
 	if err != nil {
 		return err
 	}
+	if p.dialer.isExit {
+		claim, err := exit.Claim(p.dialer.from)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = claim.Close() }() // The socket carries no data.
+	}
 	listener, err := listen(ctx, o.Listen)
 	if err != nil {
 		return fmt.Errorf("serve on %s: %w", o.Listen, err)
 	}
 	// Log before calling `listening`. After that call, another process may stop this one and read its log.
-	log.Info("proxy listens", "address", o.Listen, "dialFrom", o.DialFrom, "auth", p.auth != nil)
+	log.Info("proxy listens", "address", o.Listen, "dialFrom", cmp.Or(o.Exit, o.DialFrom), "auth", p.auth != nil)
 	if err := listening(); err != nil {
 		return errors.Join(err, listener.Close())
 	}

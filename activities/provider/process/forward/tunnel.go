@@ -20,6 +20,7 @@ func (p *proxy) connect(w http.ResponseWriter, r *http.Request) {
 	}
 	target, err := p.dialer.dial(r.Context(), "tcp", r.Host)
 	if err != nil {
+		p.dialer.explain(w.Header(), err)
 		http.Error(w, fmt.Sprintf("cannot connect to %s: %v", r.Host, err), http.StatusBadGateway)
 		return
 	}

@@ -1,0 +1,29 @@
+package probe_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"example.com/fairlead/activities/probe"
+	"example.com/fairlead/internal/pkg/exitrefusal"
+)
+
+func TestProbeURLThatAnExitCannotFetchBlamesNoProxy(t *testing.T) {
+	for header, says := range map[string]string{
+		exitrefusal.HeaderUnroutable: "has no IPv6 address",
+		exitrefusal.HeaderDenied:     "process.allowDestinations",
+	} {
+		proxy := endpoint(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(header, "2001:db8::1")
+			w.WriteHeader(http.StatusBadGateway)
+		}))
+		up := serve(t, echo)
+		for _, u := range []string{up, strings.Replace(up, "http:", "https:", 1)} {
+			r := probe.New(probe.Options{}).Probe(t.Context(), targetFor(t, proxy, u))
+			if r.Verdict != probe.Misconfigured || !strings.Contains(r.Message, says) {
+				t.Errorf("%s: got %+v, want %s with %q", u, r, probe.Misconfigured, says)
+			}
+		}
+	}
+}
