@@ -1,0 +1,129 @@
+// Package reload holds the parsed content of configuration files, and reloads it when they change.
+package reload
+
+import (
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+)
+
+// Interval is the minimum time between two reads of a file by Current.
+const Interval = time.Second
+
+// File holds the parsed content of a file. If the file becomes invalid or is deleted, the last valid content stays in
+// effect and the error is logged once. A change is detected by the content, because Kubernetes updates a mounted
+// volume by swapping symbolic links, and a replacement can have the same size and time.
+//
+// Set the exported fields and call Open. The other methods are then safe for concurrent use.
+type File[T any] struct {
+	// Kind names the file in messages, such as "tokens file".
+	Kind, Path string
+	// Parse is called once for each version of the file. It must not call the File's methods.
+	Parse func([]byte) (T, error)
+	Log   *slog.Logger
+	Clock clock.PassiveClock
+	// Settle delays a change until two consecutive checks find it, in case the file is being written.
+	Settle bool
+
+	// related is a second file that Parse reads, or "".
+	related string
+
+	mu              sync.Mutex
+	value           T
+	err             error
+	checked         time.Time
+	loaded, pending version
+}
+
+// version is the result of reading the files.
+type version struct{ content, related, failure string }
+
+// TLS returns a server configuration whose certificate is reloaded during handshakes, so it needs no goroutine.
+func TLS(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*tls.Config, error) {
+	f := &File[tls.Certificate]{
+		Kind: "certificate", Path: certFile, related: keyFile, Log: log, Clock: c,
+		Parse: func([]byte) (tls.Certificate, error) { return tls.LoadX509KeyPair(certFile, keyFile) },
+	}
+	if err := f.Open(); err != nil {
+		return nil, err
+	}
+	current := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return new(f.Current()), nil }
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: current}, nil
+}
+
+// Open loads the file for the first time. A missing file is an error, so that a mistyped path is noticed.
+func (f *File[T]) Open() error {
+	f.load(f.read())
+	return f.err
+}
+
+// Current returns the last valid content. It first checks the file, unless that was done within Interval.
+func (f *File[T]) Current() T {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.Clock.Since(f.checked) >= Interval {
+		f.check()
+	}
+	return f.value
+}
+
+// Check reloads the file now if it has changed.
+func (f *File[T]) Check() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.check()
+}
+
+// Err returns why the version at the last check is not in effect, or nil if it is.
+func (f *File[T]) Err() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.err
+}
+
+func (f *File[T]) check() {
+	found, err := f.read()
+	unsettled := f.Settle && err == nil && found != f.pending
+	f.pending = found
+	if found == f.loaded || unsettled {
+		return
+	}
+	f.load(found, err)
+	if f.err != nil {
+		f.Log.Error("the "+f.Kind+" is invalid; keeping the previous version", "error", f.err)
+		return
+	}
+	f.Log.Info(f.Kind+" reloaded", "file", f.Path)
+}
+
+func (f *File[T]) read() (version, error) {
+	f.checked = f.Clock.Now()
+	var related []byte
+	content, err := os.ReadFile(filepath.Clean(f.Path))
+	if err == nil && f.related != "" {
+		related, err = os.ReadFile(filepath.Clean(f.related))
+	}
+	if err != nil {
+		return version{failure: err.Error()}, fmt.Errorf("read %s: %w", f.Kind, err)
+	}
+	return version{content: string(content), related: string(related)}, nil
+}
+
+func (f *File[T]) load(found version, readErr error) {
+	f.loaded, f.err = found, readErr
+	if readErr != nil {
+		return
+	}
+	value, err := f.Parse([]byte(found.content))
+	if err != nil {
+		f.err = fmt.Errorf("%s %s: %w", f.Kind, f.Path, err)
+		return
+	}
+	f.value = value
+}
