@@ -7,21 +7,19 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/pkg/reload"
 )
 
 // ErrUnknownProvider is returned for a name that is not in the providers file.
 var ErrUnknownProvider = errors.New("unknown provider")
-
-// reloadEvery is the polling interval of the providers file. A change is detected by comparing the file's content,
-// because Kubernetes updates a mounted ConfigMap by swapping symbolic links, not by writing to the file.
-const reloadEvery = time.Second
 
 // Builder creates a provider from its settings block (see DecodeSettings). It must not
 // contact the backend, and must return a comparable value such as a pointer.
@@ -44,7 +42,7 @@ type nameOnly struct {
 
 // Registry holds the providers of the providers file.
 type Registry struct {
-	path           string
+	file           reload.File[struct{}]
 	log            *slog.Logger
 	reloadInterval time.Duration
 
@@ -52,9 +50,6 @@ type Registry struct {
 	builders    map[string]Builder
 	clusterID   string // the ID last passed to SetCluster, or empty
 	applied     string // the last valid content
-	content     string // the last content that was parsed
-	contentErr  error  // the error from applying `content`, or nil
-	loggedErr   string // the last error that was logged; empty after a recovery
 	providers   map[string]registered
 	subscribers []chan struct{}
 }
@@ -66,12 +61,12 @@ type registered struct {
 
 // Load reads the providers file at path. builders maps each provider type to its Builder.
 func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry, error) {
-	r := &Registry{path: path, builders: builders, log: log, reloadInterval: reloadEvery}
-	content, err := os.ReadFile(path) // #nosec G304 -- the administrator chose this path
-	if err != nil {
-		return nil, fmt.Errorf("read providers file: %w", err)
+	r := &Registry{builders: builders, log: log, reloadInterval: reload.Interval}
+	r.file = reload.File[struct{}]{
+		Kind: "providers file", Path: path, Log: log, Clock: clock.RealClock{}, Settle: true,
+		Parse: func(content []byte) (struct{}, error) { return struct{}{}, r.apply(string(content)) },
 	}
-	if err := r.apply(string(content)); err != nil {
+	if err := r.file.Open(); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -84,7 +79,7 @@ func (r *Registry) Get(name string) (Provider, error) {
 	defer r.mu.Unlock()
 	p, ok := r.providers[name]
 	if !ok {
-		return nil, fmt.Errorf("%w %q: %s has %s", ErrUnknownProvider, name, r.path, r.describeNames())
+		return nil, fmt.Errorf("%w %q: %s has %s", ErrUnknownProvider, name, r.file.Path, r.describeNames())
 	}
 	return p.provider, nil
 }
@@ -111,7 +106,7 @@ func (r *Registry) SetCluster(id string, builders map[string]Builder) error {
 	next := &Registry{builders: builders, log: r.log}
 	providers, _, err := next.build(r.applied)
 	if err != nil {
-		return fmt.Errorf("providers file %s: %w", r.path, err)
+		return fmt.Errorf("providers file %s: %w", r.file.Path, err)
 	}
 	r.clusterID, r.builders, r.providers = id, builders, providers
 	r.notify()
@@ -149,11 +144,7 @@ func (r *Registry) MaxUnavailable(name string, total int) int {
 
 // Certain reports whether the file was readable and valid when it was last checked. If not, the registry may be
 // out of date.
-func (r *Registry) Certain() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.loggedErr == ""
-}
+func (r *Registry) Certain() bool { return r.file.Err() == nil }
 
 // Names lists the providers in alphabetical order.
 func (r *Registry) Names() []string {
@@ -177,60 +168,25 @@ func (r *Registry) Changed() <-chan struct{} {
 func (r *Registry) Follow(ctx context.Context) error {
 	tick := time.NewTicker(r.reloadInterval)
 	defer tick.Stop()
-	var last string
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+			r.file.Check()
 		}
-		data, err := os.ReadFile(r.path)
-		if err != nil {
-			r.logResult(fmt.Errorf("read providers file: %w", err))
-			continue
-		}
-		content := string(data)
-		// Wait for two identical reads, in case the file is being written.
-		if content == last {
-			r.logResult(r.apply(content))
-		}
-		last = content
 	}
-}
-
-// logResult logs a new error, or the recovery from one.
-func (r *Registry) logResult(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	problem := ""
-	if err != nil {
-		problem = err.Error()
-	}
-	if problem == r.loggedErr {
-		return
-	}
-	r.loggedErr = problem
-	if problem == "" {
-		r.log.Info("the providers file is valid again", "file", r.path)
-		return
-	}
-	r.log.Error("the providers file cannot be used: keeping the previous providers", "error", problem)
 }
 
 // apply atomically replaces the providers with those in `content`, the text of a providers file.
 func (r *Registry) apply(content string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if content == r.content && r.providers != nil {
-		return r.contentErr
-	}
-	r.content = content
 	providers, changed, err := r.build(content)
 	if err != nil {
-		r.contentErr = fmt.Errorf("providers file %s: %w", r.path, err)
-		return r.contentErr
+		return err
 	}
-	r.contentErr, r.providers, r.applied = nil, providers, content
+	r.providers, r.applied = providers, content
 	if changed {
 		r.notify()
 	}

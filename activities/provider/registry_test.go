@@ -192,7 +192,7 @@ func TestFollow(t *testing.T) {
 	}
 
 	write(t, path, "# a comment changes nothing\n"+twoProviders)
-	eventually.Until(t, "a fixed file is logged", func() bool { return log.count("valid again") > 0 })
+	eventually.Until(t, "a fixed file is logged", func() bool { return log.count("providers file reloaded") > 0 })
 	if !r.Certain() {
 		t.Error("Certain is false for a fixed file")
 	}

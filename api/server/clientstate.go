@@ -29,7 +29,7 @@ func (t *Tokens) accessOf(name string) (access, message string) {
 	switch {
 	case t.discovery != nil && name == t.discovery.client:
 		return "accepted", "To revoke this token, change or unset " + DiscoveryTokenEnv + " and restart the API."
-	case current != nil && t.file.problem() != nil:
+	case current != nil && t.file.Err() != nil:
 		return "accepted", "The tokens file is invalid, so its previous version is in effect and no token is revoked. `fairlead status` shows the error."
 	case current != nil:
 		return "accepted", "To revoke this token, remove it from the tokens file. A mounted Secret can take a minute to update."

@@ -16,6 +16,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/internal/pkg/health"
+	"example.com/fairlead/internal/pkg/reload"
 )
 
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
@@ -105,11 +106,11 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 		all = s.Installation.Components(ctx)
 	}
 	all = append(all, s.leaseStoreState())
-	if s.Tokens != nil && s.Tokens.file.path != "" {
-		all = append(all, fileState(health.TokensFile, s.Tokens.file.problem()))
+	if s.Tokens != nil && s.Tokens.file.Path != "" {
+		all = append(all, fileState(health.TokensFile, &s.Tokens.file))
 	}
 	if s.Targets != nil {
-		all = append(all, fileState(health.TargetsFile, s.Targets.file.problem()))
+		all = append(all, fileState(health.TargetsFile, &s.Targets.file))
 	}
 	return all
 }
@@ -126,9 +127,10 @@ func (s *server) leaseStoreState() api.Component {
 	return health.Down(health.LeaseStore, publicMessage(err))
 }
 
-func fileState(name string, problem error) api.Component {
-	if problem != nil {
-		return health.Down(name, problem.Error())
+func fileState[T any](name string, f *reload.File[T]) api.Component {
+	f.Current() // checks the file, if that is due
+	if err := f.Err(); err != nil {
+		return health.Down(name, err.Error())
 	}
 	return api.Component{Name: name, State: api.ComponentUp}
 }

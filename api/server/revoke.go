@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -36,7 +37,7 @@ func (a *API) RevokeLeases(ctx context.Context) {
 		if e, err := a.server.Desk.Engine(); err == nil {
 			a.server.revoke(ctx, e)
 		}
-	}, recheckAfter)
+	}, reload.Interval)
 }
 
 // revoke ends the leases and sessions that the tokens file no longer allows. It does nothing unless the file or the

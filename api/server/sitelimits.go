@@ -17,9 +17,8 @@ func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
 	if t == nil {
 		return nil
 	}
-	policies, _ := t.file.current()
 	byPattern := map[string]lease.Budget{}
-	for _, b := range policies.budgets {
+	for _, b := range t.file.Current().budgets {
 		byPattern[b.Target] = b
 	}
 	b, _ := hostname.Match(byPattern, host)

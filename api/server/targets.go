@@ -18,6 +18,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/yamldoc"
 )
@@ -93,7 +94,7 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 // Targets holds the budgets, ban rules and gateway settings of a targets file, which is reloaded when it changes. A
 // budget limits the leases that are granted for a target host.
 type Targets struct {
-	file watched[*targetPolicies]
+	file reload.File[*targetPolicies]
 }
 
 type targetPolicies struct {
@@ -104,10 +105,10 @@ type targetPolicies struct {
 
 // OpenTargets reads the targets file at path.
 func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets, error) {
-	t := &Targets{watched[*targetPolicies]{kind: "targets file", path: path, parse: parseTargets, log: log, clock: c}}
-	err := t.file.open()
+	t := &Targets{reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parseTargets, Log: log, Clock: c}}
+	err := openFile(&t.file)
 	// A file that is rewritten in place is empty for a moment, which must not reset the limits.
-	t.file.parse = func(data []byte) (*targetPolicies, error) {
+	t.file.Parse = func(data []byte) (*targetPolicies, error) {
 		if len(data) == 0 {
 			return nil, errors.New("it is empty; to remove all entries, write targets: []")
 		}
@@ -118,11 +119,11 @@ func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets,
 
 // Follow calls apply with the budgets, and again after each change to the file, until ctx is done.
 func (t *Targets) Follow(ctx context.Context, apply func([]lease.Budget)) {
-	poll := time.NewTicker(recheckAfter)
+	poll := time.NewTicker(reload.Interval)
 	defer poll.Stop()
 	var reported *targetPolicies
 	for {
-		if policies, _ := t.file.current(); policies != reported {
+		if policies := t.file.Current(); policies != reported {
 			reported = policies
 			apply(policies.budgets)
 		}
@@ -138,7 +139,7 @@ func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]r
 	if t == nil {
 		return nil, nil
 	}
-	policies, _ := t.file.current()
+	policies := t.file.Current()
 	return policies.bans, policies.rules
 }
 

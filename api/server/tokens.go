@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/yamldoc"
 )
@@ -56,7 +58,7 @@ const DiscoveryTokenEnv = "DISCOVERY_TOKEN"
 
 // Tokens are the accepted bearer tokens. Their file is reloaded when it changes.
 type Tokens struct {
-	file watched[*tokenSet]
+	file reload.File[*tokenSet]
 	// discovery is the entry for DiscoveryTokenEnv, or nil.
 	discovery *entry
 	// sessions verifies console sign-in sessions. It may be nil.
@@ -99,7 +101,7 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 		return nil, nil
 	}
 	t := &Tokens{}
-	t.file = watched[*tokenSet]{kind: "tokens file", path: path, parse: t.read, log: log, clock: c}
+	t.file = reload.File[*tokenSet]{Kind: "tokens file", Path: path, Parse: t.read, Log: log, Clock: c}
 	if discoveryToken != "" {
 		token := trimToken(discoveryToken)
 		if token == "" {
@@ -108,11 +110,20 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 		t.discovery = &entry{caller{name: DiscoveryTokenEnv, client: DiscoveryTokenEnv, scopes: []Scope{ScopeCrawler}}, sha256.Sum256([]byte(token))}
 	}
 	if path != "" {
-		if err := t.file.open(); err != nil {
+		if err := openFile(&t.file); err != nil {
 			return nil, err
 		}
 	}
 	return t, nil
+}
+
+// openFile loads a file that a flag names.
+func openFile[T any](f *reload.File[T]) error {
+	err := f.Open()
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s %s does not exist: create it or omit the flag", f.Kind, f.Path)
+	}
+	return err
 }
 
 // WithSessions makes t also accept console sessions, and returns it. If t is nil, it returns Tokens that
@@ -157,11 +168,10 @@ var noTokens = &tokenSet{}
 
 // current returns the latest valid version of the tokens file.
 func (t *Tokens) current() *tokenSet {
-	if t.file.path == "" {
+	if t.file.Path == "" {
 		return noTokens
 	}
-	set, _ := t.file.current()
-	return set
+	return t.file.Current()
 }
 
 // trimToken removes the byte order mark and whitespace that editors add.
@@ -192,10 +202,10 @@ func (t *Tokens) read(data []byte) (*tokenSet, error) {
 		set.byteLimits = append(set.byteLimits, limits...)
 	}
 	if len(set.entries) == 0 {
-		t.file.log.Warn("the tokens file lists no tokens, so it grants no access", "file", t.file.path)
+		t.file.Log.Warn("the tokens file lists no tokens, so it grants no access", "file", t.file.Path)
 	}
 	if len(bytes.TrimSpace(data)) == 0 {
-		set.settled = t.file.clock.Now().Add(blankGrace)
+		set.settled = t.file.Clock.Now().Add(blankGrace)
 	}
 	return set, nil
 }

@@ -37,7 +37,7 @@ type currentLedger struct {
 func (a *API) MaintainUsage(ctx context.Context) {
 	s, warning := a.server, rate.Sometimes{Interval: time.Minute}
 	for {
-		pause := recheckAfter
+		pause := time.Second
 		if e, err := s.Desk.Engine(); err == nil && s.fleet.hasSynced() {
 			pause = countInstancesEvery
 			// Statistics begin now, so that a quiet period after the start does not show as uncounted.

@@ -6,7 +6,9 @@ import (
 	"fmt"
 
 	"github.com/spf13/pflag"
-	"sigs.k8s.io/controller-runtime/pkg/certwatcher"
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/pkg/reload"
 )
 
 // tlsSettings configure HTTPS on the API listener.
@@ -29,12 +31,9 @@ func (r *runner) apiTLS() (*tls.Config, error) {
 	if s.certFile == "" || s.keyFile == "" {
 		return nil, errors.New("--tls-cert-file and --tls-key-file must be set together")
 	}
-	watcher, err := certwatcher.New(s.certFile, s.keyFile)
+	config, err := reload.TLS(s.certFile, s.keyFile, r.log, clock.RealClock{})
 	if err != nil {
 		return nil, fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)
 	}
-	if err := r.mgr.Add(anyReplica(watcher.Start)); err != nil {
-		return nil, fmt.Errorf("watch the certificate: %w", err)
-	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: watcher.GetCertificate}, nil
+	return config, nil
 }

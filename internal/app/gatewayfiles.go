@@ -1,24 +1,20 @@
 package app
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"sync"
-	"time"
 
 	"github.com/spf13/pflag"
+	"k8s.io/utils/clock"
 
 	"example.com/fairlead/internal/gateway"
 	"example.com/fairlead/internal/gateway/authority"
+	"example.com/fairlead/internal/pkg/reload"
 )
-
-// certificateRecheck is the minimum time between reloads of the listener's certificate.
-const certificateRecheck = 10 * time.Second
 
 // gatewayFiles are the files that enable the gateway's optional features.
 type gatewayFiles struct {
@@ -60,7 +56,7 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 	}{
 		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = authority.Load(s.caCert, s.caKey) }},
 		{"gateway-target-ca", s.targetCA, func() { o.TargetRoots, err = systemRootsWith(s.targetCA) }},
-		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reloadingTLS(s.tlsCert, s.tlsKey) }},
+		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reload.TLS(s.tlsCert, s.tlsKey, slog.Default(), clock.RealClock{}) }},
 		{"gateway-clients", s.clients, func() { o.Networks, err = gateway.LoadNetworks(s.clients) }},
 	} {
 		if file.path == "" {
@@ -86,24 +82,4 @@ func systemRootsWith(file string) (*x509.CertPool, error) {
 		return nil, fmt.Errorf("%s contains no PEM certificate", file)
 	}
 	return roots, nil
-}
-
-// reloadingTLS rereads the certificate during handshakes, so it needs no goroutine.
-func reloadingTLS(certFile, keyFile string) (*tls.Config, error) {
-	current, err := tls.LoadX509KeyPair(certFile, keyFile)
-	var mu sync.Mutex
-	read := time.Now()
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if time.Since(read) > certificateRecheck {
-			read = time.Now()
-			if renewed, err := tls.LoadX509KeyPair(certFile, keyFile); err == nil {
-				current = renewed
-			} else {
-				slog.Error("the gateway's certificate is invalid; keeping the previous one", "error", err)
-			}
-		}
-		return new(current), nil
-	}}, err
 }
