@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/reservation"
 )
@@ -18,7 +19,7 @@ func (s *server) loggingRelease(next leaseHandler) leaseHandler {
 		return next
 	}
 	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-		l, active, _ := e.Lookup(r.Context(), pathParam(r, "id"), callerOf(r).canModify)
+		l, active, _ := e.Lookup(r.Context(), httpapi.PathParam(r, "id"), httpapi.CallerOf(r).CanModify)
 		if next(w, r, e); active && succeeded(r) {
 			l.ExpiresAt = s.Clock.Now()
 			s.logLease(r, "release", l, "")
@@ -34,22 +35,19 @@ func (s *server) loggingRenewal(next leaseHandler) leaseHandler {
 	}
 	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		next(w, r, e)
-		if l, active, _ := e.Lookup(r.Context(), pathParam(r, "id"), callerOf(r).canModify); active && succeeded(r) {
+		if l, active, _ := e.Lookup(r.Context(), httpapi.PathParam(r, "id"), httpapi.CallerOf(r).CanModify); active && succeeded(r) {
 			s.logLease(r, "renew", l, "")
 		}
 	}
 }
 
-func succeeded(r *http.Request) bool {
-	c, ok := r.Context().Value(callKey{}).(*call)
-	return ok && c.status < http.StatusMultipleChoices
-}
+func succeeded(r *http.Request) bool { return httpapi.CallOf(r).Status < http.StatusMultipleChoices }
 
 // syncLogged calls Engine.SyncReservations, and writes an access log entry for each reservation that it renews or
 // releases.
 func (s *server) syncLogged(r *http.Request, e *lease.Engine, sync reservation.Sync) (lost []string, err error) {
 	released := s.leasesToLog(r, e, sync.Release)
-	lost, err = e.SyncReservations(r.Context(), callerOf(r).client, sync)
+	lost, err = e.SyncReservations(r.Context(), httpapi.CallerOf(r).Client, sync)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +66,7 @@ func (s *server) leasesToLog(r *http.Request, e *lease.Engine, ids []string) (le
 	if s.AccessLog == nil {
 		return nil
 	}
-	own := func(client string) bool { return client == callerOf(r).client }
+	own := func(client string) bool { return client == httpapi.CallerOf(r).Client }
 	for _, id := range ids {
 		if l, active, _ := e.Lookup(r.Context(), id, own); active {
 			l.Target = "" // a reservation serves any host, and the gateway's lines name them
@@ -101,7 +99,7 @@ func (s *server) logLeaseFrom(remote, event string, l lease.Lease, result lease.
 // unknown, or if the proxy rotates addresses. c is a snapshot, so exitIP also returns "" if the proxy has since
 // moved to another host: the exit IP in the Proxy's status then belongs to a newer instance.
 func (s *server) exitIP(c lease.Candidate) string {
-	p := s.fleet.get(c.UID)
+	p := s.fleet.Get(c.UID)
 	if p == nil || c.Rotating {
 		return ""
 	}

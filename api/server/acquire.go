@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -12,7 +13,9 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -60,9 +63,9 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return
 	}
 	if req.Wait > 0 {
-		extendDeadline(w, req.Wait)
+		httpapi.ExtendDeadline(w, req.Wait)
 	}
-	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(body.terms(), callerOf(r).namespaces(ScopeCrawler), 0, req.Wait/2))
+	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(body.terms(), httpapi.CallerOf(r).Namespaces(team.ScopeCrawler), 0, req.Wait/2))
 	s.metrics.count(err)
 	if err != nil {
 		s.fail(w, r, err)
@@ -78,7 +81,7 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 	s.fillLogins(g, body.terms())
 	if body.Count == nil {
-		respond(w, r, http.StatusCreated, g.response(0))
+		httpapi.Respond(w, http.StatusCreated, g.response(0))
 		return
 	}
 	list := batchResponse{Leases: make([]leaseResponse, len(g.Leases)), Count: len(g.Leases)}
@@ -87,12 +90,12 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		list.Leases[i] = g.response(i)
 		list.Leases[i].Client, list.Leases[i].Budgeted = req.Client, budgeted
 	}
-	respond(w, r, http.StatusCreated, list)
+	httpapi.Respond(w, http.StatusCreated, list)
 }
 
 // acquireRequest decodes and validates the body of r, and converts it for the engine.
 func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquireRequest, err error) {
-	if err := decode(r, &body); err != nil {
+	if err := httpapi.Decode(r, &body); err != nil {
 		return req, body, err
 	}
 	if err := body.validate(); err != nil {
@@ -105,9 +108,9 @@ func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquir
 	if err != nil {
 		return req, body, err
 	}
-	who := callerOf(r)
+	who := httpapi.CallerOf(r)
 	req = lease.Request{
-		Selector: selector.Confine(body.terms().Selector(), who.namespaces(ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.client, Quota: who.quota,
+		Selector: selector.Confine(body.terms().Selector(), who.Namespaces(team.ScopeCrawler)), Target: body.Target, TTL: ttl, Client: who.Client, Quota: who.Quota,
 		Exclusive: body.Exclusive, Session: body.Session, Strategy: body.Strategy, Schemes: body.Schemes,
 		Wait: time.Duration(body.WaitSeconds) * time.Second, Priority: body.Priority,
 	}
@@ -130,7 +133,7 @@ func keyOf(r *http.Request) (string, error) {
 		return "", nil
 	}
 	if len(values) > 1 {
-		return "", badRequest("invalid_key", "%s is given %d times", keyHeader, len(values))
+		return "", httpapi.BadRequest("invalid_key", "%s is given %d times", keyHeader, len(values))
 	}
 	return values[0], checkKey(values[0])
 }
@@ -165,7 +168,7 @@ func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, re
 			return granted{}, s.explainUnusable(err, skipped, req.Selector)
 		}
 		if err := s.checkGrant(g.Leases); err != nil {
-			return granted{}, firstOf(e.Undo(context.WithoutCancel(ctx), req, g), err)
+			return granted{}, cmp.Or(e.Undo(context.WithoutCancel(ctx), req, g), err)
 		}
 		credentials, err := s.readCredentials(ctx, e, g.Leases)
 		if err == nil {

@@ -7,22 +7,20 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/poolapi"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools/scale,verbs=update
 
 const (
 	autoscaleInterval = 500 * time.Millisecond
-	scaleTimeout      = 10 * time.Second
 	defaultIdleAfter  = 10 * time.Minute
 )
 
@@ -53,7 +51,7 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 			if r := pool.Spec.Replicas; r != nil && *r == size {
 				continue
 			}
-			if err := scale(ctx, c, pool, size); err == nil {
+			if err := poolapi.Scale(ctx, c, pool, size); err == nil {
 				s.Log.Info("scaled a pool", "pool", client.ObjectKeyFromObject(pool).String(), "from", pool.Size(), "to", size)
 			} else if !apierrors.IsConflict(err) && ctx.Err() == nil {
 				warning.Do(func() {
@@ -83,7 +81,7 @@ func (s *server) coolingMembers(pool knownPool, cooldowns map[string][]lease.Coo
 	}
 	byTarget := map[string]int{}
 	for uid, all := range cooldowns {
-		p := s.fleet.get(uid)
+		p := s.fleet.Get(uid)
 		if p == nil || p.Namespace != pool.object.Namespace || p.Spec.Attributes[poolAttribute] != pool.object.Name {
 			continue
 		}
@@ -121,13 +119,4 @@ func (h sizeHistory) observe(pool *crawl.ProxyPool, size int32, now time.Time) (
 		}
 	}
 	return h, min(max(size, limits.Min), limits.Max)
-}
-
-// scale sets the pool's replicas. It fails with a conflict if the cached pool is stale.
-func scale(ctx context.Context, c client.SubResourceClientConstructor, pool *crawl.ProxyPool, size int32) error {
-	ctx, cancel := context.WithTimeout(ctx, scaleTimeout)
-	defer cancel()
-	id := metav1.ObjectMeta{Namespace: pool.Namespace, Name: pool.Name, UID: pool.UID, ResourceVersion: pool.ResourceVersion}
-	body := &autoscalingv1.Scale{ObjectMeta: id, Spec: autoscalingv1.ScaleSpec{Replicas: size}}
-	return c.SubResource("scale").Update(ctx, &crawl.ProxyPool{ObjectMeta: id}, client.WithSubResourceBody(body))
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strings"
@@ -24,7 +25,7 @@ func (b *banEntry) UnmarshalYAML(n *yaml.Node) error {
 		Status       yaml.Node
 		Header, Body string
 	}
-	if err := firstOf(onlyFields(n, "an entry of bans", "status", "header", "body"), n.Decode(&entry)); err != nil {
+	if err := cmp.Or(onlyFields(n, "an entry of bans", "status", "header", "body"), n.Decode(&entry)); err != nil {
 		return err
 	}
 	name, value, _ := strings.Cut(entry.Header, ":")

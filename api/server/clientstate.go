@@ -1,20 +1,6 @@
 package server
 
-import (
-	"context"
-	"strings"
-
-	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/api/lease"
-)
-
-// clientState reports what the client with the given name can still do.
-func (s *server) clientState(ctx context.Context, e *lease.Engine, name string) (*apiclient.Standing, error) {
-	leases, err := e.List(ctx, func(client string) bool { return client == name })
-	state := &apiclient.Standing{Leases: len(leases)}
-	state.Access, state.Message = s.Tokens.accessOf(name)
-	return state, err
-}
+import "strings"
 
 // accessOf returns client.Standing's Access and Message for a client. t is nil if authentication is disabled.
 func (t *Tokens) accessOf(name string) (access, message string) {
@@ -27,7 +13,7 @@ func (t *Tokens) accessOf(name string) (access, message string) {
 	current := t.current().byName[name]
 	_, listed := t.listed.Load(name)
 	switch {
-	case t.discovery != nil && name == t.discovery.client:
+	case t.discovery != nil && name == t.discovery.Client:
 		return "accepted", "To revoke this token, change or unset " + DiscoveryTokenEnv + " and restart the API."
 	case current != nil && t.file.Err() != nil:
 		return "accepted", "The tokens file is invalid, so its previous version is in effect and no token is revoked. `fairlead status` shows the error."

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -8,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
@@ -36,10 +37,10 @@ const maxStrikes = 1000
 
 func (b cooldownRequest) validate() error {
 	if b.Seconds < 1 || b.Seconds > maxCooldownSeconds {
-		return badRequest("invalid_body", "seconds must be between 1 and %d", maxCooldownSeconds)
+		return httpapi.BadRequest("invalid_body", "seconds must be between 1 and %d", maxCooldownSeconds)
 	}
 	if b.Strikes < 0 || b.Strikes > maxStrikes {
-		return badRequest("invalid_body", "strikes must be between 0 and %d", maxStrikes)
+		return httpapi.BadRequest("invalid_body", "strikes must be between 0 and %d", maxStrikes)
 	}
 	return nil
 }
@@ -51,9 +52,9 @@ func cooldownOf(c lease.Cooldown) cooldownView {
 // startCooldown starts a cooldown on one proxy, for one target or for all.
 func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var body cooldownRequest
-	err := operatorOnly(r, "start cooldowns")
+	err := httpapi.OperatorOnly(r, "start cooldowns")
 	if err == nil {
-		err = decode(r, &body)
+		err = httpapi.Decode(r, &body)
 	}
 	if err == nil {
 		err = body.validate()
@@ -74,16 +75,16 @@ func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.
 		s.fail(w, r, err)
 		return
 	}
-	s.record(r, apiclient.ActionCooldown, fmt.Sprintf("started a cooldown of %d s for %q", body.Seconds, target))
+	s.recordCooldown(r, fmt.Sprintf("started a cooldown of %d s for %q", body.Seconds, target))
 	awaitGateways(r, e)
-	respond(w, r, http.StatusCreated, cooldownOf(c))
+	httpapi.Respond(w, http.StatusCreated, cooldownOf(c))
 }
 
 // clearCooldowns clears one proxy's cooldown for the target in the query. Without a target, it clears all of
 // the proxy's cooldowns.
 func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var target *string
-	err := operatorOnly(r, "clear cooldowns")
+	err := httpapi.OperatorOnly(r, "clear cooldowns")
 	if err == nil {
 		target, err = onlyTarget(r.URL.Query())
 	}
@@ -98,7 +99,7 @@ func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease
 	if target != nil {
 		message = fmt.Sprintf("cleared the cooldown for %q", *target)
 	}
-	s.record(r, apiclient.ActionCooldown, message)
+	s.recordCooldown(r, message)
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
 }
@@ -106,8 +107,8 @@ func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease
 // clearTarget clears the cooldowns of all proxies for one target.
 func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	target, err := onlyTarget(r.URL.Query())
-	if err = firstOf(operatorOnly(r, "clear cooldowns"), err); err == nil && target == nil {
-		err = badRequest("invalid_query", "target is required")
+	if err = cmp.Or(httpapi.OperatorOnly(r, "clear cooldowns"), err); err == nil && target == nil {
+		err = httpapi.BadRequest("invalid_query", "target is required")
 	}
 	var result struct {
 		Cleared int `json:"cleared"`
@@ -119,15 +120,15 @@ func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.En
 		s.fail(w, r, err)
 		return
 	}
-	s.record(r, apiclient.ActionCooldown, fmt.Sprintf("cleared the cooldowns for %q (proxies: %d)", *target, result.Cleared))
+	s.recordCooldown(r, fmt.Sprintf("cleared the cooldowns for %q (proxies: %d)", *target, result.Cleared))
 	awaitGateways(r, e)
-	respond(w, r, http.StatusOK, result)
+	httpapi.Respond(w, http.StatusOK, result)
 }
 
 // uidOf returns the UID of the proxy that the URL path names. If that proxy does not exist, it returns "", which
 // matches no proxy.
 func (s *server) uidOf(r *http.Request) string {
-	if p := s.fleet.named(pathParam(r, "namespace"), pathParam(r, "name")); p != nil {
+	if p := s.fleet.named(httpapi.PathParam(r, "namespace"), httpapi.PathParam(r, "name")); p != nil {
 		return string(p.UID)
 	}
 	return ""
@@ -137,7 +138,7 @@ func (s *server) uidOf(r *http.Request) string {
 func onlyTarget(query url.Values) (*string, error) {
 	for _, k := range slices.Sorted(maps.Keys(query)) {
 		if k != "target" {
-			return nil, badRequest("invalid_query", "unknown parameter %q: use target=<host>, or omit it to clear all cooldowns", k)
+			return nil, httpapi.BadRequest("invalid_query", "unknown parameter %q: use target=<host>, or omit it to clear all cooldowns", k)
 		}
 	}
 	values := query["target"]
@@ -145,14 +146,14 @@ func onlyTarget(query url.Values) (*string, error) {
 		return nil, nil
 	}
 	if len(values) > 1 {
-		return nil, badRequest("invalid_query", "target is given %d times", len(values))
+		return nil, httpapi.BadRequest("invalid_query", "target is given %d times", len(values))
 	}
 	if values[0] == lease.AllTargets {
 		return &values[0], nil
 	}
 	target, err := hostname.Normalize(values[0])
 	if err != nil {
-		return nil, badRequest("invalid_query", "target %v", err)
+		return nil, httpapi.BadRequest("invalid_query", "target %v", err)
 	}
 	return &target, nil
 }

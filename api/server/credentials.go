@@ -6,6 +6,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 // errGone means that the proxy was deleted after the lease was granted.
@@ -16,7 +17,7 @@ var errGone = errors.New("the proxy was deleted")
 func (s *server) readCredentials(ctx context.Context, e *lease.Engine, leases []lease.Lease) ([]*secrets.Credentials, error) {
 	all := make([]*secrets.Credentials, len(leases))
 	for i, l := range leases {
-		p := s.fleet.get(l.Proxy.UID)
+		p := s.fleet.Get(l.Proxy.UID)
 		if p == nil {
 			return nil, errGone
 		}
@@ -33,7 +34,7 @@ func (s *server) readCredentials(ctx context.Context, e *lease.Engine, leases []
 		}
 		credErr := &credentialsError{l.Proxy.Key, err}
 		if !credErr.transient() {
-			s.Log.WarnContext(ctx, "skipping a proxy with unusable credentials", "error", credErr, "requestID", requestID(ctx))
+			s.Log.WarnContext(ctx, "skipping a proxy with unusable credentials", "error", credErr, "requestID", httpapi.RequestID(ctx))
 			s.skipped.add(p, credErr)
 			e.SetAside(uids, skipDuration)
 		}

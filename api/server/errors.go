@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 // knownErrors maps sentinel errors to responses; the first match wins. A placeholder in a message, such as {id},
@@ -37,19 +38,28 @@ var knownErrors = []struct {
 	{lease.ErrUnavailable, "unavailable", http.StatusServiceUnavailable, "unavailable", "lease store unavailable; retry later or see the API log", time.Second},
 }
 
+// serve adapts a handler that returns its error.
+func (s *server) serve(h httpapi.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := h(w, r); err != nil {
+			s.fail(w, r, err)
+		}
+	}
+}
+
 // fail writes the error response for err. Internal details are logged instead of being sent to the client.
 func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
-	var bad *httpError
+	var bad *httpapi.Error
 	var credErr *credentialsError
 	var notLeading *desk.NotLeadingError
 	switch {
 	case errors.As(err, &bad):
-		respondError(w, r, bad.status, bad.code, bad.message)
+		httpapi.RespondError(w, r, bad.Status, bad.Code, bad.Message)
 		return
 	case errors.As(err, &credErr):
-		s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", requestID(r.Context()))
-		retryAfter(w, time.Second)
-		respondError(w, r, http.StatusServiceUnavailable, "credentials_unavailable",
+		s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", httpapi.RequestID(r.Context()))
+		httpapi.RetryAfter(w, time.Second)
+		httpapi.RespondError(w, r, http.StatusServiceUnavailable, "credentials_unavailable",
 			"the credentials of proxy "+credErr.proxy+" cannot be read; retry later or search the log of the API for this request ID")
 		return
 	case errors.As(err, &notLeading):
@@ -60,13 +70,13 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	}
 	for _, k := range knownErrors {
 		if errors.Is(err, k.err) {
-			respond(w, r, k.status, problem{k.code, expandParams(r, k.message), requestID(r.Context()), retryAfter(w, k.retry)})
+			httpapi.RespondRetry(w, r, k.status, k.code, expandParams(r, k.message), k.retry)
 			return
 		}
 	}
-	s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", requestID(r.Context()))
-	retryAfter(w, time.Second)
-	respondError(w, r, http.StatusServiceUnavailable, "unavailable", "the request failed; retry later or search the log of the API for this request ID")
+	s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", httpapi.RequestID(r.Context()))
+	httpapi.RetryAfter(w, time.Second)
+	httpapi.RespondError(w, r, http.StatusServiceUnavailable, "unavailable", "the request failed; retry later or search the log of the API for this request ID")
 }
 
 // expandParams replaces the placeholders in message with the route parameters.
@@ -74,7 +84,7 @@ func expandParams(r *http.Request, message string) string {
 	if !strings.Contains(message, "{") {
 		return message
 	}
-	return strings.NewReplacer("{id}", pathParam(r, "id"), "{namespace}", pathParam(r, "namespace"), "{name}", pathParam(r, "name")).Replace(message)
+	return strings.NewReplacer("{id}", httpapi.PathParam(r, "id"), "{namespace}", httpapi.PathParam(r, "namespace"), "{name}", httpapi.PathParam(r, "name")).Replace(message)
 }
 
 // refuseLease responds and returns true if err means that no lease can be granted at the moment.
@@ -82,7 +92,7 @@ func refuseLease(w http.ResponseWriter, r *http.Request, err error) bool {
 	var none *lease.NoMatchError
 	var budget *lease.BudgetError
 	var quota *lease.QuotaError
-	switch id := requestID(r.Context()); {
+	switch {
 	case errors.As(err, &none):
 		var why *unusableError
 		message := none.Error() + "; retry later or set waitSeconds"
@@ -92,15 +102,15 @@ func refuseLease(w http.ResponseWriter, r *http.Request, err error) bool {
 		if errors.As(err, &why) {
 			message += why.cause.remedy()
 		}
-		respond(w, r, http.StatusConflict, noMatch{
-			problem:    problem{"no_match", message, id, retryAfter(w, none.RetryAfter)},
+		httpapi.Respond(w, http.StatusConflict, noMatch{
+			Problem:    httpapi.Problem{Error: "no_match", Message: message, RequestID: httpapi.RequestID(r.Context()), RetryAfterSeconds: httpapi.RetryAfter(w, none.RetryAfter)},
 			Considered: none.Considered, AtCapacity: none.AtCapacity, InCooldown: none.InCooldown,
 			Unhealthy: none.Unhealthy, Draining: none.Draining, Unusable: none.Unusable,
 		})
 	case errors.As(err, &budget):
-		respond(w, r, http.StatusTooManyRequests, problem{"budget_exceeded", budget.Error(), id, retryAfter(w, max(budget.RetryAfter, time.Second))})
+		httpapi.RespondRetry(w, r, http.StatusTooManyRequests, "budget_exceeded", budget.Error(), max(budget.RetryAfter, time.Second))
 	case errors.As(err, &quota):
-		respondError(w, r, http.StatusTooManyRequests, "quota_exceeded", quotaMessage(callerOf(r).name, quota))
+		httpapi.RespondError(w, r, http.StatusTooManyRequests, "quota_exceeded", quotaMessage(httpapi.CallerOf(r).Name, quota))
 	default:
 		return false
 	}
@@ -128,7 +138,7 @@ func quotaRemedy(err *lease.QuotaError) string {
 
 // outcomeOf returns the outcome label in lease_requests_total for a request that failed with err.
 func outcomeOf(err error) string {
-	var bad *httpError
+	var bad *httpapi.Error
 	var none *lease.NoMatchError
 	var quota *lease.QuotaError
 	var budget *lease.BudgetError
@@ -148,4 +158,16 @@ func outcomeOf(err error) string {
 		}
 	}
 	return "unavailable"
+}
+
+// noMatch is the error response when no proxy can be leased. Considered is the sum of the other five counts.
+type noMatch struct {
+	httpapi.Problem
+
+	Considered int `json:"considered"`
+	AtCapacity int `json:"atCapacity"`
+	InCooldown int `json:"inCooldown"`
+	Unhealthy  int `json:"unhealthy"`
+	Draining   int `json:"draining"`
+	Unusable   int `json:"unusable"`
 }

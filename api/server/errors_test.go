@@ -1,13 +1,13 @@
 package server
 
 import (
-	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 func TestSharedLimitErrorDoesNotSuggestRaisingAQuota(t *testing.T) {
@@ -31,9 +31,11 @@ func TestAQuotaErrorNamesItsRemedy(t *testing.T) {
 	} {
 		t.Run(what, func(t *testing.T) {
 			w := httptest.NewRecorder()
-			ctx := context.WithValue(t.Context(), callKey{}, &call{caller: caller{name: "crawler-1"}})
-			r := httptest.NewRequestWithContext(ctx, http.MethodPost, leasesPath, http.NoBody)
-			if !refuseLease(w, r, &lease.QuotaError{What: what, Limit: 7}) || w.Code != http.StatusTooManyRequests {
+			httpapi.Identify(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				httpapi.CallerOf(r).Name = "crawler-1"
+				refuseLease(w, r, &lease.QuotaError{What: what, Limit: 7})
+			})).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, leasesPath, http.NoBody))
+			if w.Code != http.StatusTooManyRequests {
 				t.Fatalf("%d", w.Code)
 			}
 			if named := "client crawler-1 has reached its limit of 7 " + what; !strings.Contains(w.Body.String(), named) {

@@ -4,12 +4,13 @@ import (
 	"net/http"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 // expire ends a lease as if its TTL had elapsed. The client can still report results for the lease afterwards,
 // which it cannot do after a release.
 func (s *server) expire(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	if err := e.Expire(r.Context(), pathParam(r, "id"), callerOf(r).canModify); err != nil {
+	if err := e.Expire(r.Context(), httpapi.PathParam(r, "id"), httpapi.CallerOf(r).CanModify); err != nil {
 		s.fail(w, r, err)
 		return
 	}

@@ -1,15 +1,19 @@
-package server
+package server_test
 
 import (
-	"reflect"
+	"net/http"
+	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
+	"example.com/fairlead/internal/gitops"
 )
 
-func TestSiblingFieldsIncludeEmbeddedFields(t *testing.T) {
-	want := []string{"adopt", "allowAdoptChanges", "manualSync", "prune", "suspend", "version"}
-	if diff := cmp.Diff(want, siblingFields(reflect.TypeFor[patchRequest](), "suspnd")); diff != "" {
-		t.Errorf("the fields of a PATCH request (-want +got):\n%s", diff)
+func TestUnknownFieldErrorListsEmbeddedFields(t *testing.T) {
+	w, _ := withAddons(t, addon("web"))
+	w.options.Addons.Git = struct{ gitops.Editor }{}
+	w.build()
+	const want = "the fields are adopt, allowAdoptChanges, manualSync, prune, suspend, version"
+	if r := w.do(http.MethodPatch, "/v1/addons/web", `{"suspnd": true}`); !strings.Contains(r.text, want) {
+		t.Errorf("response = %s, want %q", r.text, want)
 	}
 }

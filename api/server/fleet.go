@@ -149,16 +149,15 @@ func (f *fleet) removeLocked(p *crawl.Proxy) {
 	}
 }
 
-// poolKey returns poolKeyOf the proxy with the key namespace/name, even if it was recently deleted.
-func (f *fleet) poolKey(proxy string) string {
-	namespace, name, _ := strings.Cut(proxy, "/")
-	if p := f.named(namespace, name); p != nil {
+// PoolKey returns poolKeyOf the proxy with the key namespace/name, even if it was recently deleted.
+func (f *fleet) PoolKey(proxy string) string {
+	if p := f.ByKey(proxy); p != nil {
 		return poolKeyOf(p)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	pool, _ := f.formerPools.Get(proxy)
-	return cmp.Or(pool, namespace+"/")
+	return cmp.Or(pool, team.NamespaceOf(proxy)+"/")
 }
 
 // poolKeyOf returns the namespace/name of p's pool. The name is empty if p is not in a pool.
@@ -171,8 +170,8 @@ func (f *fleet) hasSynced() bool {
 	return f.synced
 }
 
-// get returns the proxy with the given UID, or nil.
-func (f *fleet) get(uid string) *crawl.Proxy {
+// Get returns the proxy with the given UID, or nil.
+func (f *fleet) Get(uid string) *crawl.Proxy {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.byUID[uid]
@@ -202,8 +201,8 @@ func (f *fleet) sharingSecret(p *crawl.Proxy) []string {
 	return uids
 }
 
-// all returns the proxies in any order.
-func (f *fleet) all() []*crawl.Proxy {
+// All returns the proxies in any order.
+func (f *fleet) All() []*crawl.Proxy {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return slices.Collect(maps.Values(f.byUID))
@@ -216,10 +215,36 @@ func inNamespaces(namespaces team.Namespaces, proxies []*crawl.Proxy) []*crawl.P
 
 // sorted returns the proxies sorted by namespace and name.
 func (f *fleet) sorted() []*crawl.Proxy {
-	return slices.SortedFunc(slices.Values(f.all()), func(a, b *crawl.Proxy) int {
+	return slices.SortedFunc(slices.Values(f.All()), func(a, b *crawl.Proxy) int {
 		if c := strings.Compare(a.Namespace, b.Namespace); c != 0 {
 			return c
 		}
 		return strings.Compare(a.Name, b.Name)
 	})
+}
+
+// PoolOf returns the namespace/name of a proxy's pool, or "", and whether the proxy exists.
+func (f *fleet) PoolOf(proxy string) (pool string, known bool) {
+	p := f.ByKey(proxy)
+	if p == nil || p.Spec.Attributes[poolAttribute] == "" {
+		return "", p != nil
+	}
+	return p.Namespace + "/" + p.Spec.Attributes[poolAttribute], true
+}
+
+// ByKey returns the proxy with the given namespace/name key, or nil.
+func (f *fleet) ByKey(key string) *crawl.Proxy {
+	namespace, name, _ := strings.Cut(key, "/")
+	return f.named(namespace, name)
+}
+
+// Unavailable returns why p accepts no leases, or "" if it does.
+func (*fleet) Unavailable(p *crawl.Proxy) string {
+	switch {
+	case !serving(p):
+		return "unhealthy"
+	case !leasable(p):
+		return "draining"
+	}
+	return ""
 }

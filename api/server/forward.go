@@ -19,6 +19,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 const (
@@ -59,7 +60,7 @@ func (s *server) newForwarder() forwarder {
 			DisableCompression:  true,
 		},
 		ModifyResponse: func(r *http.Response) error {
-			r.Header.Del(requestIDHeader) // this replica has already set it
+			r.Header.Del(httpapi.RequestIDHeader) // this replica has already set it
 			if e, ok := r.Request.Context().Value(forwardingKey{}).(forwarding); ok {
 				e.stopWatch()
 			}
@@ -87,7 +88,7 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 		noLeader(w, r, "the leader's URL is invalid: set --advertise-url on every replica")
 		return
 	}
-	extendDeadline(w, maxWait) // the request may be a long poll
+	httpapi.ExtendDeadline(w, maxWait) // the request may be a long poll
 	ctx, cancel := context.WithCancelCause(r.Context())
 	watched, stopWatch := context.WithTimeout(ctx, responseTimeout(r))
 	var watch sync.WaitGroup
@@ -99,7 +100,7 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 			cancel(err)
 		}
 	})
-	f.proxy.ServeHTTP(w, withValue(r.WithContext(ctx), forwardingKey{}, forwarding{target, stopWatch}))
+	f.proxy.ServeHTTP(w, r.WithContext(context.WithValue(ctx, forwardingKey{}, forwarding{target, stopWatch})))
 }
 
 // responseTimeout returns how long to wait for the leader's response to r. A request to acquire leases may wait at
@@ -123,7 +124,7 @@ func rewrite(p *httputil.ProxyRequest) {
 	}
 	propagation.TraceContext{}.Inject(p.In.Context(), propagation.HeaderCarrier(p.Out.Header))
 	p.Out.Header.Set(forwardedHeader, "1")
-	p.Out.Header.Set(requestIDHeader, requestID(p.In.Context()))
+	p.Out.Header.Set(httpapi.RequestIDHeader, httpapi.RequestID(p.In.Context()))
 	// If a reused connection fails, net/http may resend a request, such as a GET or one with an
 	// Idempotency-Key. Prevent that by giving every request a body that cannot be rewound.
 	p.Out.GetBody = nil
@@ -144,12 +145,12 @@ func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error
 	case cause != nil:
 		err = cause
 	}
-	s.Log.WarnContext(r.Context(), "the leader did not respond", slog.Any("error", err), slog.String("requestID", requestID(r.Context())))
+	s.Log.WarnContext(r.Context(), "the leader did not respond", slog.Any("error", err), slog.String("requestID", httpapi.RequestID(r.Context())))
 	var tooLarge *http.MaxBytesError
 	var dial *net.OpError
 	switch {
 	case errors.As(err, &tooLarge):
-		s.fail(w, r, bodyTooLarge(tooLarge))
+		s.fail(w, r, httpapi.BodyTooLarge(tooLarge))
 	case errors.As(err, &dial) && dial.Op == "dial":
 		noLeader(w, r, "the leader is unreachable and the request was not processed; retry")
 	default:
@@ -158,12 +159,12 @@ func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error
 }
 
 func outcomeUnknown(w http.ResponseWriter, r *http.Request, code, why string) {
-	retryAfter(w, time.Second)
-	respondError(w, r, http.StatusServiceUnavailable, code,
+	httpapi.RetryAfter(w, time.Second)
+	httpapi.RespondError(w, r, http.StatusServiceUnavailable, code,
 		why+" before a response arrived, so the outcome is unknown: retry with the same Idempotency-Key, or check GET "+leasesPath)
 }
 
 func noLeader(w http.ResponseWriter, r *http.Request, message string) {
-	retryAfter(w, time.Second)
-	respondError(w, r, http.StatusServiceUnavailable, "no_leader", message)
+	httpapi.RetryAfter(w, time.Second)
+	httpapi.RespondError(w, r, http.StatusServiceUnavailable, "no_leader", message)
 }

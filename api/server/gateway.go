@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
@@ -68,26 +70,26 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 	s.metrics.observe(g.Waited, time.Since(start))
 	s.logLease(r, "acquire", g.Leases[0], "")
-	respond(w, r, http.StatusCreated, s.grantOf(r.Context(), g))
+	httpapi.Respond(w, http.StatusCreated, s.grantOf(r.Context(), g))
 }
 
 // reserveWithinLimits acquires a lease for an order, from a pool that has not reached its byte limit.
 func (s *server) reserveWithinLimits(r *http.Request, e *lease.Engine, order reservation.Order, req lease.Request) (granted, error) {
-	namespaces := callerOf(r).namespaces(ScopeCrawler)
-	tokenLimit, poolLimits, err := s.reachedLimits(r.Context(), e, callerOf(r))
+	namespaces := httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)
+	tokenLimit, poolLimits, err := s.usage.ReachedLimits(r.Context(), e, httpapi.CallerOf(r))
 	if err != nil {
 		return granted{}, err
 	}
 	if tokenLimit != "" {
-		return granted{}, &httpError{http.StatusTooManyRequests, "byte_limit", tokenLimit}
+		return granted{}, httpapi.NewError(http.StatusTooManyRequests, "byte_limit", tokenLimit)
 	}
 	terms := order.WithoutPools(slices.Sorted(maps.Keys(poolLimits)))
 	req.Selector = selector.Confine(terms.Selector(), namespaces)
 	g, err := s.acquireInOrder(r.Context(), e, req, orderOfPools(terms, namespaces, order.SkipBusy, time.Hour))
 	if none, ok := errors.AsType[*lease.NoMatchError](err); ok && none.Considered == 0 && len(poolLimits) > 0 {
-		for _, pool := range s.poolsMatching(order.Terms, namespaces) {
+		for _, pool := range s.fleet.PoolsMatching(order.Terms, namespaces) {
 			if message := poolLimits[pool]; message != "" {
-				return g, &httpError{http.StatusTooManyRequests, "byte_limit", message}
+				return g, httpapi.NewError(http.StatusTooManyRequests, "byte_limit", message)
 			}
 		}
 	}
@@ -95,24 +97,24 @@ func (s *server) reserveWithinLimits(r *http.Request, e *lease.Engine, order res
 }
 
 func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.Request, err error) {
-	if err := decode(r, &order); err != nil {
+	if err := httpapi.Decode(r, &order); err != nil {
 		return order, req, err
 	}
 	if len(order.Exclude) > 0 && order.Session != "" {
-		return order, req, badRequest("invalid_body", "exclude cannot be combined with session")
+		return order, req, httpapi.BadRequest("invalid_body", "exclude cannot be combined with session")
 	}
 	target, targetErr := targetOf(order.Target)
 	ttl, ttlErr := s.ttl(&order.TTLSeconds, 0)
-	who := callerOf(r)
+	who := httpapi.CallerOf(r)
 	req = lease.Request{
-		Target: target, TTL: ttl, Client: who.client, Quota: who.quota, Session: order.Session,
+		Target: target, TTL: ttl, Client: who.Client, Quota: who.Quota, Session: order.Session,
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
 		Waited: time.Duration(order.WaitedMillis) * time.Millisecond,
 	}
 	if order.Wait {
 		req.Wait = orderWait
 	}
-	return order, req, firstOf(targetErr, ttlErr, checkTerms(order.Terms), checkName("session", order.Session))
+	return order, req, cmp.Or(targetErr, ttlErr, checkTerms(order.Terms), httpapi.CheckName("session", order.Session))
 }
 
 // refuseOrder writes the error response for a reservation request. It marks the error as final, which tells the
@@ -127,12 +129,12 @@ func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reser
 	}
 	message := none.Error() + "; use another session name for these options"
 	if none.SessionProxy == "" {
-		if message = s.explainSelector(order.Terms, callerOf(r).namespaces(ScopeCrawler)); message == "" {
-			respondError(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
+		if message = s.explainSelector(order.Terms, httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)); message == "" {
+			httpapi.RespondError(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
 			return
 		}
 	}
-	respond(w, r, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: message, Final: true})
+	httpapi.Respond(w, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: message, Final: true})
 }
 
 func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
@@ -145,7 +147,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 	if c := g.credentials[0]; c != nil {
 		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password
 	}
-	if p := s.fleet.get(l.Proxy.UID); p != nil && p.Scheme() == crawl.SchemeHTTPS {
+	if p := s.fleet.Get(l.Proxy.UID); p != nil && p.Scheme() == crawl.SchemeHTTPS {
 		// The error is ignored: without the CA, the gateway's connection fails with a certificate error, and
 		// the Proxy's status gives the cause.
 		ca, _ := secrets.CA(ctx, s.Secrets, p)
@@ -156,10 +158,10 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 
 func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	sync, err := readSync(r)
-	who := callerOf(r)
-	synced := reservation.Synced{Client: who.client, Quota: who.quota.Leases, Namespaces: who.namespaces(ScopeCrawler)}
+	who := httpapi.CallerOf(r)
+	synced := reservation.Synced{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(team.ScopeCrawler)}
 	if err == nil {
-		synced.TokenLimit, synced.PoolLimits, err = s.reachedLimits(r.Context(), e, who)
+		synced.TokenLimit, synced.PoolLimits, err = s.usage.ReachedLimits(r.Context(), e, who)
 	}
 	if err == nil {
 		synced.Lost, err = s.syncLogged(r, e, sync)
@@ -171,22 +173,22 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 	if sync.Observation != nil {
 		awaitGateways(r, e)
 	}
-	respond(w, r, http.StatusOK, synced)
+	httpapi.Respond(w, http.StatusOK, synced)
 }
 
 func readSync(r *http.Request) (sync reservation.Sync, err error) {
-	err = decode(r, &sync)
+	err = httpapi.Decode(r, &sync)
 	if m := sync.Move; err == nil && m != nil {
 		m.Target, err = targetOf(m.Target)
-		err = firstOf(err, checkName("session", m.Session))
+		err = cmp.Or(err, httpapi.CheckName("session", m.Session))
 		if m.Session == "" {
-			err = badRequest("invalid_body", "move requires a session")
+			err = httpapi.BadRequest("invalid_body", "move requires a session")
 		}
 	}
 	if o := sync.Observation; err == nil && o != nil {
 		o.Target, err = targetOf(o.Target)
 		if o.Target == "" {
-			err = badRequest("invalid_body", "observation requires a target")
+			err = httpapi.BadRequest("invalid_body", "observation requires a target")
 		}
 	}
 	return sync, err
@@ -195,8 +197,8 @@ func readSync(r *http.Request) (sync reservation.Sync, err error) {
 func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var poll reservation.Poll
 	var update reservation.Update
-	err := decode(r, &poll)
-	if err = firstOf(err, checkName("reader", poll.Reader)); err == nil {
+	err := httpapi.Decode(r, &poll)
+	if err = cmp.Or(err, httpapi.CheckName("reader", poll.Reader)); err == nil {
 		ctx, cancel := context.WithTimeout(r.Context(), feedWait)
 		defer cancel()
 		update, err = e.Feed(ctx, poll)
@@ -211,8 +213,8 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		// Engine.SetBudgets.
 		update.Bans, update.Rules = s.Targets.gatewayRules()
 	}
-	s.confineUpdate(&update, callerOf(r).namespaces(ScopeCrawler))
-	respond(w, r, http.StatusOK, update)
+	s.confineUpdate(&update, httpapi.CallerOf(r).Namespaces(team.ScopeCrawler))
+	httpapi.Respond(w, http.StatusOK, update)
 }
 
 // confineUpdate removes the proxies of other namespaces from u. The UIDs in u.Removed reveal nothing about them.
@@ -224,7 +226,7 @@ func (s *server) confineUpdate(u *reservation.Update, namespaces team.Namespaces
 	u.Proxies = slices.DeleteFunc(u.Proxies, func(p reservation.Proxy) bool { return !namespaces.HasKey(p.Name) })
 	u.Paces = slices.DeleteFunc(u.Paces, func(t reservation.TargetPace) bool { return !namespaces.Has(t.Namespace) })
 	maps.DeleteFunc(u.Wanted, func(uid string, _ int) bool {
-		p := s.fleet.get(uid)
+		p := s.fleet.Get(uid)
 		return p == nil || !namespaces.Has(p.Namespace)
 	})
 }

@@ -3,20 +3,18 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/go-chi/chi/v5"
-	"k8s.io/apimachinery/pkg/api/meta"
 
-	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/health"
 	"example.com/fairlead/internal/pkg/reload"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
@@ -25,7 +23,7 @@ var carriedOutLater = regexp.MustCompile(`^/v1/(addons|gitsyncs|pools)(/|$)|^/v1
 // Installation holds the API's functions that need other components. They are not fields of Options, which must stay
 // comparable.
 type Installation struct {
-	// RecordActivity adds an operator's change of cooldowns, usage or tokens to the timeline. It must not block, and may be nil.
+	// RecordActivity adds a change to the timeline, such as a freeze or a cooldown. It must not block, and may be nil.
 	RecordActivity func(api.Activity)
 	// Components reports the state of the other components. It may be nil.
 	Components func(context.Context) []api.Component
@@ -49,7 +47,7 @@ func (a *API) ByteLimits(ctx context.Context) ([]api.ByteLimit, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.server.byteLimits(ctx, e)
+	return a.server.usage.Limits(ctx, e)
 }
 
 func (s *server) healthRoutes(r chi.Router) {
@@ -79,26 +77,26 @@ func waitsForWorkflow(r *http.Request) bool {
 }
 
 func (s *server) getHealth(w http.ResponseWriter, r *http.Request) {
-	p := parametersOf(r, "check")
-	check := p.boolean("check")
-	if p.err != nil {
-		s.fail(w, r, p.err)
+	p := httpapi.ParametersOf(r, "check")
+	check := p.Boolean("check")
+	if p.Err != nil {
+		s.fail(w, r, p.Err)
 		return
 	}
 	h := api.Health{Components: s.components(r.Context())}
 	if err := h.Check(); err != nil && check != nil && *check {
-		s.fail(w, r, &httpError{http.StatusServiceUnavailable, "component_down", err.Error()})
+		s.fail(w, r, httpapi.NewError(http.StatusServiceUnavailable, "component_down", err.Error()))
 		return
 	}
 	h.Stalled = health.Stalled(h.Components)
-	if readerOnly(r, "") == nil && callerOf(r).namespaces(ScopeRead) == nil {
-		h.GitSyncs = s.gitSyncStates(r.Context(), h.Stalled != "")
+	if httpapi.ReaderOnly(r, "") == nil && httpapi.CallerOf(r).Namespaces(team.ScopeRead) == nil {
+		h.GitSyncs = s.addons.GitSyncStates(r.Context(), h.Stalled != "")
 	} else {
 		for i := range h.Components {
 			h.Components[i].Message = "" // it may name the installation's hosts
 		}
 	}
-	respond(w, r, http.StatusOK, h)
+	httpapi.Respond(w, http.StatusOK, h)
 }
 
 func (s *server) components(ctx context.Context) (all []api.Component) {
@@ -135,55 +133,18 @@ func fileState[T any](name string, f *reload.File[T]) api.Component {
 	return api.Component{Name: name, State: api.ComponentUp}
 }
 
-func (s *server) gitSyncStates(ctx context.Context, stalled bool) (states []api.Component) {
-	if s.Addons == nil {
-		return nil
-	}
-	// Do not hold up the other components' states if Kubernetes is unavailable.
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	all, err := s.Addons.gitSyncs(ctx)
-	if err != nil {
-		return []api.Component{{Name: "*", State: api.ComponentUnknown, Message: "cannot list the GitSyncs: " + err.Error()}}
-	}
-	for i := range all {
-		states = append(states, gitSyncState(&all[i], stalled))
-	}
-	return states
-}
-
-func gitSyncState(g *addons.GitSync, stalled bool) api.Component {
-	c := api.Component{Name: g.Name, State: api.ComponentUnknown, Message: "no commit has been synced"}
-	if g.Status.Commit != "" {
-		c.Message = fmt.Sprintf("last synced %s@%.7s", g.Status.Branch, g.Status.Commit)
-	}
-	switch ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady); {
-	case stalled:
-		c.Message += "; newer commits are not deployed while changes are stalled"
-	case ready == nil:
-	case ready.Status != "True":
-		c.State, c.Message = api.ComponentDown, c.Message+"; "+ready.Reason+": "+ready.Message
-	default:
-		c.State, c.Message = api.ComponentUp, fmt.Sprintf("%s; polls every %s", c.Message, g.PollInterval())
-	}
-	if unread := g.Status.Unread; len(unread) > 0 {
-		c.Message += fmt.Sprintf("; unread files: %d, such as %s: %s", len(unread), unread[0].File, unread[0].Message)
-	}
-	return c
-}
-
 func (s *server) testNotifications(w http.ResponseWriter, r *http.Request) {
-	err := operatorOnly(r, "send a test notification")
+	err := httpapi.OperatorOnly(r, "send a test notification")
 	var results []api.NotificationTest
 	if err == nil && s.Installation.TestNotifications != nil {
-		results, err = s.Installation.TestNotifications(r.Context(), callerOf(r).name)
+		results, err = s.Installation.TestNotifications(r.Context(), httpapi.CallerOf(r).Name)
 	}
 	if err == nil && len(results) == 0 {
-		err = &httpError{http.StatusConflict, "no_receivers", "no receiver is configured: start the starter with --notify, or set the chart value notifications.secrets"}
+		err = httpapi.NewError(http.StatusConflict, "no_receivers", "no receiver is configured: start the starter with --notify, or set the chart value notifications.secrets")
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	respond(w, r, http.StatusOK, map[string][]api.NotificationTest{"results": results})
+	httpapi.Respond(w, http.StatusOK, map[string][]api.NotificationTest{"results": results})
 }

@@ -6,6 +6,8 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/api/server/internal/trafficapi"
 )
 
 // onLeader wraps a handler that needs the lease engine. The leader calls h, and other replicas forward the
@@ -15,7 +17,7 @@ func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engi
 		e, err := s.Desk.Engine()
 		if err == nil {
 			s.revoke(r.Context(), e)
-			s.revokeOfPerson(r.Context(), e, callerOf(r))
+			s.revokeOfPerson(r.Context(), e, httpapi.CallerOf(r))
 			h(w, r, e)
 			return
 		}
@@ -28,4 +30,13 @@ func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engi
 		}
 		s.fail(w, r, err)
 	}
+}
+
+// serveOnLeader is onLeader for a handler that returns its error.
+func (s *server) serveOnLeader(h trafficapi.Handler) http.HandlerFunc {
+	return s.onLeader(func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+		if err := h(w, r, e); err != nil {
+			s.fail(w, r, err)
+		}
+	})
 }

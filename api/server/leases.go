@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"net"
 	"net/http"
 	"slices"
@@ -8,6 +9,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 type renewRequest struct {
@@ -96,32 +99,34 @@ func responseOf(l lease.Lease) leaseResponse {
 }
 
 func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	err := noParameters(r.URL.Query(), "GET "+leasesPath)
-	who := callerOf(r)
-	readable, visible := who.namespaces(ScopeRead), who.visible()
+	err := httpapi.NoParameters(r.URL.Query(), "GET "+leasesPath)
+	who := httpapi.CallerOf(r)
+	readable, visible := who.Namespaces(team.ScopeRead), who.Visible()
 	var leases []lease.Lease
 	if err == nil {
-		leases, err = e.List(r.Context(), func(client string) bool { return who.has(ScopeOperator) || who.has(ScopeRead) || who.owns(client) })
+		leases, err = e.List(r.Context(), func(client string) bool {
+			return who.Has(team.ScopeOperator) || who.Has(team.ScopeRead) || who.Owns(client)
+		})
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
 	leases = slices.DeleteFunc(leases, func(l lease.Lease) bool {
-		return !visible.HasKey(l.Proxy.Key) || !who.owns(l.Client) && !readable.HasKey(l.Proxy.Key)
+		return !visible.HasKey(l.Proxy.Key) || !who.Owns(l.Client) && !readable.HasKey(l.Proxy.Key)
 	})
 	list := leaseList{Leases: make([]leaseView, len(leases)), Count: len(leases)}
 	for i, l := range leases {
 		list.Leases[i] = leaseView{leaseResponse: responseOf(l), Client: l.Client, Target: l.Target, GrantedAt: l.GrantedAt.UTC()}
 	}
-	respond(w, r, http.StatusOK, list)
+	httpapi.Respond(w, http.StatusOK, list)
 }
 
 // release ends a lease. It is idempotent: it responds with 204 even if the lease has already ended. If the caller
 // may not modify the lease, the lease stays active but the response is still 204, to avoid revealing that the
 // lease exists.
 func (s *server) release(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	if err := e.Release(r.Context(), pathParam(r, "id"), callerOf(r).canModify); err != nil {
+	if err := e.Release(r.Context(), httpapi.PathParam(r, "id"), httpapi.CallerOf(r).CanModify); err != nil {
 		s.fail(w, r, err)
 		return
 	}
@@ -129,19 +134,19 @@ func (s *server) release(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 func (s *server) renew(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	id := pathParam(r, "id")
+	id := httpapi.PathParam(r, "id")
 	var body renewRequest
-	err := decodeIfAny(r, &body)
+	err := httpapi.DecodeIfAny(r, &body)
 	ttl, ttlErr := s.ttl(body.TTLSeconds, 0)
 	var renewed lease.Renewal
-	if err = firstOf(err, ttlErr); err == nil {
-		renewed, err = e.Renew(r.Context(), id, callerOf(r).canModify, ttl)
+	if err = cmp.Or(err, ttlErr); err == nil {
+		renewed, err = e.Renew(r.Context(), id, httpapi.CallerOf(r).CanModify, ttl)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	respond(w, r, http.StatusOK, renewResponse{
+	httpapi.Respond(w, http.StatusOK, renewResponse{
 		LeaseID: id, ExpiresAt: renewed.Lease.ExpiresAt.UTC(), TTLSeconds: int64(renewed.Lease.TTL / time.Second),
 		ProxyHealthy: renewed.Healthy, ProxyDraining: renewed.Draining,
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 var (
@@ -62,7 +63,7 @@ func (s *server) registerMetrics() error {
 func (s *server) metricsHandler() http.HandlerFunc {
 	handler := promhttp.HandlerFor(s.Metrics, promhttp.HandlerOpts{})
 	return func(w http.ResponseWriter, r *http.Request) {
-		if err := allNamespacesOnly(r, callerOf(r).visible(), "view metrics"); err != nil {
+		if err := httpapi.AllNamespacesOnly(r, httpapi.CallerOf(r).Visible(), "view metrics"); err != nil {
 			s.fail(w, r, err)
 			return
 		}
@@ -99,7 +100,7 @@ func (c *collector) Describe(ch chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	phases := map[crawl.Phase]int{}
-	for _, p := range c.server.fleet.all() {
+	for _, p := range c.server.fleet.All() {
 		phase := p.Status.Phase
 		if phase == "" { // not reconciled yet
 			phase = crawl.PhasePending

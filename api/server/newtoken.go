@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // NewToken returns a random token and the hash to list in a tokens file.
@@ -52,7 +54,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	if err != nil {
 		return fmt.Errorf("tokens file %s: %w", tokensPath, err)
 	}
-	own := tokenEntry{Name: "operator", SHA256: hashToken(token), Scopes: []Scope{ScopeOperator}}
+	own := tokenEntry{Name: "operator", SHA256: hashToken(token), Scopes: []team.Scope{team.ScopeOperator}}
 	if slices.ContainsFunc(f.Tokens, func(e tokenEntry) bool { return strings.EqualFold(e.SHA256, own.SHA256) }) {
 		return nil
 	}

@@ -17,7 +17,7 @@ type Teller interface {
 // reached its ban limit, or that its last lease has ended. The second kind is forwarded only while the proxy is
 // draining. Both kinds are dropped if the Proxy no longer exists.
 func (a *API) Notify(ctx context.Context, n lease.Notice) error {
-	if p := a.server.fleet.get(n.Proxy.UID); p == nil || !n.Banned && !draining(p) {
+	if p := a.server.fleet.Get(n.Proxy.UID); p == nil || !n.Banned && !draining(p) {
 		return nil
 	}
 	return a.server.Workflows.Lease(ctx, refOf(n.Proxy))

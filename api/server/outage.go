@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 // messageNoFleet is the error message that is returned until the API has listed the Proxies for the first time.
@@ -13,13 +15,13 @@ const messageNoFleet = "the API has not been able to read the Kubernetes API sin
 // called. Clients can still renew and release the leases in the journal, and /healthz succeeds. Routes that
 // need cluster state respond with 503, because they would otherwise describe an empty cluster.
 func (a *API) WithoutKubernetes() http.Handler {
-	refusal := identify(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	refusal := httpapi.Identify(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		code := "unavailable"
 		if r.URL.Path == "/readyz" {
 			code = "not_ready"
 		}
-		retryAfter(w, time.Second)
-		respondError(w, r, http.StatusServiceUnavailable, code, messageNoFleet)
+		httpapi.RetryAfter(w, time.Second)
+		httpapi.RespondError(w, r, http.StatusServiceUnavailable, code, messageNoFleet)
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for _, prefix := range []string{"/healthz", "/metrics", "/openapi.yaml", "/v1/whoami", leasesPath, "/v1/sessions/", "/v1/gateway/"} {

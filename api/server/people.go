@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -12,25 +13,25 @@ import (
 // never shares leases or sessions with a token.
 const personPrefix = "oidc:"
 
-// limitedSessions is an optional extension of Sessions.
-type limitedSessions interface {
-	// Limits returns the provider's unique ID of the person behind a session, and the namespaces to which each of
-	// their scopes is limited.
-	Limits(token string) (subject string, limits map[Scope]team.Namespaces, ok bool)
-}
-
 // findPerson returns the person that a console session belongs to.
-func (t *Tokens) findPerson(token string) (caller, bool) {
+func (t *Tokens) findPerson(token string) (httpapi.Caller, bool) {
 	name, scopes, ok := t.sessions.Session(token)
-	who := caller{name: name, client: personPrefix + name, scopes: scopes, person: true}
-	if limited, has := t.sessions.(limitedSessions); ok && has {
+	who := httpapi.Caller{Name: name, Client: personPrefix + name, Person: true}
+	for _, scope := range scopes {
+		who.Scopes = append(who.Scopes, team.Scope(scope))
+	}
+	switch {
+	case t.sessionLimits == nil:
+		// The Sessions interface has no namespaces, so its scopes apply to all.
+		who.Limits = team.LimitTo(nil)
+	case ok:
 		var subject string
-		subject, who.limits, ok = limited.Limits(token)
+		subject, who.Limits, ok = t.sessionLimits.Limits(token)
 		// People may be able to choose their name, so two can have the same.
-		who.client += fmt.Sprintf("#%.6x", sha256.Sum256([]byte(subject)))
+		who.Client += fmt.Sprintf("#%.6x", sha256.Sum256([]byte(subject)))
 	}
 	if t.isFormerPerson(name) {
-		who.formerClient = name
+		who.FormerClient = name
 	}
 	return who, ok
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -13,10 +14,30 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server/internal/poolapi"
 	"example.com/fairlead/internal/pkg/probestate"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
 )
+
+// +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get;list;create;patch
+// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;create;update
+
+// Pools holds the dependencies of the pool routes.
+type Pools struct {
+	// Client reads and writes ProxyPools and the Secrets that hold their imported proxy lists. It has no cache.
+	Client client.Client
+	// Namespaces limits the pools that are served. Empty means all.
+	Namespaces []string
+	// ImportNamespace is the namespace that the console proposes for a new pool.
+	ImportNamespace string
+}
+
+// poolRoutes gives the pool routes their dependencies.
+func (s *server) poolRoutes() poolapi.Routes {
+	p := cmp.Or(s.Pools, &Pools{})
+	return poolapi.Routes{Client: p.Client, Namespaces: p.Namespaces, ImportNamespace: p.ImportNamespace, Fleet: s.fleet, Log: s.Log}
+}
 
 // pools holds the cached ProxyPools. Its zero value has none.
 type pools struct {
@@ -184,4 +205,29 @@ func (f *fleet) withVerdict(p *crawl.Proxy) *crawl.Proxy {
 
 func verdictsKey(p *crawl.Proxy) client.ObjectKey {
 	return client.ObjectKey{Namespace: p.Namespace, Name: probestate.VerdictsName(p.Labels[crawl.LabelPool])}
+}
+
+// Pools returns the pools of the given namespaces. They must not be modified.
+func (f *fleet) Pools(namespaces team.Namespaces) []*crawl.ProxyPool { return f.pools.in(namespaces) }
+
+// PoolsMatching returns the sorted pools that terms select, or that have a proxy that they select. Each is
+// namespace/name, where the name is empty for proxies without a pool.
+func (f *fleet) PoolsMatching(terms selector.Terms, namespaces team.Namespaces) []string {
+	selected, pools := terms.Selector(), map[string]bool{}
+	for _, p := range inNamespaces(namespaces, f.All()) {
+		pool := p.Namespace + "/" + p.Spec.Attributes[poolAttribute]
+		var placeholders []string
+		if p.Spec.Rotating && !pools[pool] {
+			placeholders = f.describe(p).Placeholders
+		}
+		if selector.MatchesIn(p.Namespace, selected, p.Spec.Attributes, placeholders) {
+			pools[pool] = true
+		}
+	}
+	for _, pool := range f.pools.in(namespaces) {
+		if selector.MatchesIn(pool.Namespace, selected, pool.MemberAttributes(), nil) {
+			pools[pool.Namespace+"/"+pool.Name] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(pools))
 }

@@ -49,7 +49,7 @@ func TestBulkMemberFollowsTheProberUntilItsStatusHasAVerdict(t *testing.T) {
 		{"first status", func() { setHealthy(metav1.ConditionUnknown) }, true},
 		{"unhealthy status", func() { setHealthy(metav1.ConditionFalse) }, false},
 	} {
-		if step.do(); desk.Healthy != step.leasable || leasable(f.get("1")) != step.leasable || step.leasable && desk.Host != "a.example" {
+		if step.do(); desk.Healthy != step.leasable || leasable(f.Get("1")) != step.leasable || step.leasable && desk.Host != "a.example" {
 			t.Errorf("%s: candidate %+v, want leasable=%t", step.name, desk.Candidate, step.leasable)
 		}
 	}

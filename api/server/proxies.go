@@ -8,6 +8,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
@@ -97,9 +98,9 @@ func attributesOf(m map[string]string) map[string]string {
 }
 
 func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	namespace, name := pathParam(r, "namespace"), pathParam(r, "name")
+	namespace, name := httpapi.PathParam(r, "namespace"), httpapi.PathParam(r, "name")
 	p := s.fleet.named(namespace, name)
-	if p == nil || !callerOf(r).visible().Has(namespace) {
+	if p == nil || !httpapi.CallerOf(r).Visible().Has(namespace) {
 		unknownProxy(w, r, namespace, name)
 		return
 	}
@@ -115,9 +116,9 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}
 	view.setCooldowns(slices.DeleteFunc(facts.Cooldowns, func(c lease.Cooldown) bool { return !c.Trial && !c.Until.After(s.Clock.Now()) }))
-	respond(w, r, http.StatusOK, view)
+	httpapi.Respond(w, http.StatusOK, view)
 }
 
 func unknownProxy(w http.ResponseWriter, r *http.Request, namespace, name string) {
-	respondError(w, r, http.StatusNotFound, "unknown_proxy", "proxy "+namespace+"/"+name+" not found; see GET /v1/proxies")
+	httpapi.RespondError(w, r, http.StatusNotFound, "unknown_proxy", "proxy "+namespace+"/"+name+" not found; see GET /v1/proxies")
 }

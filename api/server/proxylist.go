@@ -11,6 +11,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/selector"
 )
 
@@ -46,15 +47,15 @@ type proxyFilter struct {
 	// proxies that are cooling down for that host, or "" for all proxies.
 	cooldown  string
 	attention *bool
-	search    search
-	paging
+	search    httpapi.Search
+	httpapi.Paging
 }
 
 func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	want, err := parseProxyFilter(r)
 	// Read the Proxies before the lease counts, so that each count is at least as recent as the Proxy it is shown
 	// with.
-	proxies := inNamespaces(callerOf(r).visible(), s.fleet.sorted())
+	proxies := inNamespaces(httpapi.CallerOf(r).Visible(), s.fleet.sorted())
 	var counts map[string]int
 	var cooldowns map[string][]lease.Cooldown
 	if err == nil {
@@ -71,14 +72,14 @@ func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.En
 	if !r.URL.Query().Has("limit") {
 		list.Summary = nil
 	}
-	respond(w, r, http.StatusOK, list)
+	httpapi.Respond(w, http.StatusOK, list)
 }
 
 func parseProxyFilter(r *http.Request) (proxyFilter, error) {
-	p := parametersOf(r, "attr.", "healthy", "namespace", "phase", "cooldown", "attention", "search", "limit", "offset")
+	p := httpapi.ParametersOf(r, "attr.", "healthy", "namespace", "phase", "cooldown", "attention", "search", "limit", "offset")
 	f := proxyFilter{
-		namespace: p.Get("namespace"), attributes: map[string]string{}, healthy: p.boolean("healthy"), phase: crawl.Phase(p.Get("phase")),
-		cooldown: p.host("cooldown", p.Get("cooldown")), attention: p.boolean("attention"), search: p.search(), paging: p.paging(math.MaxInt32),
+		namespace: p.Get("namespace"), attributes: map[string]string{}, healthy: p.Boolean("healthy"), phase: crawl.Phase(p.Get("phase")),
+		cooldown: p.Host("cooldown", p.Get("cooldown")), attention: p.Boolean("attention"), search: p.Search(), Paging: p.Paging(math.MaxInt32),
 	}
 	for name := range p.Values {
 		if attribute, ok := strings.CutPrefix(name, "attr."); ok {
@@ -86,9 +87,9 @@ func parseProxyFilter(r *http.Request) (proxyFilter, error) {
 		}
 	}
 	if p.Has("attr.") {
-		p.reject("attr. must be followed by an attribute name, such as attr.region=eu")
+		p.Reject("attr. must be followed by an attribute name, such as attr.region=eu")
 	}
-	return f, p.err
+	return f, p.Err
 }
 
 func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldowns map[string][]lease.Cooldown) proxyList {
@@ -107,7 +108,7 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 		if !f.matches(&v, active) {
 			continue
 		}
-		if summary.Matches++; summary.Matches > f.offset && len(list.Proxies) < f.limit {
+		if summary.Matches++; summary.Matches > f.Offset && len(list.Proxies) < f.Limit {
 			v.setCooldowns(active)
 			list.Proxies = append(list.Proxies, v)
 		}
@@ -130,7 +131,7 @@ func (f proxyFilter) matches(v *proxyView, active []lease.Cooldown) bool {
 	state := v.effectivePhase()
 	attention := len(active) > 0 || slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseDraining, crawl.PhaseWaiting}, state)
 	return (f.phase == "" || f.phase == state) && (f.attention == nil || *f.attention == attention) &&
-		f.matchesCooldowns(active) && (len(f.search) == 0 || f.search.matches(v.searchText(active)))
+		f.matchesCooldowns(active) && (len(f.search) == 0 || f.search.Matches(v.searchText(active)))
 }
 
 func (f proxyFilter) matchesCooldowns(active []lease.Cooldown) bool {

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	"example.com/fairlead/api/crawl/replace"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -32,8 +33,6 @@ const (
 	replaceRandomChars = 8 // 5 random bits each
 	// maxReason is the number of bytes left for the reason after the prefix and a space.
 	maxReason = crawl.MaxReplaceValue - len(replaceTimeLayout) - replaceRandomChars - len(" ")
-	// kubeWriteTimeout bounds a write to the Kubernetes API.
-	kubeWriteTimeout = 10 * time.Second
 )
 
 type replaceRequest struct {
@@ -50,36 +49,36 @@ type replaceResponse struct {
 func (b replaceRequest) validate() error {
 	switch {
 	case len(b.Reason) > maxReason:
-		return badRequest("invalid_body", "reason has %d bytes, at most %d are allowed", len(b.Reason), maxReason)
+		return httpapi.BadRequest("invalid_body", "reason has %d bytes, at most %d are allowed", len(b.Reason), maxReason)
 	case strings.ContainsFunc(b.Reason, func(r rune) bool { return !unicode.IsPrint(r) }):
-		return badRequest("invalid_body", "reason must be one line, without control characters")
+		return httpapi.BadRequest("invalid_body", "reason must be one line, without control characters")
 	}
 	return nil
 }
 
 func (s *server) replace(w http.ResponseWriter, r *http.Request) {
-	namespace, name := pathParam(r, "namespace"), pathParam(r, "name")
+	namespace, name := httpapi.PathParam(r, "namespace"), httpapi.PathParam(r, "name")
 	p, value, err := s.requestReplacement(r, namespace, name)
 	switch {
 	case err == nil:
-		respond(w, r, http.StatusAccepted, replaceResponse{WorkflowID: wire.ProxyID(ref.Of(p)), Replace: value})
+		httpapi.Respond(w, http.StatusAccepted, replaceResponse{WorkflowID: wire.ProxyID(ref.Of(p)), Replace: value})
 	case errors.Is(err, replace.ErrGone):
 		unknownProxy(w, r, namespace, name)
 	case errors.Is(err, replace.ErrDeleting):
-		respondError(w, r, http.StatusConflict, "being_deleted", "proxy "+namespace+"/"+name+" is being deleted and cannot be replaced")
+		httpapi.RespondError(w, r, http.StatusConflict, "being_deleted", "proxy "+namespace+"/"+name+" is being deleted and cannot be replaced")
 	case errors.Is(err, replace.ErrExternal):
-		respondError(w, r, http.StatusConflict, "not_managed", "proxy "+namespace+"/"+name+" is External; only Managed proxies can be replaced")
+		httpapi.RespondError(w, r, http.StatusConflict, "not_managed", "proxy "+namespace+"/"+name+" is External; only Managed proxies can be replaced")
 	default:
 		s.fail(w, r, err)
 	}
 }
 
 func (s *server) requestReplacement(r *http.Request, namespace, name string) (*crawl.Proxy, string, error) {
-	if err := operatorOnly(r, "replace proxies"); err != nil {
+	if err := httpapi.OperatorOnly(r, "replace proxies"); err != nil {
 		return nil, "", err
 	}
 	var body replaceRequest
-	if err := decodeIfAny(r, &body); err != nil {
+	if err := httpapi.DecodeIfAny(r, &body); err != nil {
 		return nil, "", err
 	}
 	if err := body.validate(); err != nil {
@@ -89,9 +88,9 @@ func (s *server) requestReplacement(r *http.Request, namespace, name string) (*c
 		return nil, "", replace.ErrGone // no Proxy can have an invalid name, so report it as not found
 	}
 	value := strings.TrimSpace(newReplaceValue(time.Now()) + " " + body.Reason)
-	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
-	p, err := replace.AskAs(ctx, s.Objects, client.ObjectKey{Namespace: namespace, Name: name}, "", value, "API client "+callerOf(r).name)
+	p, err := replace.AskAs(ctx, s.Objects, client.ObjectKey{Namespace: namespace, Name: name}, "", value, "API client "+httpapi.CallerOf(r).Name)
 	return p, value, err
 }
 

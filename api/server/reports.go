@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/traffic"
 )
@@ -19,11 +20,11 @@ type reportRequest struct {
 // report records the result of using a lease. The path holds either a lease ID or the value of the gateway's
 // Fairlead-Lease header, which has the form "<lease ID>@<target>".
 func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	id, target := reservation.SplitHandle(pathParam(r, "id"))
+	id, target := reservation.SplitHandle(httpapi.PathParam(r, "id"))
 	report, err := readReport(r, target)
-	leased, _, lookupErr := e.Lookup(r.Context(), id, callerOf(r).canModify)
+	leased, _, lookupErr := e.Lookup(r.Context(), id, httpapi.CallerOf(r).CanModify)
 	if err == nil {
-		err = e.Report(r.Context(), id, callerOf(r).canModify, report)
+		err = e.Report(r.Context(), id, httpapi.CallerOf(r).CanModify, report)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -40,17 +41,17 @@ func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine)
 // reportSession records a result by session name. It is for gateway clients that cannot read the headers of a
 // CONNECT response, and so never learn the lease ID.
 func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	name := pathParam(r, "name")
+	name := httpapi.PathParam(r, "name")
 	report, err := readReport(r, "")
 	var bound lease.Candidate
-	if err = firstOf(err, checkName("the session name", name)); err == nil {
-		bound, err = e.ReportSession(r.Context(), callerOf(r).client, name, report)
+	if err = cmp.Or(err, httpapi.CheckName("the session name", name)); err == nil {
+		bound, err = e.ReportSession(r.Context(), httpapi.CallerOf(r).Client, name, report)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	client := callerOf(r).client
+	client := httpapi.CallerOf(r).Client
 	s.recordReport(r, e, lease.Lease{Client: client, Session: name, Target: cmp.Or(report.Target, e.SessionTarget(client, name)), Proxy: bound}, report.Result)
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
@@ -68,7 +69,7 @@ func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, r
 		s.requestProbe(r.Context(), l.Proxy.UID)
 	}
 	if r.Header.Get(traffic.HeaderCounted) == "" {
-		s.trafficOf(e).Add(&traffic.Event{Key: traffic.Key{Host: l.Target, Proxy: l.Proxy.Key}, Client: callerOf(r).client, At: now, Result: counted, Reported: true})
+		s.traffic.Store(e).Add(&traffic.Event{Key: traffic.Key{Host: l.Target, Proxy: l.Proxy.Key}, Client: httpapi.CallerOf(r).Client, At: now, Result: counted, Reported: true})
 	}
 	l.GrantedAt, l.ExpiresAt = now, now
 	s.logLease(r, "report", l, result)
@@ -76,11 +77,11 @@ func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, r
 
 func readReport(r *http.Request, defaultTarget string) (lease.Report, error) {
 	var body reportRequest
-	if err := decode(r, &body); err != nil {
+	if err := httpapi.Decode(r, &body); err != nil {
 		return lease.Report{}, err
 	}
 	target, err := targetOf(cmp.Or(body.Target, defaultTarget))
-	if err = firstOf(body.validate(), err); err != nil {
+	if err = cmp.Or(body.validate(), err); err != nil {
 		return lease.Report{}, err
 	}
 	report := lease.Report{Result: body.Result, Target: target}

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/team"
 )
@@ -19,7 +20,7 @@ import (
 const blankGrace = 10 * time.Second
 
 // errRevoked is the response to a request whose token was removed or limited while it waited for a lease.
-var errRevoked = &httpError{http.StatusUnauthorized, "unauthorized", "the token was removed or no longer has access to this proxy"}
+var errRevoked = httpapi.NewError(http.StatusUnauthorized, "unauthorized", "the token was removed or no longer has access to this proxy")
 
 // revocation records the version of the tokens file that was last applied to a lease engine.
 type revocation struct {
@@ -64,18 +65,18 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 
 // revokeOfPerson ends a person's leases and sessions outside their namespaces. A person's groups are known only
 // from their requests, so this happens at their first request after a change.
-func (s *server) revokeOfPerson(ctx context.Context, e *lease.Engine, who *caller) {
-	if !who.person || !who.has(ScopeCrawler) {
+func (s *server) revokeOfPerson(ctx context.Context, e *lease.Engine, who *httpapi.Caller) {
+	if !who.Person || !who.Has(team.ScopeCrawler) {
 		return
 	}
-	done, namespaces := &s.revocation, who.namespaces(ScopeCrawler)
+	done, namespaces := &s.revocation, who.Namespaces(team.ScopeCrawler)
 	done.mu.Lock()
 	defer done.mu.Unlock()
-	if done.people[who.client].Equal(namespaces) {
+	if done.people[who.Client].Equal(namespaces) {
 		return
 	}
-	if s.endLeases(ctx, e, func(client, proxy string) bool { return !who.owns(client) || namespaces.HasKey(proxy) }) && done.people != nil {
-		done.people[who.client] = namespaces
+	if s.endLeases(ctx, e, func(client, proxy string) bool { return !who.Owns(client) || namespaces.HasKey(proxy) }) && done.people != nil {
+		done.people[who.Client] = namespaces
 	}
 }
 
@@ -113,10 +114,10 @@ func (s *server) checkGrant(leases []lease.Lease) error {
 // mayHold reports whether a client may have a lease on the proxy with the key namespace/name.
 func (t *Tokens) mayHold(set *tokenSet, client, proxy string) bool {
 	if who := set.byName[client]; who != nil {
-		return who.namespaces(ScopeCrawler).HasKey(proxy)
+		return who.Namespaces(team.ScopeCrawler).HasKey(proxy)
 	}
 	if strings.HasPrefix(client, personPrefix) {
 		return t.sessions != nil
 	}
-	return t.discovery != nil && client == t.discovery.client || t.isFormerPerson(client)
+	return t.discovery != nil && client == t.discovery.Client || t.isFormerPerson(client)
 }

@@ -42,7 +42,7 @@ func (s *server) fillLogins(g granted, terms selector.Terms) {
 	for i, l := range g.Leases {
 		// Read Rotating from the Proxy object. The lease journal does not store l.Proxy.Rotating, so that field is
 		// unset in a lease that was restored from the journal.
-		if p, c := s.fleet.get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
+		if p, c := s.fleet.Get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
 			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit), c.Username, c.Password)
 			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}
 		}

@@ -1,11 +1,11 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/placeholder"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
@@ -16,8 +16,6 @@ const (
 	maxValues = 256
 	// maxPools is the limit on an ordered list of pools.
 	maxPools = 8
-	// maxListed is the maximum number of attribute names or values that an error message lists.
-	maxListed = 30
 )
 
 func checkTerms(t selector.Terms) error {
@@ -29,7 +27,7 @@ func checkTerms(t selector.Terms) error {
 	if err := checkPools(t); err != nil {
 		return err
 	}
-	return firstOf(checkLists("anyOf", t.AnyOf), checkLists("noneOf", t.NoneOf))
+	return cmp.Or(checkLists("anyOf", t.AnyOf), checkLists("noneOf", t.NoneOf))
 }
 
 func checkPools(t selector.Terms) error {
@@ -37,10 +35,10 @@ func checkPools(t selector.Terms) error {
 		return nil
 	}
 	if _, exact := t.Exact[poolAttribute]; exact || t.AnyOf[poolAttribute] != nil {
-		return badRequest("invalid_selector", "pools cannot be combined with pool in selector or anyOf")
+		return httpapi.BadRequest("invalid_selector", "pools cannot be combined with pool in selector or anyOf")
 	}
 	if len(t.Pools) == 0 || len(t.Pools) > maxPools || slices.Contains(t.Pools, "") {
-		return badRequest("invalid_selector", "pools must list 1 to %d names", maxPools)
+		return httpapi.BadRequest("invalid_selector", "pools must list 1 to %d names", maxPools)
 	}
 	return checkLists("pools", map[string][]string{poolAttribute: t.Pools})
 }
@@ -48,7 +46,7 @@ func checkPools(t selector.Terms) error {
 func checkLists(field string, lists map[string][]string) error {
 	for name, values := range lists {
 		if len(values) == 0 || len(values) > maxValues {
-			return badRequest("invalid_selector", "%s[%q] must list 1 to %d values", field, name, maxValues)
+			return httpapi.BadRequest("invalid_selector", "%s[%q] must list 1 to %d values", field, name, maxValues)
 		}
 		for _, value := range values {
 			if err := checkAttribute(name, value); err != nil {
@@ -64,7 +62,7 @@ func checkLists(field string, lists map[string][]string) error {
 // appear, so explainSelector returns "".
 func (s *server) explainSelector(terms selector.Terms, namespaces team.Namespaces) string {
 	var existing attributeValues
-	proxies := inNamespaces(namespaces, s.fleet.all())
+	proxies := inNamespaces(namespaces, s.fleet.All())
 	populated := map[string]bool{}
 	for _, p := range proxies {
 		populated[p.Namespace+"/"+p.Spec.Attributes[poolAttribute]] = true
@@ -83,9 +81,9 @@ func (s *server) explainSelector(terms selector.Terms, namespaces team.Namespace
 	message := "no proxy and no pool matches the options"
 	for _, name := range terms.Names() {
 		if values, ok := existing[name]; ok {
-			message += fmt.Sprintf("; values of %s: %s", name, listOf(values))
+			message += fmt.Sprintf("; values of %s: %s", name, httpapi.ListOf(values))
 		} else {
-			message += fmt.Sprintf("; no proxy has the attribute %s (attributes: %s)", name, listOf(existing))
+			message += fmt.Sprintf("; no proxy has the attribute %s (attributes: %s)", name, httpapi.ListOf(existing))
 		}
 	}
 	return message
@@ -111,15 +109,4 @@ func (v *attributeValues) addValue(name, value string) {
 		(*v)[name] = map[string]bool{}
 	}
 	(*v)[name][value] = true
-}
-
-func listOf[V any](set map[string]V) string {
-	keys := slices.Sorted(maps.Keys(set))
-	switch {
-	case len(keys) == 0:
-		return "none"
-	case len(keys) > maxListed:
-		return fmt.Sprintf("%s and %d more", strings.Join(keys[:maxListed], ", "), len(keys)-maxListed)
-	}
-	return strings.Join(keys, ", ")
 }

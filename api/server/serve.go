@@ -8,29 +8,23 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 const (
 	headerTimeout = 5 * time.Second
 	readTimeout   = 15 * time.Second
-	writeTimeout  = 30 * time.Second
 	idleTimeout   = 2 * time.Minute
 	stopTimeout   = 10 * time.Second
 	maxHeader     = 32 << 10
 )
 
-// extendDeadline sets the write deadline to wait plus writeTimeout from now. Call it before a long poll or
-// another slow operation.
-func extendDeadline(w http.ResponseWriter, wait time.Duration) {
-	// The error is ignored: a writer that does not support deadlines cannot time out.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(wait + writeTimeout))
-}
-
 // Serve serves h on l until ctx is canceled, then drains in-flight requests and closes l.
 func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
 	s := &http.Server{
 		Handler:           h,
-		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
+		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: httpapi.WriteTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeader,
 		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}

@@ -18,6 +18,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/api/server/internal/addonapi"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/accesslog"
 )
 
@@ -90,11 +93,11 @@ type server struct {
 	metrics      metrics
 
 	probeRequests probeRequests
-	statistics    statistics
 	revocation    revocation
-	usage         currentLedger
-	// planDownloads is a semaphore that limits the plans held in memory.
-	planDownloads chan struct{}
+
+	addons  *addonapi.Routes
+	traffic *trafficapi.Traffic
+	usage   *trafficapi.Usage
 }
 
 // API is the HTTP handler for all API routes.
@@ -115,14 +118,15 @@ func New(o Options) (*API, error) {
 	if o.DefaultLeaseTTL > o.MaxLeaseTTL {
 		return nil, errors.New("the default lease TTL exceeds the maximum")
 	}
-	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics(), planDownloads: make(chan struct{}, maxPlanDownloads)}
+	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
+	s.addons = s.addonRoutes()
+	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock}
+	s.traffic = &trafficapi.Traffic{Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, Access: o.Tokens.accessOf, Clock: o.Clock}
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}
-	if o.Tokens == nil {
-		o.Log.Warn("WARNING: authentication is disabled, so anyone who can reach the API can lease proxies and read their credentials; set --tokens or DISCOVERY_TOKEN")
-	}
+	o.Tokens.warnIfOpen(o.Log)
 	return &API{s.routes(), s}, nil
 }
 
@@ -145,14 +149,14 @@ func (a *API) Mount(routes func(chi.Router)) {
 
 func (s *server) routes() *chi.Mux {
 	r := chi.NewRouter()
-	r.Use(identify, s.logRequests, s.recoverPanics, checkQuery, limitBody, middleware.GetHead)
-	r.NotFound(notFound)
-	r.MethodNotAllowed(methodNotAllowed(r))
+	r.Use(httpapi.Identify, s.logRequests, s.recoverPanics, httpapi.CheckQuery, limitBody, middleware.GetHead)
+	r.NotFound(httpapi.NotFound)
+	r.MethodNotAllowed(httpapi.MethodNotAllowed(r))
 
-	r.Get("/healthz", func(w http.ResponseWriter, r *http.Request) { respond(w, r, http.StatusOK, status{"ok"}) })
+	r.Get("/healthz", func(w http.ResponseWriter, r *http.Request) { httpapi.Respond(w, http.StatusOK, status{"ok"}) })
 	r.Get("/readyz", s.readyz)
 	r.Get("/openapi.yaml", openAPI)
-	r.Method(http.MethodPost, "/v1/webhooks/{host}", &webhooks{server: s})
+	r.Post("/v1/webhooks/{host}", s.serve(s.addons.Webhooks()))
 	r.Group(func(r chi.Router) {
 		r.Use(s.authenticate, s.warnIfStalled)
 		r.Method(http.MethodGet, "/metrics", s.metricsHandler())
@@ -168,25 +172,13 @@ func (s *server) routes() *chi.Mux {
 		r.Post("/v1/leases/{id}/renew", s.onLeader(s.loggingRenewal(s.renew)))
 		r.Post("/v1/leases/{id}/expire", s.onLeader(s.loggingRelease(s.expire)))
 		r.Post("/v1/leases/{id}/report", s.onLeader(s.report))
-		r.Get("/v1/addons", s.withAddons(s.listAddons))
-		r.Get("/v1/addons/{name}", s.withAddons(s.getAddon))
-		r.Delete("/v1/addons/{name}", s.withAddons(s.deleteAddon))
-		r.Get("/v1/addons/{name}/plan", s.withAddons(s.getPlan))
-		r.Get("/v1/addons/{name}/diff", s.withAddons(s.compareReleases))
-		r.Post("/v1/addons/{name}/sync", s.withAddons(s.syncAddon))
-		r.Post("/v1/addons/{name}/refresh", s.withAddons(refreshAddon))
-		r.Post("/v1/addons/{name}/releases/{number}/rollback", s.withAddons(s.planRollback))
-		r.Delete("/v1/addons/{name}/rollback", s.withAddons(cancelRollback))
-		r.Post("/v1/addons/{name}/eject", s.withAddons(s.ejectAddon))
 		r.Get("/v1/whoami", whoami)
-		s.activityRoutes(r, s.Activity)
+		r.Get("/v1/activity", s.listActivity)
 		s.healthRoutes(r)
-		s.gitRoutes(r)
-		s.rolloutRoutes(r)
+		s.addons.Register(r, s.serve)
 		s.gatewayRoutes(r)
-		s.trafficRoutes(r)
-		s.usageRoutes(r)
-		s.poolRoutes(r)
+		s.traffic.Register(r, s.serveOnLeader)
+		s.poolRoutes().Register(r, s.serve)
 	})
 	return r
 }
@@ -198,10 +190,10 @@ type status struct {
 // readyz serves the readiness probe. A 503 response includes the reason.
 func (s *server) readyz(w http.ResponseWriter, r *http.Request) {
 	if err := s.ready(); err != nil {
-		respondError(w, r, http.StatusServiceUnavailable, "not_ready", err.Error())
+		httpapi.RespondError(w, r, http.StatusServiceUnavailable, "not_ready", err.Error())
 		return
 	}
-	respond(w, r, http.StatusOK, status{"ready"})
+	httpapi.Respond(w, http.StatusOK, status{"ready"})
 }
 
 // ready returns nil if this replica can serve requests, directly or by forwarding them to the leader.

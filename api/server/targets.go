@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"k8s.io/utils/clock"
 	"k8s.io/utils/ptr"
 
+	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/reload"
@@ -48,7 +50,7 @@ type targetEntry struct {
 // Go types.
 func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetsFile
-	return firstOf(onlyFields(n, "the file", "targets"), n.Decode((*plain)(f)))
+	return cmp.Or(onlyFields(n, "the file", "targets"), n.Decode((*plain)(f)))
 }
 
 // UnmarshalYAML rejects unknown fields and records the entry's line number for error messages.
@@ -106,7 +108,7 @@ type targetPolicies struct {
 // OpenTargets reads the targets file at path.
 func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets, error) {
 	t := &Targets{reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parseTargets, Log: log, Clock: c}}
-	err := openFile(&t.file)
+	err := t.file.Open()
 	// A file that is rewritten in place is empty for a moment, which must not reset the limits.
 	t.file.Parse = func(data []byte) (*targetPolicies, error) {
 		if len(data) == 0 {
@@ -190,7 +192,7 @@ func (e targetEntry) validate() (string, error) {
 	case e.MaxConcurrent != nil && *e.MaxConcurrent != math.Trunc(*e.MaxConcurrent):
 		return "", fmt.Errorf("maxConcurrent of %s must be a whole number", target)
 	}
-	return target, firstOf(
+	return target, cmp.Or(
 		checkLimit("perProxyPerMinute", target, e.PerProxyPerMinute),
 		checkLimit("perMinute", target, e.PerMinute),
 		checkLimit("maxConcurrent", target, e.MaxConcurrent),
@@ -217,4 +219,24 @@ func (e targetEntry) rules() reservation.Rules {
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
 		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site",
 	}
+}
+
+// limitsOf returns the configured limits of a host, or nil. t may be nil.
+func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
+	if t == nil {
+		return nil
+	}
+	byPattern := map[string]lease.Budget{}
+	for _, b := range t.file.Current().budgets {
+		byPattern[b.Target] = b
+	}
+	b, _ := hostname.Match(byPattern, host)
+	limits := apiclient.SiteLimits{Target: b.Target, PerMinute: b.PerMinute, MaxConcurrent: b.MaxConcurrent}
+	if !math.IsInf(b.PerProxyPerMinute, 1) {
+		limits.PerProxyPerMinute = b.PerProxyPerMinute
+	}
+	if limits == (apiclient.SiteLimits{Target: b.Target}) {
+		return nil
+	}
+	return &limits
 }

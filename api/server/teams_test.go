@@ -182,8 +182,31 @@ type limitedSessions struct {
 	subject, namespace string
 }
 
-func (s limitedSessions) Limits(string) (string, map[server.Scope]team.Namespaces, bool) {
-	return s.subject, map[server.Scope]team.Namespaces{server.ScopeCrawler: {s.namespace}}, true
+func (s limitedSessions) Limits(string) (string, team.Limits, bool) {
+	return s.subject, team.Limits{team.ScopeCrawler: {s.namespace}}, true
+}
+
+// limitlessSessions is namedSessions whose limits have no entry for its scope.
+type limitlessSessions struct{ namedSessions }
+
+func (limitlessSessions) Limits(string) (string, team.Limits, bool) { return "1", nil, true }
+
+func TestMissingLimitGrantsNothing(t *testing.T) {
+	w, ada := newTeams(t), withBearer("session.ada")
+	for _, tt := range []struct {
+		sessions server.Sessions
+		granted  bool
+	}{
+		{limitlessSessions{}, false},
+		{namedSessions{}, true}, // a program's own implementation, which cannot have limits
+	} {
+		server.WithSessions(w.options.Tokens, tt.sessions)
+		listed := w.do(http.MethodGet, "/v1/proxies", "", ada).field(t, "count")
+		leased := w.do(http.MethodPost, "/v1/leases", `{}`, ada)
+		if (listed != 0.0) != tt.granted || (leased.code == http.StatusCreated) != tt.granted {
+			t.Errorf("%T: %v proxies listed, lease status %d; want access = %t", tt.sessions, listed, leased.code, tt.granted)
+		}
+	}
 }
 
 func TestPersonLosesALeaseWithItsNamespace(t *testing.T) {

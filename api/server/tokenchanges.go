@@ -4,29 +4,27 @@ import (
 	"slices"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/team"
 )
 
 // recordTokenChanges adds to the timeline how access differs between two versions of the tokens file.
 func (s *server) recordTokenChanges(before, after *tokenSet) {
-	if s.Installation.RecordActivity == nil {
-		return
-	}
 	record := func(name, message string) {
-		s.Installation.RecordActivity(api.Activity{Action: api.ActionEdit, Kind: "Token", Name: name, Who: "tokens file", Message: message})
+		s.record(api.Activity{Action: api.ActionEdit, Kind: "Token", Name: name, Who: "tokens file", Message: message})
 	}
 	previous := make(map[string]*entry, len(before.entries))
 	for i := range before.entries {
 		e := &before.entries[i]
-		previous[e.name] = e
-		if after.byName[e.name] == nil {
-			record(e.name, "revoked")
+		previous[e.Name] = e
+		if after.byName[e.Name] == nil {
+			record(e.Name, "revoked")
 		}
 	}
 	for i := range after.entries {
 		e := &after.entries[i]
-		message := e.changeFrom(previous[e.name])
+		message := e.changeFrom(previous[e.Name])
 		if message != "" {
-			record(e.name, message)
+			record(e.Name, message)
 		}
 	}
 }
@@ -38,9 +36,9 @@ func (e *entry) changeFrom(old *entry) string {
 		return "added"
 	case e.hash != old.hash:
 		return "replaced; the previous token is revoked"
-	case !slices.Equal(slices.Sorted(slices.Values(e.scopes)), slices.Sorted(slices.Values(old.scopes))):
+	case !slices.Equal(slices.Sorted(slices.Values(e.Scopes)), slices.Sorted(slices.Values(old.Scopes))):
 		return "scopes changed"
-	case !e.namespaces(ScopeCrawler).Equal(old.namespaces(ScopeCrawler)):
+	case !e.Namespaces(team.ScopeCrawler).Equal(old.Namespaces(team.ScopeCrawler)):
 		return "namespaces changed"
 	}
 	return ""

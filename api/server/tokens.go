@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -22,6 +21,9 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/api/server/internal/trafficapi"
+	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/yamldoc"
@@ -36,9 +38,9 @@ type tokensFile struct {
 }
 
 type tokenEntry struct {
-	Name   string  `json:"name"`
-	SHA256 string  `json:"sha256"`
-	Scopes []Scope `json:"scopes"`
+	Name   string       `json:"name"`
+	SHA256 string       `json:"sha256"`
+	Scopes []team.Scope `json:"scopes"`
 	// Namespaces limits the token to the proxies and pools of these namespaces.
 	Namespaces team.Namespaces `json:"namespaces,omitzero"`
 	Quota      *tokenQuota     `json:"quota,omitempty"`
@@ -63,6 +65,8 @@ type Tokens struct {
 	discovery *entry
 	// sessions verifies console sign-in sessions. It may be nil.
 	sessions Sessions
+	// sessionLimits is nil if sessions is a program's own implementation.
+	sessionLimits extension.SessionLimits
 	// listed has the name of every token that the file has listed since the API started.
 	listed sync.Map
 }
@@ -70,19 +74,20 @@ type Tokens struct {
 // tokenSet is one version of the tokens file.
 type tokenSet struct {
 	entries    []entry
-	byName     map[string]*caller
+	byName     map[string]*httpapi.Caller
 	byteLimits []apiclient.ByteLimit
 	// settled is when leases may be revoked on account of this version; see blankGrace.
 	settled time.Time
 }
 
-// Sessions recognizes the bearer tokens of people who signed in to the console.
+// Sessions recognizes the bearer tokens of people who signed in to the console. The scopes of a program's own
+// implementation apply to all namespaces, and New logs a warning that says so.
 type Sessions interface {
 	Session(token string) (name string, scopes []Scope, ok bool)
 }
 
 type entry struct {
-	caller
+	httpapi.Caller
 
 	hash [sha256.Size]byte
 }
@@ -107,23 +112,15 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 		if token == "" {
 			return nil, errors.New(DiscoveryTokenEnv + " contains only whitespace: set a token or unset the variable")
 		}
-		t.discovery = &entry{caller{name: DiscoveryTokenEnv, client: DiscoveryTokenEnv, scopes: []Scope{ScopeCrawler}}, sha256.Sum256([]byte(token))}
+		who := httpapi.Caller{Name: DiscoveryTokenEnv, Client: DiscoveryTokenEnv, Scopes: []team.Scope{team.ScopeCrawler}, Limits: team.LimitTo(nil)}
+		t.discovery = &entry{who, sha256.Sum256([]byte(token))}
 	}
 	if path != "" {
-		if err := openFile(&t.file); err != nil {
+		if err := t.file.Open(); err != nil {
 			return nil, err
 		}
 	}
 	return t, nil
-}
-
-// openFile loads a file that a flag names.
-func openFile[T any](f *reload.File[T]) error {
-	err := f.Open()
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s %s does not exist: create it or omit the flag", f.Kind, f.Path)
-	}
-	return err
 }
 
 // WithSessions makes t also accept console sessions, and returns it. If t is nil, it returns Tokens that
@@ -133,15 +130,26 @@ func WithSessions(t *Tokens, sessions Sessions) *Tokens {
 		t = &Tokens{}
 	}
 	t.sessions = sessions
+	t.sessionLimits, _ = sessions.(extension.SessionLimits)
 	return t
+}
+
+// warnIfOpen logs the checks that t does not make. t may be nil.
+func (t *Tokens) warnIfOpen(log *slog.Logger) {
+	switch {
+	case t == nil:
+		log.Warn("WARNING: authentication is disabled, so anyone who can reach the API can lease proxies and read their credentials; set --tokens or DISCOVERY_TOKEN")
+	case t.sessions != nil && t.sessionLimits == nil:
+		log.Warn("the Sessions implementation has no namespace limits, so a person's scopes apply to all namespaces")
+	}
 }
 
 // find returns the caller that the token identifies. It compares the hashes of API tokens in constant time, and
 // tries console sessions if none matches. If the token equals the discovery token and is also listed in the file,
 // the file's entry is used.
-func (t *Tokens) find(token string) (caller, bool) {
+func (t *Tokens) find(token string) (httpapi.Caller, bool) {
 	if token == "" {
-		return caller{}, false
+		return httpapi.Caller{}, false
 	}
 	hash := sha256.Sum256([]byte(token))
 	var found *entry
@@ -156,11 +164,19 @@ func (t *Tokens) find(token string) (caller, bool) {
 	}
 	switch {
 	case found != nil:
-		return found.caller, true
+		return found.Caller, true
 	case t.sessions == nil:
-		return caller{}, false
+		return httpapi.Caller{}, false
 	}
 	return t.findPerson(token)
+}
+
+// byteLimits returns the byte limits of all tokens. t may be nil.
+func (t *Tokens) byteLimits() []apiclient.ByteLimit {
+	if t == nil {
+		return nil
+	}
+	return t.current().byteLimits
 }
 
 // noTokens stands for the tokens file if there is none.
@@ -185,20 +201,19 @@ func (t *Tokens) read(data []byte) (*tokenSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	set := &tokenSet{entries: make([]entry, len(parsed.Tokens)), byName: map[string]*caller{}}
+	set := &tokenSet{entries: make([]entry, len(parsed.Tokens)), byName: map[string]*httpapi.Caller{}}
 	for i, p := range parsed.Tokens {
-		if t.discovery != nil && p.Name == t.discovery.name {
+		if t.discovery != nil && p.Name == t.discovery.Name {
 			return nil, fmt.Errorf("tokens[%d]: the name %s belongs to the token in that environment variable: choose another", i, p.Name)
 		}
-		namespaces := p.Namespaces.Union(team.Namespaces{})
-		set.entries[i].caller = caller{
-			name: p.Name, client: p.Name, scopes: p.Scopes, quota: p.Quota.quota(),
-			limits: map[Scope]team.Namespaces{ScopeCrawler: namespaces, ScopeRead: namespaces},
+		set.entries[i].Caller = httpapi.Caller{
+			Name: p.Name, Client: p.Name, Scopes: p.Scopes, Quota: p.Quota.quota(),
+			Limits: team.LimitTo(p.Namespaces.Union(team.Namespaces{})),
 		}
 		copy(set.entries[i].hash[:], p.hash())
-		set.byName[p.Name] = &set.entries[i].caller
+		set.byName[p.Name] = &set.entries[i].Caller
 		t.listed.Store(p.Name, true)
-		limits, _ := limitsOf(apiclient.ByteLimit{Client: p.Name}, p.ByteLimit) // parseTokens has validated them
+		limits, _ := trafficapi.LimitsOf(apiclient.ByteLimit{Client: p.Name}, p.ByteLimit) // parseTokens has validated them
 		set.byteLimits = append(set.byteLimits, limits...)
 	}
 	if len(set.entries) == 0 {
@@ -247,7 +262,7 @@ func unknownFieldsIn(data []byte, v any) error {
 	if err != nil || len(strict) == 0 {
 		return nil
 	}
-	return explainUnknownFields(strict, v)
+	return httpapi.ExplainUnknownFields(strict, v)
 }
 
 func (e tokenEntry) validate() error {
@@ -258,7 +273,7 @@ func (e tokenEntry) validate() error {
 		return fmt.Errorf("sha256 of %s must be the 64 hexadecimal digits of the token's SHA-256", e.Name)
 	case slices.ContainsFunc([]string{"", "\n", "\r\n"}, func(empty string) bool { return strings.EqualFold(e.SHA256, hashToken(empty)) }):
 		return fmt.Errorf("sha256 of %s is the hash of an empty token; was the variable unset when it was computed?", e.Name)
-	case e.Namespaces != nil && slices.Contains(e.Scopes, ScopeOperator):
+	case e.Namespaces != nil && slices.Contains(e.Scopes, team.ScopeOperator):
 		return fmt.Errorf("namespaces of %s: the operator scope cannot be limited; use crawler or read", e.Name)
 	case len(e.Scopes) == 0:
 		return fmt.Errorf("scopes of %s: must include at least one of %v", e.Name, scopes)
@@ -274,7 +289,7 @@ func (e tokenEntry) validate() error {
 	if err := e.Quota.validate(); err != nil {
 		return fmt.Errorf("quota of %s: %w", e.Name, err)
 	}
-	if _, err := limitsOf(apiclient.ByteLimit{}, e.ByteLimit); err != nil {
+	if _, err := trafficapi.LimitsOf(apiclient.ByteLimit{}, e.ByteLimit); err != nil {
 		return fmt.Errorf("byteLimit of %s: %w", e.Name, err)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/pkg/team"
 )
 
 func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
@@ -30,7 +32,7 @@ func TestDiscoveryTokenBesideTokensFile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, ok := tokens.find(tt.sent); got.name != tt.want || ok != (tt.want != "") || got.has(ScopeOperator) != (tt.want == "ops") {
+			if got, ok := tokens.find(tt.sent); got.Name != tt.want || ok != (tt.want != "") || got.Has(team.ScopeOperator) != (tt.want == "ops") {
 				t.Errorf("got %+v, %t; want %q", got, ok, tt.want)
 			}
 		})

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
@@ -23,12 +24,12 @@ const (
 func (s *server) requestProbe(ctx context.Context, uid string) {
 	ctx, cancel := context.WithTimeout(ctx, probeRequestTimeout)
 	defer cancel()
-	p, now := s.fleet.get(uid), s.Clock.Now()
+	p, now := s.fleet.Get(uid), s.Clock.Now()
 	if p == nil || !s.probeRequests.allow(uid, now) {
 		return
 	}
 	if err := probestate.RequestProbe(ctx, s.Objects, p, now); err != nil {
-		s.Log.WarnContext(ctx, "cannot request a probe", "error", err, "requestID", requestID(ctx))
+		s.Log.WarnContext(ctx, "cannot request a probe", "error", err, "requestID", httpapi.RequestID(ctx))
 	}
 }
 

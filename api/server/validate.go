@@ -1,12 +1,14 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 )
 
 func (b acquireRequest) validate() error {
@@ -14,26 +16,26 @@ func (b acquireRequest) validate() error {
 		return err
 	}
 	if b.Strategy != "" && b.Strategy != lease.StrategyRotate {
-		return badRequest("invalid_body", "unknown strategy %q; use %q, or omit it for the least loaded proxy", b.Strategy, lease.StrategyRotate)
+		return httpapi.BadRequest("invalid_body", "unknown strategy %q; use %q, or omit it for the least loaded proxy", b.Strategy, lease.StrategyRotate)
 	}
 	for _, scheme := range b.Schemes {
 		if s := crawl.Scheme(scheme); s != crawl.SchemeHTTP && s != crawl.SchemeHTTPS && s != crawl.SchemeSOCKS5 {
-			return badRequest("invalid_body", "unknown scheme %q; schemes may contain http, https and socks5", scheme)
+			return httpapi.BadRequest("invalid_body", "unknown scheme %q; schemes may contain http, https and socks5", scheme)
 		}
 	}
-	return firstOf(b.validateNumbers(), checkName("session", b.Session))
+	return cmp.Or(b.validateNumbers(), httpapi.CheckName("session", b.Session))
 }
 
 func checkAttribute(name, value string) error {
 	switch {
 	case name == "":
-		return badRequest("invalid_selector", "selector has an attribute without a name")
+		return httpapi.BadRequest("invalid_selector", "selector has an attribute without a name")
 	case strings.HasPrefix(name, "attr."):
-		return badRequest("invalid_selector", "selector[%q]: omit the attr. prefix, which is only used in GET /v1/proxies", name)
-	case len(value) > maxName:
-		return badRequest("invalid_selector", "selector[%q] is longer than %d bytes", name, maxName)
-	case checkName("", name) != nil:
-		return checkName(fmt.Sprintf("the name of selector[%q]", name), name)
+		return httpapi.BadRequest("invalid_selector", "selector[%q]: omit the attr. prefix, which is only used in GET /v1/proxies", name)
+	case len(value) > httpapi.MaxName:
+		return httpapi.BadRequest("invalid_selector", "selector[%q] is longer than %d bytes", name, httpapi.MaxName)
+	case httpapi.CheckName("", name) != nil:
+		return httpapi.CheckName(fmt.Sprintf("the name of selector[%q]", name), name)
 	}
 	return nil
 }
@@ -48,7 +50,7 @@ const (
 )
 
 func (b acquireRequest) validateNumbers() error {
-	return firstOf(
+	return cmp.Or(
 		b.validateCount(),
 		within("waitSeconds", b.WaitSeconds, 0, int(maxWait/time.Second)),
 		within("priority", b.Priority, 0, lease.MaxPriority),
@@ -60,18 +62,18 @@ func (b acquireRequest) validateCount() error {
 	case b.Count == nil && b.AtLeast == nil:
 		return nil
 	case b.Count == nil:
-		return badRequest("invalid_body", "atLeast requires count")
+		return httpapi.BadRequest("invalid_body", "atLeast requires count")
 	case b.Session != "" && *b.Count > 1:
-		return badRequest("invalid_body", "session cannot be combined with a count above 1")
+		return httpapi.BadRequest("invalid_body", "session cannot be combined with a count above 1")
 	case b.AtLeast != nil && (*b.AtLeast < 1 || *b.AtLeast > *b.Count):
-		return badRequest("invalid_body", "atLeast must be between 1 and count, which is %d", *b.Count)
+		return httpapi.BadRequest("invalid_body", "atLeast must be between 1 and count, which is %d", *b.Count)
 	}
 	return within("count", *b.Count, 1, maxCount)
 }
 
 func within(field string, n, low, high int) error {
 	if n < low || n > high {
-		return badRequest("invalid_body", "%s must be between %d and %d", field, low, high)
+		return httpapi.BadRequest("invalid_body", "%s must be between %d and %d", field, low, high)
 	}
 	return nil
 }
@@ -79,12 +81,12 @@ func within(field string, n, low, high int) error {
 func (b reportRequest) validate() error {
 	switch {
 	case !b.Result.Valid():
-		return badRequest("invalid_result", "result must be one of %s, %s, %s and %s", lease.ResultOK, lease.ResultRateLimited, lease.ResultBanned, lease.ResultUnreachable)
+		return httpapi.BadRequest("invalid_result", "result must be one of %s, %s, %s and %s", lease.ResultOK, lease.ResultRateLimited, lease.ResultBanned, lease.ResultUnreachable)
 	case b.RetryAfterSeconds == nil:
 	case b.Result != lease.ResultRateLimited:
-		return badRequest("invalid_body", "retryAfterSeconds is only valid with result %s", lease.ResultRateLimited)
+		return httpapi.BadRequest("invalid_body", "retryAfterSeconds is only valid with result %s", lease.ResultRateLimited)
 	case *b.RetryAfterSeconds < 1 || *b.RetryAfterSeconds > maxCooldownSeconds:
-		return badRequest("invalid_body", "retryAfterSeconds must be between 1 and %d", maxCooldownSeconds)
+		return httpapi.BadRequest("invalid_body", "retryAfterSeconds must be between 1 and %d", maxCooldownSeconds)
 	}
 	return nil
 }
@@ -92,7 +94,7 @@ func (b reportRequest) validate() error {
 // checkKey validates an Idempotency-Key.
 func checkKey(key string) error {
 	if key == "" || len(key) > maxKey || strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }) {
-		return badRequest("invalid_key", "%s must have 1 to %d printable ASCII characters", keyHeader, maxKey)
+		return httpapi.BadRequest("invalid_key", "%s must have 1 to %d printable ASCII characters", keyHeader, maxKey)
 	}
 	return nil
 }
@@ -105,16 +107,7 @@ func (s *server) ttl(seconds *int64, fallback time.Duration) (time.Duration, err
 	}
 	longest := int64(s.MaxLeaseTTL / time.Second)
 	if *seconds < 1 || *seconds > longest {
-		return 0, badRequest("invalid_ttl", "ttlSeconds must be between 1 and %d", longest)
+		return 0, httpapi.BadRequest("invalid_ttl", "ttlSeconds must be between 1 and %d", longest)
 	}
 	return time.Duration(*seconds) * time.Second, nil
-}
-
-func firstOf(errs ...error) error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

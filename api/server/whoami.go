@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -24,17 +25,17 @@ func isQuiet(r *http.Request, code int) bool {
 }
 
 func whoami(w http.ResponseWriter, r *http.Request) {
-	who := callerOf(r)
+	who := httpapi.CallerOf(r)
 	identity := struct {
-		Name   string  `json:"name"`
-		Scopes []Scope `json:"scopes"`
+		Name   string       `json:"name"`
+		Scopes []team.Scope `json:"scopes"`
 		// Namespaces limits the proxies that the caller sees. ReadNamespaces limits its read scope, which is
 		// narrower if a person's groups grant the crawler scope elsewhere.
 		Namespaces     team.Namespaces `json:"namespaces,omitzero"`
 		ReadNamespaces team.Namespaces `json:"readNamespaces,omitzero"`
-	}{Name: who.name, Scopes: who.scopes, Namespaces: who.visible()}
-	if who.has(ScopeRead) {
-		identity.ReadNamespaces = who.namespaces(ScopeRead)
+	}{Name: who.Name, Scopes: who.Scopes, Namespaces: who.Visible()}
+	if who.Has(team.ScopeRead) {
+		identity.ReadNamespaces = who.Namespaces(team.ScopeRead)
 	}
-	respond(w, r, http.StatusOK, identity)
+	httpapi.Respond(w, http.StatusOK, identity)
 }

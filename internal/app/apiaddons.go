@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/gitops"
 	"example.com/fairlead/internal/gitops/editor"
+	"example.com/fairlead/internal/pkg/extension"
 )
 
 // servedAddons returns the dependencies of the API's add-on routes, or nil if add-ons are disabled.
@@ -69,6 +70,8 @@ type addonSets struct {
 	client    client.Client
 	namespace string
 }
+
+var _ extension.InventoryChecker = (*addonSets)(nil)
 
 func (s *addonSets) open(ctx context.Context) (kept.Store, error) {
 	store, err := setstore.Open(ctx, setstore.Options{Client: s.client, Namespace: s.namespace, Clock: clock.RealClock{}, Random: rand.Reader})

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/inspect"
 	"example.com/fairlead/internal/outdated"
+	"example.com/fairlead/internal/pkg/extension"
 )
 
 const flagWorkerURL = "worker-url"
@@ -30,6 +31,8 @@ func (s *addonSettings) addWorkerFlag(f *pflag.FlagSet) {
 // addonInspector is an inspect.Inspector or an inspect.Remote.
 type addonInspector interface {
 	server.Inspector
+	extension.ReleaseComparer
+	extension.ImageLister
 	Newest(ctx context.Context, addon string) (outdated.Newest, error)
 }
 

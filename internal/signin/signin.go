@@ -19,6 +19,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -179,15 +180,18 @@ func (c *Client) Session(token string) (name string, scopes []server.Scope, ok b
 	return who.Name, slices.Compact(scopes), len(scopes) > 0
 }
 
+var _ extension.SessionLimits = (*Client)(nil)
+
 // Limits returns the provider's ID of the person that a token belongs to, and the namespaces of each of their
 // scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
 // namespace.
-func (c *Client) Limits(token string) (subject string, limits map[server.Scope]team.Namespaces, ok bool) {
+func (c *Client) Limits(token string) (subject string, limits team.Limits, ok bool) {
 	who, ok := unseal[person](c.sealer, purposeSession, token)
-	limits = map[server.Scope]team.Namespaces{server.ScopeCrawler: {}, server.ScopeRead: {}}
+	limits = team.Limits{}
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
-			limits[grant.Scope] = limits[grant.Scope].Union(grant.Namespaces)
+			scope := team.Scope(grant.Scope)
+			limits[scope] = limits.Of(scope).Union(grant.Namespaces)
 		}
 	}
 	return who.Subject, limits, ok

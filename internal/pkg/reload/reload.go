@@ -3,7 +3,9 @@ package reload
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -108,6 +110,9 @@ func (f *File[T]) read() (version, error) {
 	content, err := os.ReadFile(filepath.Clean(f.Path))
 	if err == nil && f.related != "" {
 		related, err = os.ReadFile(filepath.Clean(f.related))
+	}
+	if missing, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%s: %w; create it or correct the path", missing.Path, fs.ErrNotExist)
 	}
 	if err != nil {
 		return version{failure: err.Error()}, fmt.Errorf("read %s: %w", f.Kind, err)

@@ -41,6 +41,7 @@ type Recorder struct {
 
 	mu       sync.Mutex
 	observed []api.Activity
+	wake     chan struct{}
 	// unsaved holds the entries that have been through summarize but are not stored yet. Only Flush uses it.
 	unsaved []api.Activity
 	// held are the health entries that wait for healthRate. Only Flush uses the two.
@@ -75,10 +76,18 @@ func (r *Recorder) OnDelete(last any) {
 	}
 }
 
-// Record queues an entry for a change that no Kubernetes object shows. It sets the entry's time.
+// Record queues an entry for a change that no Kubernetes object shows. It sets the entry's time. Run stores the entry
+// at once, unless it concerns a Proxy: those arrive in bursts, and wait to be summarized.
 func (r *Recorder) Record(e api.Activity) {
 	e.Time = r.now()
 	r.add([]api.Activity{e})
+	if e.Kind == "Proxy" {
+		return
+	}
+	select {
+	case r.wakeup() <- struct{}{}:
+	default: // a flush is already due
+	}
 }
 
 // Run flushes periodically, and once more after ctx is canceled.
@@ -90,6 +99,7 @@ func (r *Recorder) Run(ctx context.Context) {
 		case <-ctx.Done():
 			stopping = true
 		case <-tick.C:
+		case <-r.wakeup():
 		}
 		flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 		err := r.Flush(flush)
@@ -133,6 +143,16 @@ func (r *Recorder) paceHealth(observed []api.Activity) []api.Activity {
 	}
 	r.held = slices.DeleteFunc(slices.Clone(all), func(e api.Activity) bool { return !isHealth(e) })
 	return slices.DeleteFunc(all, isHealth)
+}
+
+// wakeup returns the channel that makes Run flush early.
+func (r *Recorder) wakeup() chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.wake == nil {
+		r.wake = make(chan struct{}, 1)
+	}
+	return r.wake
 }
 
 // now returns the current time in whole seconds, the resolution of the times in a status.

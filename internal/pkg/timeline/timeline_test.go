@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -254,4 +255,24 @@ func TestInvalidFiltersAreRejected(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", query, err, want)
 		}
 	}
+}
+
+func TestAFreezeIsStoredAtOnceAndACooldownWithTheNextBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newTestEnv(t)
+		go w.Run(t.Context())
+		for _, step := range []struct {
+			entry api.Activity
+			want  int
+		}{
+			{api.Activity{Action: api.ActionCooldown, Kind: "Proxy", Name: "a"}, 0},
+			{api.Activity{Action: api.ActionFreeze, Kind: "Cluster", Name: "add-ons"}, 2},
+		} {
+			w.Record(step.entry)
+			synctest.Wait()
+			if stored, err := w.Store.Entries(t.Context()); err != nil || len(stored) != step.want {
+				t.Errorf("after a %s: %d entries stored, error %v; want %d", step.entry.Action, len(stored), err, step.want)
+			}
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package server
+package addonapi
 
 import (
 	"bytes"
@@ -15,15 +15,17 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/gitops"
 )
 
 const (
-	// maxWebhookBody is GitHub's limit on a payload.
-	maxWebhookBody = 25 << 20
+	// MaxWebhookBody is GitHub's limit on a payload.
+	MaxWebhookBody = 25 << 20
 	// webhookSecretTTL is how long webhook secrets are cached, so that unauthenticated requests cannot overload
 	// the Kubernetes API.
 	webhookSecretTTL = time.Second
@@ -48,7 +50,10 @@ var webhookProofs = map[string]webhookProof{
 // webhooks is the handler for git webhooks. It requests a sync of every GitSync whose secret authenticates the
 // delivery. The payload is hashed as it is read and is never parsed, because the sync fetches from git itself.
 type webhooks struct {
-	server *server
+	syncs gitSyncs
+	// namespace holds the Secrets.
+	namespace string
+	clock     clock.PassiveClock
 
 	mu      sync.Mutex
 	read    time.Time
@@ -61,27 +66,27 @@ type webhookSecret struct {
 	token   []byte
 }
 
-func (h *webhooks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	proof, known := webhookProofs[pathParam(r, "host")]
-	if !known || h.server.Addons == nil {
-		notFound(w, r)
-		return
+func (h *webhooks) deliver(w http.ResponseWriter, r *http.Request) error {
+	proof, known := webhookProofs[httpapi.PathParam(r, "host")]
+	if !known || h.syncs.objects == nil {
+		httpapi.NotFound(w, r)
+		return nil
 	}
 	names, err := h.verify(r, proof)
-	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 	defer cancel()
 	for _, name := range names {
 		g := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: name}}
-		err = errors.Join(err, client.IgnoreNotFound(gitops.Refresh(ctx, h.server.Addons.Objects, g)))
+		err = errors.Join(err, client.IgnoreNotFound(gitops.Refresh(ctx, h.syncs.objects, g)))
 	}
 	switch {
 	case err != nil:
-		h.server.fail(w, r, err)
+		return err
 	case len(names) == 0:
-		respondError(w, r, http.StatusUnauthorized, "bad_signature", proof.header+` does not match the key "token" of any GitSync's webhookSecretRef`)
-	default:
-		respond(w, r, http.StatusAccepted, map[string][]string{"gitSyncs": names})
+		return httpapi.NewError(http.StatusUnauthorized, "bad_signature", proof.header+` does not match the key "token" of any GitSync's webhookSecretRef`)
 	}
+	httpapi.Respond(w, http.StatusAccepted, map[string][]string{"gitSyncs": names})
+	return nil
 }
 
 // verify returns the names of the GitSyncs that the request is authenticated for.
@@ -97,9 +102,9 @@ func (h *webhooks) verify(r *http.Request, proof webhookProof) (names []string, 
 	}
 	_, err = io.Copy(io.MultiWriter(writers...), r.Body)
 	if tooLarge := new(http.MaxBytesError); errors.As(err, &tooLarge) {
-		return nil, bodyTooLarge(tooLarge)
+		return nil, httpapi.BodyTooLarge(tooLarge)
 	} else if err != nil {
-		return nil, badRequest("invalid_body", "the request body is incomplete")
+		return nil, httpapi.BadRequest("invalid_body", "the request body is incomplete")
 	}
 	// Compare SHA-256 digests instead of the raw values. hmac.Equal returns early if the lengths differ, so its
 	// timing could otherwise reveal the token's length.
@@ -119,24 +124,24 @@ func (h *webhooks) verify(r *http.Request, proof webhookProof) (names []string, 
 func (h *webhooks) cachedSecrets(ctx context.Context) ([]webhookSecret, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.server.Clock.Since(h.read) >= webhookSecretTTL {
+	if h.clock.Since(h.read) >= webhookSecretTTL {
 		// The result is shared, so one caller hanging up must not fail it.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), addonReadTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), httpapi.KubeReadTimeout)
 		defer cancel()
-		h.secrets, h.err = h.server.Addons.webhookSecrets(ctx)
-		h.read = h.server.Clock.Now()
+		h.secrets, h.err = h.readSecrets(ctx)
+		h.read = h.clock.Now()
 	}
 	return h.secrets, h.err
 }
 
-func (a *Addons) webhookSecrets(ctx context.Context) (secrets []webhookSecret, err error) {
-	all, err := a.gitSyncs(ctx)
+func (h *webhooks) readSecrets(ctx context.Context) (secrets []webhookSecret, err error) {
+	all, err := h.syncs.list(ctx)
 	for _, g := range all {
 		if g.Spec.WebhookSecretRef == nil {
 			continue
 		}
 		var secret corev1.Secret
-		if err := a.Live.Get(ctx, client.ObjectKey{Namespace: a.Namespace, Name: g.Spec.WebhookSecretRef.Name}, &secret); client.IgnoreNotFound(err) != nil {
+		if err := h.syncs.live.Get(ctx, client.ObjectKey{Namespace: h.namespace, Name: g.Spec.WebhookSecretRef.Name}, &secret); client.IgnoreNotFound(err) != nil {
 			return nil, err
 		}
 		if token := bytes.TrimRight(secret.Data["token"], "\r\n"); len(token) > 0 {

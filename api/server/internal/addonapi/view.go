@@ -1,11 +1,15 @@
-package server
+package addonapi
 
 import (
 	"cmp"
+	"net/http"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/outdated"
 )
 
 // addonView is an add-on in a list.
@@ -92,6 +96,70 @@ type addonDetails struct {
 	Dependents []string `json:"dependents"`
 }
 
+// views serves the state of add-ons.
+type views struct {
+	store  store
+	charts *outdated.Tracker
+}
+
+func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/addons"); err != nil {
+		return err
+	}
+	all, err := h.store.list(r.Context())
+	if err != nil {
+		return err
+	}
+	list := addonList{Addons: make([]addonView, len(all)), Count: len(all)}
+	for i := range all {
+		list.Addons[i] = viewOfAddon(&all[i])
+		list.Addons[i].NewerVersion = h.newerVersion(&all[i])
+	}
+	httpapi.Respond(w, http.StatusOK, list)
+	return nil
+}
+
+func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/addons/{name}"); err != nil {
+		return err
+	}
+	addon, err := h.store.cachedAddon(r)
+	if err != nil {
+		return err
+	}
+	details := detailsOfAddon(addon)
+	details.NewerVersion = h.newerVersion(addon)
+	if details.Dependents, err = h.store.dependents(r.Context(), addon.Name); err != nil {
+		return err
+	}
+	httpapi.Respond(w, http.StatusOK, details)
+	return nil
+}
+
+func (h views) listChartVersions(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/chart-versions"); err != nil {
+		return err
+	}
+	if h.charts == nil {
+		return errNoInspector
+	}
+	all, err := h.store.list(r.Context())
+	if err != nil {
+		return err
+	}
+	httpapi.ExtendDeadline(w, outdated.Timeout)
+	httpapi.Respond(w, http.StatusOK, map[string][]api.ChartVersions{"charts": httpapi.OrEmpty(h.charts.Check(r.Context(), all))})
+	return nil
+}
+
+// newerVersion returns the newest version of the add-on's chart that is already known, if it is not running yet.
+func (h views) newerVersion(addon *addons.Addon) string {
+	if h.charts == nil {
+		return ""
+	}
+	return h.charts.Newer(addon)
+}
+
 func viewOfAddon(a *addons.Addon) addonView {
 	v := addonView{
 		Name: a.Name, Namespace: a.Spec.Namespace,
@@ -116,23 +184,15 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		addonView: viewOfAddon(a),
 		UID:       string(a.UID), Generation: a.Generation, ObservedGeneration: a.Status.ObservedGeneration, Spec: a.Spec,
 		Definition: a.Annotations[addons.AnnotationSource], GitSync: a.Labels[addons.LabelGitSync], MarkedForUninstall: a.Uninstalls(),
-		Warning: a.Status.Warning, Resolved: a.Status.Resolved, Objects: orEmpty(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
-		Hooks: orEmpty(a.Status.Hooks), HookRuns: orEmpty(a.Status.HookRuns),
+		Warning: a.Status.Warning, Resolved: a.Status.Resolved, Objects: httpapi.OrEmpty(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
+		Hooks: httpapi.OrEmpty(a.Status.Hooks), HookRuns: httpapi.OrEmpty(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,
-		History: orEmpty(a.Status.History), Conditions: orEmpty(a.Status.Conditions),
-		Releases: orEmpty(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
+		History: httpapi.OrEmpty(a.Status.History), Conditions: httpapi.OrEmpty(a.Status.Conditions),
+		Releases: httpapi.OrEmpty(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
 	}
 	d.RollbackRequest, _ = a.RollbackRequest()
 	if p := a.Status.Plan; p != nil {
 		d.Risk = p.Risk
 	}
 	return d
-}
-
-// orEmpty replaces a nil slice with an empty one, so that JSON has [] instead of null.
-func orEmpty[T any](l []T) []T {
-	if l == nil {
-		return []T{}
-	}
-	return l
 }

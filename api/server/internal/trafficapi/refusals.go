@@ -1,9 +1,8 @@
-package server
+package trafficapi
 
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/traffic"
 )
@@ -59,7 +57,7 @@ func validRefusals(refusals []traffic.Refused) bool {
 }
 
 // attributeRefusals sets the pools and the namespace of refusals that a client with the given namespaces reported.
-func (s *server) attributeRefusals(refusals []traffic.Refused, namespaces team.Namespaces) {
+func (t *Traffic) attributeRefusals(refusals []traffic.Refused, namespaces team.Namespaces) {
 	matching := map[string][]string{}
 	for i := range refusals {
 		r := &refusals[i]
@@ -73,35 +71,13 @@ func (s *server) attributeRefusals(refusals []traffic.Refused, namespaces team.N
 		if r.Terms != nil {
 			key := fmt.Sprintf("%q", r.Terms.Selector())
 			if _, done := matching[key]; !done {
-				matching[key] = s.poolsMatching(*r.Terms, namespaces)
+				matching[key] = t.Fleet.PoolsMatching(*r.Terms, namespaces)
 			}
 			pools = matching[key]
 		}
 		r.Namespace = soleNamespace(pools, namespaces)
 		r.Pools = slices.DeleteFunc(slices.Clone(pools), func(pool string) bool { return strings.HasSuffix(pool, "/") })
 	}
-}
-
-// poolsMatching returns the sorted pools that terms select, or that have a proxy that they select. Each is
-// namespace/name, where the name is empty for proxies without a pool.
-func (s *server) poolsMatching(terms selector.Terms, namespaces team.Namespaces) []string {
-	selected, pools := terms.Selector(), map[string]bool{}
-	for _, p := range inNamespaces(namespaces, s.fleet.all()) {
-		pool := p.Namespace + "/" + p.Spec.Attributes[poolAttribute]
-		var placeholders []string
-		if p.Spec.Rotating && !pools[pool] {
-			placeholders = s.candidate(p).Placeholders
-		}
-		if selector.MatchesIn(p.Namespace, selected, p.Spec.Attributes, placeholders) {
-			pools[pool] = true
-		}
-	}
-	for _, pool := range s.fleet.pools.in(namespaces) {
-		if selector.MatchesIn(pool.Namespace, selected, pool.MemberAttributes(), nil) {
-			pools[pool.Namespace+"/"+pool.Name] = true
-		}
-	}
-	return slices.Sorted(maps.Keys(pools))
 }
 
 // soleNamespace returns the only namespace of the client or else of the sorted pools, or "". Only readers of all

@@ -1,4 +1,4 @@
-package server
+package addonapi
 
 import (
 	"bufio"
@@ -6,20 +6,21 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 )
 
-// writeText writes the plan in human-readable form: a summary, each object with its diff, the hooks, and the
+// writePlanText writes the plan in human-readable form: a summary, each object with its diff, the hooks, and the
 // next step.
-func (p *Plan) writeText(out *bufio.Writer, a *addons.Addon) error {
-	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, describePhase(a), p.Hash, p.Counts)
+func writePlanText(out *bufio.Writer, p *api.Plan, a *addons.Addon) error {
+	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, describePhase(a), p.Hash, DescribeCounts(p.Counts))
 	for i := range p.Items {
-		p.Items[i].writeText(out)
+		writeItem(out, &p.Items[i])
 	}
 	if len(p.Hooks) > 0 {
 		_, _ = fmt.Fprintln(out, "\nhooks that would run:")
 	}
 	for _, h := range p.Hooks {
-		_, _ = fmt.Fprintf(out, "  %s %s, weight %d\n", strings.Join(h.Events, ","), nameOf(h.ObjectRef), h.Weight)
+		_, _ = fmt.Fprintf(out, "  %s %s, weight %d\n", strings.Join(h.Events, ","), nameOf(h.Object), h.Weight)
 	}
 	_, err := fmt.Fprintf(out, "\n%s\n", nextStep(a, p.Hash))
 	return err // a bufio.Writer's first error is sticky, so err also covers the earlier writes
@@ -38,11 +39,11 @@ func nextStep(a *addons.Addon, plan string) string {
 	return "no approval is needed; the plan is applied automatically"
 }
 
-func (i *PlanItem) writeText(out *bufio.Writer) {
+func writeItem(out *bufio.Writer, i *api.PlanItem) {
 	if i.Action == "unchanged" && i.Blocked == "" && i.Warning == "" && !i.Adopts {
 		return
 	}
-	_, _ = fmt.Fprintf(out, "\n%s %s\n", i.Action, nameOf(i.ObjectRef))
+	_, _ = fmt.Fprintf(out, "\n%s %s\n", i.Action, nameOf(i.Object))
 	for _, remark := range []struct{ label, text string }{
 		{"blocked", i.Blocked},
 		{"unverified", i.Unverified},
@@ -64,7 +65,7 @@ func (i *PlanItem) writeText(out *bufio.Writer) {
 }
 
 // nameOf formats an object reference, such as "Deployment.apps shop/web".
-func nameOf(o addons.ObjectRef) string {
+func nameOf(o api.Object) string {
 	kind, name := o.Kind, o.Name
 	if o.Group != "" {
 		kind += "." + o.Group
@@ -75,8 +76,8 @@ func nameOf(o addons.ObjectRef) string {
 	return kind + " " + name
 }
 
-// String lists the non-zero counts.
-func (c PlanCounts) String() string {
+// DescribeCounts lists the non-zero counts.
+func DescribeCounts(c api.PlanCounts) string {
 	var parts []string
 	for _, n := range []struct {
 		count int

@@ -1,4 +1,4 @@
-package server
+package addonapi
 
 import (
 	"cmp"
@@ -9,10 +9,11 @@ import (
 	"sync"
 	"time"
 
-	"github.com/go-chi/chi/v5"
 	"k8s.io/apimachinery/pkg/util/cache"
+	"k8s.io/utils/clock"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/rollout"
 )
 
@@ -27,44 +28,43 @@ type clusterView struct {
 	Addons []rollout.Addon `json:"addons"`
 }
 
-func (s *server) rolloutRoutes(r chi.Router) {
-	followed := cache.NewExpiring()
-	r.Get("/v1/rollouts", s.withAddons(s.getRollouts))
-	r.Get("/v1/clusters", s.withAddons(func(w http.ResponseWriter, r *http.Request, a *Addons) error {
-		return s.listClusters(w, r, a, followed)
-	}))
-	r.Get("/v1/freeze", s.withAddons(getFreeze))
-	r.Put("/v1/freeze", s.withAddons(s.freeze))
-	r.Delete("/v1/freeze", s.withAddons(s.unfreeze))
+// rollouts serves the state of add-ons to the clusters that follow this one, and reads that of the followed ones.
+type rollouts struct {
+	store store
+	syncs gitSyncs
+	// namespace holds the Secrets with the tokens for followed clusters.
+	namespace string
+	clock     clock.PassiveClock
+	followed  *cache.Expiring
 }
 
 // getRollouts serves the clusters that follow this one.
-func (s *server) getRollouts(w http.ResponseWriter, r *http.Request, a *Addons) error {
+func (h rollouts) getRollouts(w http.ResponseWriter, r *http.Request) error {
 	query := r.URL.Query()
 	name := query.Get("addon")
 	query.Del("addon")
 	for key := range query {
-		return badRequest("invalid_query", "unknown parameter %q: use addon", key)
+		return httpapi.BadRequest("invalid_query", "unknown parameter %q: use addon", key)
 	}
-	if a.Live == nil {
+	if h.syncs.live == nil {
 		return errNoLiveClient
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), addonReadTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeReadTimeout)
 	defer cancel()
-	report, err := rollout.Read(ctx, a.Live, name, s.Clock.Now())
+	report, err := rollout.Read(ctx, h.syncs.live, name, h.clock.Now())
 	if err == nil {
-		respond(w, r, http.StatusOK, report)
+		httpapi.Respond(w, http.StatusOK, report)
 	}
 	return err
 }
 
 // listClusters lists the followed clusters, and then this one.
-func (s *server) listClusters(w http.ResponseWriter, r *http.Request, a *Addons, cached *cache.Expiring) error {
-	syncs, err := a.gitSyncs(r.Context())
+func (h rollouts) listClusters(w http.ResponseWriter, r *http.Request) error {
+	syncs, err := h.syncs.list(r.Context())
 	if err != nil {
 		return err
 	}
-	all, err := a.list(r.Context())
+	all, err := h.store.list(r.Context())
 	if err != nil {
 		return err
 	}
@@ -79,29 +79,29 @@ func (s *server) listClusters(w http.ResponseWriter, r *http.Request, a *Addons,
 	views := make([]clusterView, len(followed))
 	var group sync.WaitGroup
 	for i, cluster := range followed {
-		group.Go(func() { views[i] = a.viewOfFollowed(r.Context(), cluster, cached) })
+		group.Go(func() { views[i] = h.viewOfFollowed(r.Context(), cluster) })
 	}
 	group.Wait()
-	views = append(views, clusterView{Addons: withoutEvidence(rollout.NewReport(syncs, all, s.Clock.Now()))})
-	respond(w, r, http.StatusOK, map[string][]clusterView{"clusters": views})
+	views = append(views, clusterView{Addons: withoutEvidence(rollout.NewReport(syncs, all, h.clock.Now()))})
+	httpapi.Respond(w, http.StatusOK, map[string][]clusterView{"clusters": views})
 	return nil
 }
 
-func (a *Addons) viewOfFollowed(ctx context.Context, cluster addons.FollowedCluster, cached *cache.Expiring) clusterView {
+func (h rollouts) viewOfFollowed(ctx context.Context, cluster addons.FollowedCluster) clusterView {
 	key := cluster.Name + " " + cluster.URL
-	stored, _ := cached.Get(key)
+	stored, _ := h.followed.Get(key)
 	if view, ok := stored.(clusterView); ok {
 		return view
 	}
 	// The result is shared, so it must not depend on this caller staying connected.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), addonReadTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), httpapi.KubeReadTimeout)
 	defer cancel()
-	report, err := rollout.Remote{Secrets: a.Live, Namespace: a.Namespace}.Report(ctx, cluster, "")
+	report, err := rollout.Remote{Secrets: h.syncs.live, Namespace: h.namespace}.Report(ctx, cluster, "")
 	view := clusterView{Name: cluster.Name, URL: cluster.URL, Addons: withoutEvidence(report)}
 	if err != nil {
 		view.Error = err.Error()
 	}
-	cached.Set(key, view, followedTTL)
+	h.followed.Set(key, view, followedTTL)
 	return view
 }
 
@@ -110,5 +110,5 @@ func withoutEvidence(report rollout.Report) []rollout.Addon {
 	for i := range report.Addons {
 		report.Addons[i].Files, report.Addons[i].Runs = nil, nil
 	}
-	return orEmpty(report.Addons)
+	return httpapi.OrEmpty(report.Addons)
 }

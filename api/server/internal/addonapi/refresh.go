@@ -1,4 +1,4 @@
-package server
+package addonapi
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/gitops"
 )
 
@@ -16,49 +17,49 @@ const refreshTimeout = 10 * time.Second
 
 // refreshAddon requests a reconcile. The response field "current" reports whether the reconcile updated the
 // status within refreshTimeout.
-func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	if err := operatorOnly(r, "refresh add-ons"); err != nil {
+func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.OperatorOnly(r, "refresh add-ons"); err != nil {
 		return err
 	}
-	before, err := a.cachedAddon(r)
+	before, err := s.cachedAddon(r)
 	if err != nil {
 		return err
 	}
 	// If an earlier refresh is still pending, wait for it instead of requesting another. Each refresh makes the
 	// status outdated again, so a client that keeps retrying would never see a slow add-on become current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
-	pending := refreshed && !a.statusIsCurrent(r.Context(), before)
+	pending := refreshed && !s.statusIsCurrent(r.Context(), before)
 	if !pending {
-		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
-		if err := gitops.Refresh(ctx, a.Objects, before); err != nil {
+		if err := gitops.Refresh(ctx, s.objects, before); err != nil {
 			return err
 		}
 	}
-	current := a.awaitReconcile(r.Context(), before, func(latest *addons.Addon) bool {
+	current := s.awaitReconcile(r.Context(), before, func(latest *addons.Addon) bool {
 		return pending || latest.Annotations[addons.AnnotationRefresh] != previous
 	})
-	respond(w, r, http.StatusOK, map[string]bool{"current": current})
+	httpapi.Respond(w, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
 
 // awaitReconcile polls the cache for up to refreshTimeout. It returns true once the cached Addon contains the
 // caller's write and its status is up to date. hasWrite reports whether an Addon contains that write.
-func (a *Addons) awaitReconcile(ctx context.Context, addon *addons.Addon, hasWrite func(*addons.Addon) bool) bool {
+func (s store) awaitReconcile(ctx context.Context, addon *addons.Addon, hasWrite func(*addons.Addon) bool) bool {
 	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, refreshTimeout, false, func(ctx context.Context) (bool, error) {
 		var latest addons.Addon
-		err := a.Cache.Get(ctx, client.ObjectKeyFromObject(addon), &latest)
-		return err == nil && hasWrite(&latest) && a.statusIsCurrent(ctx, &latest), err
+		err := s.cache.Get(ctx, client.ObjectKeyFromObject(addon), &latest)
+		return err == nil && hasWrite(&latest) && s.statusIsCurrent(ctx, &latest), err
 	})
 	return err == nil
 }
 
 // statusIsCurrent reports whether the status reflects the Addon's current inputs.
-func (a *Addons) statusIsCurrent(ctx context.Context, addon *addons.Addon) bool {
+func (s store) statusIsCurrent(ctx context.Context, addon *addons.Addon) bool {
 	ready := map[string]bool{}
 	for _, d := range addon.Spec.DependsOn {
 		var dependency addons.Addon
-		if a.Cache.Get(ctx, client.ObjectKey{Name: d.Name}, &dependency) == nil {
+		if s.cache.Get(ctx, client.ObjectKey{Name: d.Name}, &dependency) == nil {
 			ready[d.Name] = dependency.ReadyForDependents()
 		}
 	}

@@ -1,4 +1,4 @@
-package server
+package httpapi
 
 import (
 	"bytes"
@@ -21,47 +21,35 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// httpError is an error that is sent to the client as is, with an HTTP status and an error code.
-type httpError struct {
-	status  int
-	code    string
-	message string
-}
-
-func (e *httpError) Error() string { return e.message }
-
-func badRequest(code, format string, args ...any) *httpError {
-	return &httpError{http.StatusBadRequest, code, fmt.Sprintf(format, args...)}
-}
-
-// decode reads the JSON body of r into v. It rejects unknown fields, because ignoring a misspelled one would
+// Decode reads the JSON body of r into v. It rejects unknown fields, because ignoring a misspelled one would
 // grant a different lease than the client intended.
-func decode(r *http.Request, v any) error {
-	body, err := readBody(r)
+func Decode(r *http.Request, v any) error {
+	body, err := ReadBody(r)
 	if err != nil {
 		return err
 	}
 	return decodeAs(contentTypeOf(r), body, v)
 }
 
-// decodeIfAny is like decode, but leaves v unchanged if the body is empty. It has to read the body to find out,
+// DecodeIfAny is like Decode, but leaves v unchanged if the body is empty. It has to read the body to find out,
 // because a chunked request has no Content-Length.
-func decodeIfAny(r *http.Request, v any) error {
-	body, err := readBody(r)
+func DecodeIfAny(r *http.Request, v any) error {
+	body, err := ReadBody(r)
 	if err != nil || len(body) == 0 {
 		return err
 	}
 	return decodeAs(contentTypeOf(r), body, v)
 }
 
-func readBody(r *http.Request) ([]byte, error) {
+// ReadBody returns the body, or an Error if it is truncated or too large.
+func ReadBody(r *http.Request) ([]byte, error) {
 	body, err := readAll(r)
 	var tooLarge *http.MaxBytesError
 	switch {
 	case errors.As(err, &tooLarge):
-		return nil, bodyTooLarge(tooLarge)
+		return nil, BodyTooLarge(tooLarge)
 	case err != nil:
-		return nil, badRequest("invalid_body", "the request body was truncated; send it again")
+		return nil, BadRequest("invalid_body", "the request body was truncated; send it again")
 	}
 	return body, nil
 }
@@ -80,8 +68,9 @@ func readAll(r *http.Request) ([]byte, error) {
 	return body, err
 }
 
-func bodyTooLarge(err *http.MaxBytesError) *httpError {
-	return &httpError{http.StatusRequestEntityTooLarge, "body_too_large", fmt.Sprintf("the body exceeds the limit of %d bytes", err.Limit)}
+// BodyTooLarge returns an Error with the status 413.
+func BodyTooLarge(err *http.MaxBytesError) error {
+	return NewError(http.StatusRequestEntityTooLarge, "body_too_large", fmt.Sprintf("the body exceeds the limit of %d bytes", err.Limit))
 }
 
 const mediaType = "application/json"
@@ -106,7 +95,7 @@ func decodeAs(contentType string, body []byte, v any) error {
 	}
 	kind, _, err := mime.ParseMediaType(contentType)
 	if err != nil || kind != mediaType {
-		return &httpError{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON, with the header Content-Type: application/json"}
+		return NewError(http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON, with the header Content-Type: application/json")
 	}
 	return decodeJSON(body, v)
 }
@@ -115,11 +104,11 @@ func decodeJSON(body []byte, v any) error {
 	text := bytes.TrimSpace(body)
 	switch {
 	case !utf8.Valid(text):
-		return badRequest("invalid_body", "the body is not UTF-8")
+		return BadRequest("invalid_body", "the body is not UTF-8")
 	case bytes.HasPrefix(text, []byte("\ufeff")):
-		return badRequest("invalid_body", "the body starts with a byte order mark; send UTF-8 without one")
+		return BadRequest("invalid_body", "the body starts with a byte order mark; send UTF-8 without one")
 	case len(text) == 0 || text[0] != '{':
-		return badRequest("invalid_body", "the body must be a JSON object, such as {}")
+		return BadRequest("invalid_body", "the body must be a JSON object, such as {}")
 	}
 	strict, err := kjson.UnmarshalStrict(text, v)
 	var wrongType *json.UnmarshalTypeError
@@ -128,11 +117,11 @@ func decodeJSON(body []byte, v any) error {
 	}
 	switch {
 	case errors.As(err, &wrongType):
-		return badRequest("invalid_body", "%s must be %s, not a JSON %s", fieldOr(wrongType.Field), expectedJSON(wrongType.Type), wrongType.Value)
+		return BadRequest("invalid_body", "%s must be %s, not a JSON %s", fieldOr(wrongType.Field), expectedJSON(wrongType.Type), wrongType.Value)
 	case err != nil:
-		return badRequest("invalid_body", "the body is not JSON: %v", err)
+		return BadRequest("invalid_body", "the body is not JSON: %v", err)
 	case len(strict) > 0:
-		return badRequest("invalid_body", "%v", explainUnknownFields(strict, v))
+		return BadRequest("invalid_body", "%v", ExplainUnknownFields(strict, v))
 	}
 	return nil
 }
@@ -175,9 +164,9 @@ func fieldOr(field string) string {
 	return field
 }
 
-// pathParam returns a decoded route parameter. The chi router returns a parameter still escaped if the client
+// PathParam returns a decoded route parameter. The chi router returns a parameter still escaped if the client
 // escaped the path differently than Go would (for example, with %2F). URL.RawPath is set only in that case.
-func pathParam(r *http.Request, name string) string {
+func PathParam(r *http.Request, name string) string {
 	raw := chi.URLParam(r, name)
 	if r.URL.RawPath == "" { // already decoded
 		return raw
@@ -188,15 +177,16 @@ func pathParam(r *http.Request, name string) string {
 	return raw
 }
 
-const maxName = 253
+// MaxName is the longest name or ID that a client may choose, in bytes.
+const MaxName = 253
 
-// checkName validates a name or ID that a client chooses, such as an attribute or session name. It accepts "".
-func checkName(field, value string) error {
+// CheckName validates a name or ID that a client chooses, such as an attribute or session name. It accepts "".
+func CheckName(field, value string) error {
 	switch {
-	case len(value) > maxName:
-		return badRequest("invalid_body", "%s is longer than %d bytes", field, maxName)
+	case len(value) > MaxName:
+		return BadRequest("invalid_body", "%s is longer than %d bytes", field, MaxName)
 	case strings.ContainsFunc(value, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
-		return badRequest("invalid_body", "%s must not contain spaces or control characters", field)
+		return BadRequest("invalid_body", "%s must not contain spaces or control characters", field)
 	}
 	return nil
 }

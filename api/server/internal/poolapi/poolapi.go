@@ -1,4 +1,6 @@
-package server
+// Package poolapi serves the API's routes that list, scale and import pools. Any replica can serve them, so they are
+// not forwarded to the leader.
+package poolapi
 
 import (
 	"cmp"
@@ -6,12 +8,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/go-chi/chi/v5"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -21,14 +25,12 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/proxylist"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
 )
-
-// +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get;list;create;patch
-// +kubebuilder:rbac:groups="",resources=secrets,verbs=get;create;update
 
 const (
 	// maxReplicas is the limit in the ProxyPool CRD.
@@ -36,66 +38,69 @@ const (
 	previewedProxies = 100
 )
 
-// Pools holds the dependencies of the pool routes.
-type Pools struct {
-	// Client reads and writes ProxyPools and the Secrets that hold their imported proxy lists. It has no cache.
-	Client client.Client
-	// Namespaces limits the pools that are served. Empty means all.
-	Namespaces []string
-	// ImportNamespace is the namespace that the console proposes for a new pool.
-	ImportNamespace string
-}
-
 type poolList struct {
 	Pools           []apiclient.Pool `json:"pools"`
 	ImportNamespace string           `json:"importNamespace"`
 }
 
-func (s *server) poolRoutes(r chi.Router) {
-	r.Get("/v1/pools", servePool(s, s.listPools))
-	r.Put("/v1/pools/{namespace}/{name}/scale", servePool(s, s.scalePool))
-	r.Put("/v1/pools/{namespace}/{name}/list", servePool(s, s.importPool))
+// Fleet lists the cached proxies and pools, which must not be modified.
+type Fleet interface {
+	All() []*crawl.Proxy
+	Pools(team.Namespaces) []*crawl.ProxyPool
 }
 
-// servePool adapts h to an HTTP handler. It first checks the caller's scope and the namespace and name in the
-// path. Pool requests are not forwarded to the leader, because any replica can serve them.
-func servePool[T any](s *server, h func(*http.Request) (T, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
+// Routes serves the pool routes; server.Pools describes its first fields. If Client is nil, pools are disabled.
+type Routes struct {
+	Client          client.Client
+	Namespaces      []string
+	ImportNamespace string
+	Fleet           Fleet
+	Log             *slog.Logger
+}
+
+// Register adds the routes to r, which must authenticate the caller. serve responds to a handler's error.
+func (s Routes) Register(r chi.Router, serve func(httpapi.Handler) http.HandlerFunc) {
+	r.Get("/v1/pools", serve(guard(s, s.listPools)))
+	r.Put("/v1/pools/{namespace}/{name}/scale", serve(guard(s, s.scalePool)))
+	r.Put("/v1/pools/{namespace}/{name}/list", serve(guard(s, s.importPool)))
+}
+
+// guard checks the caller's scope and the namespace and name in the path, and responds with the result of h.
+func guard[T any](s Routes, h func(*http.Request) (T, error)) httpapi.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if err := s.checkPoolRequest(r); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
 		defer cancel()
-		var result T
-		err := s.checkPoolRequest(r)
+		result, err := h(r.WithContext(ctx))
 		if err == nil {
-			result, err = h(r.WithContext(ctx))
+			httpapi.Respond(w, http.StatusOK, result)
 		}
-		if err != nil {
-			s.fail(w, r, poolError(err))
-			return
-		}
-		respond(w, r, http.StatusOK, result)
+		return poolError(err)
 	}
 }
 
-func (s *server) checkPoolRequest(r *http.Request) error {
+func (s Routes) checkPoolRequest(r *http.Request) error {
 	writes := r.Method == http.MethodPut
-	err := readerOnly(r, "view pools")
+	err := httpapi.ReaderOnly(r, "view pools")
 	if writes {
-		err = operatorOnly(r, "change pools")
+		err = httpapi.OperatorOnly(r, "change pools")
 	}
-	switch namespace := pathParam(r, "namespace"); {
+	switch namespace := httpapi.PathParam(r, "namespace"); {
 	case err != nil:
 		return err
-	case s.Pools == nil:
-		return &httpError{http.StatusNotFound, "no_pools", "pools are disabled on this API server; see --only"}
+	case s.Client == nil:
+		return httpapi.NewError(http.StatusNotFound, "no_pools", "pools are disabled on this API server; see --only")
 	case !writes:
-		return noParameters(r.URL.Query(), "GET /v1/pools")
+		return httpapi.NoParameters(r.URL.Query(), "GET /v1/pools")
 	case len(validation.IsDNS1123Label(namespace)) > 0:
-		return badRequest("invalid_pool", "invalid namespace %q: use lower-case letters, digits and hyphens", namespace)
-	case len(s.Pools.Namespaces) > 0 && !slices.Contains(s.Pools.Namespaces, namespace):
-		return badRequest("invalid_pool", "namespace %s is not watched; use one of %q", namespace, s.Pools.Namespaces)
+		return httpapi.BadRequest("invalid_pool", "invalid namespace %q: use lower-case letters, digits and hyphens", namespace)
+	case len(s.Namespaces) > 0 && !slices.Contains(s.Namespaces, namespace):
+		return httpapi.BadRequest("invalid_pool", "namespace %s is not watched; use one of %q", namespace, s.Namespaces)
 	}
-	if err := poolimport.CheckName(pathParam(r, "name")); err != nil {
-		return badRequest("invalid_pool", "%v", err)
+	if err := poolimport.CheckName(httpapi.PathParam(r, "name")); err != nil {
+		return httpapi.BadRequest("invalid_pool", "%v", err)
 	}
 	return nil
 }
@@ -105,29 +110,29 @@ func poolError(err error) error {
 	_, refused := errors.AsType[poolimport.RefusedError](err)
 	switch {
 	case refused, apierrors.IsInvalid(err), apierrors.IsNotFound(err), meta.IsNoMatchError(err):
-		return &httpError{http.StatusUnprocessableEntity, "invalid_pool", err.Error()}
+		return httpapi.NewError(http.StatusUnprocessableEntity, "invalid_pool", err.Error())
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
-		return &httpError{http.StatusConflict, "conflict", "the pool or its list changed at the same time; retry"}
+		return httpapi.NewError(http.StatusConflict, "conflict", "the pool or its list changed at the same time; retry")
 	case apierrors.IsForbidden(err):
-		return &httpError{http.StatusUnprocessableEntity, "not_permitted", err.Error() + "; choose a namespace that the API may write to, or use your own kubeconfig"}
+		return httpapi.NewError(http.StatusUnprocessableEntity, "not_permitted", err.Error()+"; choose a namespace that the API may write to, or use your own kubeconfig")
 	}
 	return err
 }
 
-func (s *server) listPools(r *http.Request) (poolList, error) {
-	result := poolList{Pools: []apiclient.Pool{}, ImportNamespace: s.Pools.ImportNamespace}
-	namespaces := s.Pools.Namespaces
+func (s Routes) listPools(r *http.Request) (poolList, error) {
+	result := poolList{Pools: []apiclient.Pool{}, ImportNamespace: s.ImportNamespace}
+	namespaces := s.Namespaces
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
 	}
 	var visible []*crawl.ProxyPool
 	for _, namespace := range namespaces {
 		var list crawl.ProxyPoolList
-		if err := s.Pools.Client.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
+		if err := s.Client.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
 			return result, err
 		}
 		for i := range list.Items {
-			if callerOf(r).namespaces(ScopeRead).Has(list.Items[i].Namespace) {
+			if httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has(list.Items[i].Namespace) {
 				visible = append(visible, &list.Items[i])
 			}
 		}
@@ -137,7 +142,7 @@ func (s *server) listPools(r *http.Request) (poolList, error) {
 		view.Warning = team.SharedPoolName(p.Namespace, p.Name, visible)
 		result.Pools = append(result.Pools, view)
 	}
-	if !callerOf(r).namespaces(ScopeRead).Has(result.ImportNamespace) {
+	if !httpapi.CallerOf(r).Namespaces(team.ScopeRead).Has(result.ImportNamespace) {
 		result.ImportNamespace = ""
 	}
 	slices.SortFunc(result.Pools, func(a, b apiclient.Pool) int {
@@ -170,31 +175,31 @@ func poolViewOf(p *crawl.ProxyPool) apiclient.Pool {
 	return v
 }
 
-func (s *server) scalePool(r *http.Request) (view apiclient.Pool, err error) {
+func (s Routes) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	var body struct {
 		Replicas *int32 `json:"replicas"`
 	}
-	if err := decode(r, &body); err != nil {
+	if err := httpapi.Decode(r, &body); err != nil {
 		return view, err
 	}
 	if body.Replicas == nil || *body.Replicas < 0 || *body.Replicas > maxReplicas {
-		return view, badRequest("invalid_body", "replicas must be between 0 and %d", maxReplicas)
+		return view, httpapi.BadRequest("invalid_body", "replicas must be between 0 and %d", maxReplicas)
 	}
-	pool, key := &crawl.ProxyPool{}, client.ObjectKey{Namespace: pathParam(r, "namespace"), Name: pathParam(r, "name")}
-	switch err := s.Pools.Client.Get(r.Context(), key, pool); {
+	pool, key := &crawl.ProxyPool{}, client.ObjectKey{Namespace: httpapi.PathParam(r, "namespace"), Name: httpapi.PathParam(r, "name")}
+	switch err := s.Client.Get(r.Context(), key, pool); {
 	case apierrors.IsNotFound(err):
-		return view, &httpError{http.StatusNotFound, "unknown_pool", "pool " + key.String() + " not found; see GET /v1/pools"}
+		return view, httpapi.NewError(http.StatusNotFound, "unknown_pool", "pool "+key.String()+" not found; see GET /v1/pools")
 	case err != nil:
 		return view, err
 	case pool.Spec.List != nil:
-		return view, &httpError{http.StatusConflict, "not_scalable", "pool " + key.String() + " has a member for each entry of its list; change the list instead"}
+		return view, httpapi.NewError(http.StatusConflict, "not_scalable", "pool "+key.String()+" has a member for each entry of its list; change the list instead")
 	case pool.Spec.Autoscale != nil:
-		return view, &httpError{http.StatusConflict, "not_scalable", "pool " + key.String() + " is autoscaled; change spec.autoscale.min or max instead"}
+		return view, httpapi.NewError(http.StatusConflict, "not_scalable", "pool "+key.String()+" is autoscaled; change spec.autoscale.min or max instead")
 	}
-	if err := scaleAs(r.Context(), s.Pools.Client, pool, *body.Replicas, callerOf(r).name); err != nil {
+	if err := scaleAs(r.Context(), s.Client, pool, *body.Replicas, httpapi.CallerOf(r).Name); err != nil {
 		return view, err
 	}
-	s.Log.InfoContext(r.Context(), "scaled a pool", "pool", key.String(), "from", pool.Size(), "to", *body.Replicas, "client", callerOf(r).name)
+	s.Log.InfoContext(r.Context(), "scaled a pool", "pool", key.String(), "from", pool.Size(), "to", *body.Replicas, "client", httpapi.CallerOf(r).Name)
 	pool.Spec.Replicas = body.Replicas
 	return poolViewOf(pool), nil
 }
@@ -211,45 +216,45 @@ func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size i
 		return err
 	}
 	target.ResourceVersion = "" // update unconditionally, so that a concurrent status write causes no conflict
-	return scale(ctx, c, target, size)
+	return Scale(ctx, c, target, size)
 }
 
-func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult, err error) {
+func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, err error) {
 	var body apiclient.PoolImport
-	if err := decode(r, &body); err != nil {
+	if err := httpapi.Decode(r, &body); err != nil {
 		return result, err
 	}
 	if (body.List == "") == (len(body.File) == 0) {
-		return result, badRequest("invalid_body", "set exactly one of list and file")
+		return result, httpapi.BadRequest("invalid_body", "set exactly one of list and file")
 	}
 	i := poolimport.Import{
-		Namespace: pathParam(r, "namespace"), Name: pathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
+		Namespace: httpapi.PathParam(r, "namespace"), Name: httpapi.PathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
 		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
-		RotatingRemedy: "import it as a rotating pool", Who: callerOf(r).name,
+		RotatingRemedy: "import it as a rotating pool", Who: httpapi.CallerOf(r).Name,
 	}
 	// An existing pool keeps its scheme if the request names none. Parse the list with that scheme, so that the
 	// preview matches the result.
 	var pool crawl.ProxyPool
-	if s.Pools.Client.Get(r.Context(), client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, &pool) == nil && pool.Spec.List != nil {
+	if s.Client.Get(r.Context(), client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, &pool) == nil && pool.Spec.List != nil {
 		i.Scheme = cmp.Or(i.Scheme, string(pool.Spec.List.Scheme))
 	}
 	list, err := i.Read(append(body.File, body.List...))
 	if err != nil {
-		return result, &httpError{http.StatusUnprocessableEntity, "invalid_list", err.Error()}
+		return result, httpapi.NewError(http.StatusUnprocessableEntity, "invalid_list", err.Error())
 	}
 	result = s.previewImport(&i, list)
-	stored, err := i.Store(r.Context(), s.Pools.Client, body.DryRun)
+	stored, err := i.Store(r.Context(), s.Client, body.DryRun)
 	if result.Created = stored.Created; err == nil && !body.DryRun {
-		s.Log.InfoContext(r.Context(), "imported a list", "pool", i.Namespace+"/"+i.Name, "proxies", result.Proxies, "client", callerOf(r).name)
+		s.Log.InfoContext(r.Context(), "imported a list", "pool", i.Namespace+"/"+i.Name, "proxies", result.Proxies, "client", httpapi.CallerOf(r).Name)
 	}
 	return result, err
 }
 
-func (s *server) previewImport(i *poolimport.Import, list *proxylist.List) apiclient.PoolImportResult {
+func (s Routes) previewImport(i *poolimport.Import, list *proxylist.List) apiclient.PoolImportResult {
 	result := apiclient.PoolImportResult{
 		Proxies: len(list.Entries), Duplicates: list.Duplicates, InvalidLines: list.Invalid, Errors: list.Errors, Warning: list.Warning(),
 	}
-	if shared := team.SharedPoolName(i.Namespace, i.Name, s.fleet.pools.in(nil)); shared != "" {
+	if shared := team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)); shared != "" {
 		result.Warning = strings.TrimPrefix(result.Warning+"; "+shared, "; ")
 	}
 	type address struct {
@@ -257,7 +262,7 @@ func (s *server) previewImport(i *poolimport.Import, list *proxylist.List) apicl
 		port int32
 	}
 	members := map[address]int{}
-	for _, p := range s.fleet.all() {
+	for _, p := range s.Fleet.All() {
 		if e := p.Spec.Endpoint; e != nil && p.Namespace == i.Namespace && p.Labels[crawl.LabelPool] == i.Name && !p.Retired() {
 			members[address{e.Host, e.Port}]++
 			result.Removed++
@@ -274,4 +279,13 @@ func (s *server) previewImport(i *poolimport.Import, list *proxylist.List) apicl
 		}
 	}
 	return result
+}
+
+// Scale sets the pool's replicas. It fails with a conflict if the cached pool is stale.
+func Scale(ctx context.Context, c client.SubResourceClientConstructor, pool *crawl.ProxyPool, size int32) error {
+	ctx, cancel := context.WithTimeout(ctx, httpapi.KubeWriteTimeout)
+	defer cancel()
+	id := metav1.ObjectMeta{Namespace: pool.Namespace, Name: pool.Name, UID: pool.UID, ResourceVersion: pool.ResourceVersion}
+	body := &autoscalingv1.Scale{ObjectMeta: id, Spec: autoscalingv1.ScaleSpec{Replicas: size}}
+	return c.SubResource("scale").Update(ctx, &crawl.ProxyPool{ObjectMeta: id}, client.WithSubResourceBody(body))
 }

@@ -1,4 +1,4 @@
-package server
+package trafficapi
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/ledger"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/text"
@@ -22,15 +23,15 @@ const (
 	periodMonthly = "monthly"
 )
 
-// byteLimits returns the state of every byte limit.
-func (s *server) byteLimits(ctx context.Context, e *lease.Engine) ([]apiclient.ByteLimit, error) {
-	return s.currentLimits(ctx, e, nil, func(string) bool { return true })
+// Limits returns the state of every byte limit.
+func (u *Usage) Limits(ctx context.Context, e *lease.Engine) ([]apiclient.ByteLimit, error) {
+	return u.currentLimits(ctx, e, nil, func(string) bool { return true })
 }
 
-// reachedLimits returns the message of the limit that who's token has reached, or "". It also returns the messages of
+// ReachedLimits returns the message of the limit that who's token has reached, or "". It also returns the messages of
 // the pools in who's namespaces that have reached a limit, by namespace/name.
-func (s *server) reachedLimits(ctx context.Context, e *lease.Engine, who *caller) (token string, pools map[string]string, err error) {
-	limits, err := s.currentLimits(ctx, e, who.namespaces(ScopeCrawler), func(client string) bool { return client == who.client })
+func (u *Usage) ReachedLimits(ctx context.Context, e *lease.Engine, who *httpapi.Caller) (token string, pools map[string]string, err error) {
+	limits, err := u.currentLimits(ctx, e, who.Namespaces(team.ScopeCrawler), func(client string) bool { return client == who.Client })
 	pools = map[string]string{}
 	// A monthly limit overwrites the daily one, because it resets later.
 	for _, l := range limits {
@@ -45,33 +46,31 @@ func (s *server) reachedLimits(ctx context.Context, e *lease.Engine, who *caller
 	return token, pools, err
 }
 
-func (s *server) currentLimits(ctx context.Context, e *lease.Engine, namespaces team.Namespaces, ofClient func(string) bool) ([]apiclient.ByteLimit, error) {
-	limits := s.configuredLimits(namespaces, ofClient)
+func (u *Usage) currentLimits(ctx context.Context, e *lease.Engine, namespaces team.Namespaces, ofClient func(string) bool) ([]apiclient.ByteLimit, error) {
+	limits := u.configuredLimits(namespaces, ofClient)
 	// Without limits, a gateway need not wait for a new leader to load the totals.
 	if len(limits) == 0 {
 		return nil, nil
 	}
-	l, err := s.ledgerOf(ctx, e)
+	l, err := u.ledgerOf(ctx, e)
 	if err != nil {
 		return nil, err
 	}
-	return s.measure(l, limits), nil
+	return u.measure(l, limits), nil
 }
 
 // configuredLimits returns the sorted limits of some pools and tokens, without their state.
-func (s *server) configuredLimits(namespaces team.Namespaces, ofClient func(string) bool) (limits []apiclient.ByteLimit) {
-	for _, pool := range s.fleet.pools.in(namespaces) {
+func (u *Usage) configuredLimits(namespaces team.Namespaces, ofClient func(string) bool) (limits []apiclient.ByteLimit) {
+	for _, pool := range u.Fleet.Pools(namespaces) {
 		if pool.Spec.ByteLimit != nil {
 			// The CRD refuses an invalid size. If one were stored anyway, its limit would be 0.
-			own, _ := limitsOf(apiclient.ByteLimit{Pool: pool.Namespace + "/" + pool.Name}, pool.Spec.ByteLimit)
+			own, _ := LimitsOf(apiclient.ByteLimit{Pool: pool.Namespace + "/" + pool.Name}, pool.Spec.ByteLimit)
 			limits = append(limits, own...)
 		}
 	}
-	if s.Tokens != nil {
-		for _, l := range s.Tokens.current().byteLimits {
-			if ofClient(l.Client) {
-				limits = append(limits, l)
-			}
+	for _, l := range u.TokenLimits() {
+		if ofClient(l.Client) {
+			limits = append(limits, l)
 		}
 	}
 	slices.SortFunc(limits, func(a, b apiclient.ByteLimit) int {
@@ -80,8 +79,8 @@ func (s *server) configuredLimits(namespaces team.Namespaces, ofClient func(stri
 	return limits
 }
 
-// limitsOf returns a copy of `owner` for each size in spec, which may be nil.
-func limitsOf(owner apiclient.ByteLimit, spec *crawl.ByteLimit) (limits []apiclient.ByteLimit, err error) {
+// LimitsOf returns a copy of `owner` for each size in spec, which may be nil.
+func LimitsOf(owner apiclient.ByteLimit, spec *crawl.ByteLimit) (limits []apiclient.ByteLimit, err error) {
 	if spec == nil {
 		return nil, nil
 	}
@@ -103,8 +102,8 @@ func limitsOf(owner apiclient.ByteLimit, spec *crawl.ByteLimit) (limits []apicli
 }
 
 // measure fills in the state of limits, and returns them.
-func (s *server) measure(totals *ledger.Ledger, limits []apiclient.ByteLimit) []apiclient.ByteLimit {
-	today := s.Clock.Now().UTC().Truncate(24 * time.Hour)
+func (u *Usage) measure(totals *ledger.Ledger, limits []apiclient.ByteLimit) []apiclient.ByteLimit {
+	today := u.Clock.Now().UTC().Truncate(24 * time.Hour)
 	for i := range limits {
 		l, from := &limits[i], today
 		l.ResetsAt = today.AddDate(0, 0, 1)

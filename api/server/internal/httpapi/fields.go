@@ -1,4 +1,4 @@
-package server
+package httpapi
 
 import (
 	"errors"
@@ -10,9 +10,9 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// explainUnknownFields joins the errors from strictly decoding v, and adds the valid field names to each
+// ExplainUnknownFields joins the errors from strictly decoding v, and adds the valid field names to each
 // unknown-field error.
-func explainUnknownFields(found []error, v any) error {
+func ExplainUnknownFields(found []error, v any) error {
 	explained := make([]error, len(found))
 	for i, err := range found {
 		explained[i] = err

@@ -1,4 +1,4 @@
-package server
+package addonapi
 
 import (
 	"context"
@@ -10,22 +10,17 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/timeline"
 )
 
-// releaseComparer is an optional extension of Inspector.
-type releaseComparer interface {
-	Compare(ctx context.Context, addon string, from, to int32) ([]api.PlanItem, error)
-}
-
 // compareReleases serves the difference between two stored releases. It writes nothing.
-func (s *server) compareReleases(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	addon, err := a.cachedAddon(r)
+func (h inspection) compareReleases(w http.ResponseWriter, r *http.Request) error {
+	addon, err := h.store.cachedAddon(r)
 	if err != nil {
 		return err
 	}
-	comparer, ok := a.Inspector.(releaseComparer)
-	if !ok {
+	if h.comparer == nil {
 		return errNoInspector
 	}
 	all := addon.Status.ReleaseHistory()
@@ -34,33 +29,33 @@ func (s *server) compareReleases(w http.ResponseWriter, r *http.Request, a *Addo
 		return err
 	}
 	diff := api.ReleaseDiff{From: int(all[from].Number), To: int(all[to].Number)}
-	err = a.inspect(w, r, func(ctx context.Context, name string) (err error) {
-		entries := s.entriesOf(ctx, addon)
+	err = h.inspect(w, r, func(ctx context.Context, name string) (err error) {
+		entries := h.entriesOf(ctx, addon)
 		for _, release := range all[min(from, to) : max(from, to)+1] {
 			diff.Releases = append(diff.Releases, originOf(release, entries))
 		}
-		diff.Items, err = comparer.Compare(ctx, name, all[from].Number, all[to].Number)
+		diff.Items, err = h.comparer.Compare(ctx, name, all[from].Number, all[to].Number)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	diff.Items = orEmpty(diff.Items)
-	respond(w, r, http.StatusOK, diff)
+	diff.Items = httpapi.OrEmpty(diff.Items)
+	httpapi.Respond(w, http.StatusOK, diff)
 	return nil
 }
 
 // comparedReleases returns the indexes of the releases that the query names. `to` defaults to the newest release, and
 // `from` to the one before `to`.
 func comparedReleases(r *http.Request, all []addons.ReleaseRecord) (from, to int, err error) {
-	name, named := pathParam(r, "name"), map[string]int{}
+	name, named := httpapi.PathParam(r, "name"), map[string]int{}
 	for key, values := range r.URL.Query() {
 		if key != "from" && key != "to" || len(values) > 1 {
-			return 0, 0, badRequest("invalid_query", "unknown or repeated parameter %q: use from and to", key)
+			return 0, 0, httpapi.BadRequest("invalid_query", "unknown or repeated parameter %q: use from and to", key)
 		}
 		named[key] = slices.IndexFunc(all, func(one addons.ReleaseRecord) bool { return strconv.Itoa(int(one.Number)) == values[0] })
 		if named[key] < 0 {
-			return 0, 0, &httpError{http.StatusNotFound, "unknown_revision", fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", name, values[0])}
+			return 0, 0, httpapi.NewError(http.StatusNotFound, "unknown_revision", fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", name, values[0]))
 		}
 	}
 	to, ok := named["to"]
@@ -72,23 +67,23 @@ func comparedReleases(r *http.Request, all []addons.ReleaseRecord) (from, to int
 		from = to - 1
 	}
 	if from < 0 {
-		return 0, 0, &httpError{http.StatusNotFound, "unknown_revision", fmt.Sprintf("add-on %s has no earlier revision to compare with; see fairlead addon releases %[1]s", name)}
+		return 0, 0, httpapi.NewError(http.StatusNotFound, "unknown_revision", fmt.Sprintf("add-on %s has no earlier revision to compare with; see fairlead addon releases %[1]s", name))
 	}
 	return from, to, nil
 }
 
 // entriesOf returns an add-on's timeline. The status has only its last ten syncs, which drift corrections can fill.
-func (s *server) entriesOf(ctx context.Context, addon *addons.Addon) []api.Activity {
+func (h inspection) entriesOf(ctx context.Context, addon *addons.Addon) []api.Activity {
 	entries := timeline.Syncs(addon)
 	for i, h := range addon.Status.History {
 		if h.Who != "" {
 			entries = append(entries, api.Activity{Action: api.ActionApproval, Who: entries[i].Who, PlanHash: h.PlanHash})
 		}
 	}
-	if s.Activity == nil {
+	if h.timeline == nil {
 		return entries
 	}
-	stored, _ := s.Activity.Entries(ctx) // a release whose entry cannot be read is reported without its sync
+	stored, _ := h.timeline.Entries(ctx) // a release whose entry cannot be read is reported without its sync
 	for _, e := range stored {
 		if e.Kind == "Addon" && e.Name == addon.Name {
 			entries = append(entries, *e)

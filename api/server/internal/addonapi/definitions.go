@@ -1,0 +1,180 @@
+package addonapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/gitops"
+	"example.com/fairlead/internal/pkg/catalog"
+)
+
+const (
+	// gitTimeout bounds the fetch and push of one request.
+	gitTimeout = time.Minute
+	// MaxDefinitionBody limits the body of every PUT request. It allows for a definition (an add-on's YAML in git)
+	// of 1 MiB, plus the overhead of escaping it as a JSON string.
+	MaxDefinitionBody = 2 << 20
+)
+
+type putRequest struct {
+	YAML    string           `json:"yaml"`
+	Catalog *catalog.Install `json:"catalog"`
+	Version string           `json:"version"`
+	GitSync string           `json:"gitSync"`
+	DryRun  bool             `json:"dryRun"`
+}
+
+type patchRequest struct {
+	gitops.Flags
+	Version string `json:"version"`
+}
+
+type rollbackRequest struct {
+	Commit  string `json:"commit"`
+	Version string `json:"version"`
+}
+
+// definitions reads and commits the files that define add-ons, and serves the catalog. git may be nil.
+type definitions struct {
+	git         gitops.Editor
+	catalogFile string
+}
+
+// withGitRequest adapts a handler that reads or commits the definition named in the path.
+func withGitRequest[T any](git gitops.Editor, h func(*http.Request, gitops.Request) (T, error)) httpapi.Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		err := httpapi.NoParameters(r.URL.Query(), "this route")
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			err = cmp.Or(httpapi.OperatorOnly(r, "change add-ons"), err)
+		}
+		name, nameErr := addonName(r)
+		switch {
+		case err != nil:
+			return err
+		case nameErr != nil:
+			return fmt.Errorf("%w: the name must consist of lowercase letters, digits and dashes", gitops.ErrInvalid)
+		case git == nil:
+			return gitops.ErrNoGitSync
+		}
+		httpapi.ExtendDeadline(w, gitTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), gitTimeout)
+		defer cancel()
+		result, err := h(r.WithContext(ctx), gitops.Request{Name: name, Who: httpapi.CallerOf(r).Name})
+		if err == nil {
+			httpapi.Respond(w, http.StatusOK, result)
+		}
+		return err
+	}
+}
+
+func (h definitions) getDefinition(r *http.Request, req gitops.Request) (gitops.Definition, error) {
+	return h.git.Definition(r.Context(), req.Name)
+}
+
+func (h definitions) getRevisions(r *http.Request, req gitops.Request) (map[string][]gitops.Revision, error) {
+	revisions, err := h.git.Revisions(r.Context(), req.Name)
+	return map[string][]gitops.Revision{"revisions": httpapi.OrEmpty(revisions)}, err
+}
+
+func (h definitions) putAddon(r *http.Request, req gitops.Request) (done gitops.Commit, err error) {
+	var body putRequest
+	if err := httpapi.Decode(r, &body); err != nil {
+		return done, err
+	}
+	if (body.YAML == "") == (body.Catalog == nil) {
+		return done, httpapi.BadRequest("invalid_body", "set exactly one of yaml and catalog")
+	}
+	if body.Catalog != nil {
+		entries, err := h.catalog()
+		if err != nil {
+			return done, err
+		}
+		entry := catalog.Find(entries, body.Catalog.ID)
+		if entry == nil {
+			return done, fmt.Errorf("%w: the catalog has no entry %q", gitops.ErrInvalid, body.Catalog.ID)
+		}
+		if body.YAML, err = entry.Definition(req.Name, *body.Catalog); err != nil {
+			return done, fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+		}
+	}
+	req.Version, req.GitSync, req.DryRun = body.Version, body.GitSync, body.DryRun
+	return h.git.Put(r.Context(), req, body.YAML)
+}
+
+func (h definitions) patchAddon(r *http.Request, req gitops.Request) (gitops.Commit, error) {
+	var body patchRequest
+	if err := httpapi.Decode(r, &body); err != nil {
+		return gitops.Commit{}, err
+	}
+	if body.Flags == (gitops.Flags{}) {
+		return gitops.Commit{}, httpapi.BadRequest("invalid_body", "set at least one of suspend, allowAdoptChanges, manualSync, prune and adopt; "+
+			"version only guards against concurrent edits, so use PUT to change the chart version")
+	}
+	req.Version = body.Version
+	return h.git.Patch(r.Context(), req, body.Flags)
+}
+
+func (h definitions) rollbackAddon(r *http.Request, req gitops.Request) (gitops.Commit, error) {
+	var body rollbackRequest
+	if err := httpapi.Decode(r, &body); err != nil {
+		return gitops.Commit{}, err
+	}
+	req.Version = body.Version
+	return h.git.Rollback(r.Context(), req, body.Commit)
+}
+
+func (h definitions) getCatalog(w http.ResponseWriter, r *http.Request) error {
+	entries, err := h.catalog()
+	if err == nil {
+		httpapi.Respond(w, http.StatusOK, map[string][]catalog.Entry{"entries": entries})
+	}
+	return err
+}
+
+func (h definitions) catalog() ([]catalog.Entry, error) {
+	entries, err := catalog.Load(h.catalogFile)
+	if err != nil {
+		return nil, httpapi.NewError(http.StatusInternalServerError, "invalid_catalog", err.Error())
+	}
+	return entries, nil
+}
+
+// respondGitError writes the response for an error of the gitops package. It returns false, and writes nothing,
+// for any other error.
+func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
+	if conflict := new(gitops.ConflictError); errors.As(err, &conflict) {
+		httpapi.Respond(w, http.StatusConflict, struct {
+			httpapi.Problem
+			Current gitops.Definition `json:"current"`
+		}{httpapi.Problem{Error: "conflict", Message: err.Error(), RequestID: httpapi.RequestID(r.Context())}, conflict.Current})
+		return true
+	}
+	for _, class := range []struct {
+		err    error
+		status int
+		code   string
+	}{
+		{gitops.ErrNotFound, http.StatusNotFound, "unknown_definition"},
+		{gitops.ErrNotInGit, http.StatusConflict, "not_in_git"},
+		{gitops.ErrNoGitSync, http.StatusConflict, "no_gitsync"},
+		{gitops.ErrDuplicate, http.StatusConflict, "duplicate_definition"},
+		{gitops.ErrInvalid, http.StatusUnprocessableEntity, "invalid_definition"},
+		// A rejected push is not reported as 502, because clients retry a 502 and the git server would reject
+		// the push again.
+		{gitops.ErrRejected, http.StatusFailedDependency, "push_rejected"},
+		{gitops.ErrGit, http.StatusBadGateway, "git_unavailable"},
+	} {
+		if errors.Is(err, class.err) {
+			// If the message starts with the words of the error code, remove them. Clients already print the code.
+			httpapi.RespondError(w, r, class.status, class.code, strings.TrimPrefix(err.Error(), strings.ReplaceAll(class.code, "_", " ")+": "))
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,128 @@
+package addonapi
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/url"
+
+	"example.com/fairlead/api/addons/remove"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/gitops"
+	"example.com/fairlead/internal/pkg/extension"
+)
+
+// removals deletes and ejects add-ons. git and inventory may be nil.
+type removals struct {
+	store     store
+	git       gitops.Editor
+	inventory extension.InventoryChecker
+	log       *slog.Logger
+}
+
+func (h removals) deleteAddon(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.OperatorOnly(r, "delete add-ons"); err != nil {
+		return err
+	}
+	uninstall, err := wantsUninstall(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	name, err := addonName(r)
+	if err != nil {
+		return err
+	}
+	// A deletion cannot be taken back, so refuse an uninstall that is known to be impossible.
+	if uninstall && h.lacksInventory(r) {
+		return httpapi.NewError(http.StatusConflict, "no_inventory", "add-on "+name+" is unchanged, because the list of its objects is lost: "+
+			"restore its Secret, or delete the add-on and keep its objects")
+	}
+	return h.removeAddon(w, r, name, uninstall)
+}
+
+// lacksInventory reports whether the inventory of the add-on in the URL path is known to be lost. It ignores read
+// errors, which the deletion or the uninstall reports.
+func (h removals) lacksInventory(r *http.Request) bool {
+	if h.inventory == nil {
+		return false
+	}
+	addon, err := readAddon(r, h.store.objects)
+	if err != nil || !addon.DeletionTimestamp.IsZero() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeReadTimeout)
+	defer cancel()
+	lost, err := h.inventory.InventoryLost(ctx, addon)
+	return lost && err == nil
+}
+
+// removeAddon deletes the Addon, or its definition in git.
+func (h removals) removeAddon(w http.ResponseWriter, r *http.Request, name string, uninstall bool) error {
+	ctx, cancel := context.WithTimeout(r.Context(), httpapi.KubeWriteTimeout)
+	defer cancel()
+	addon, err := remove.AskAs(ctx, h.store.objects, name, uninstall, httpapi.CallerOf(r).Name)
+	switch {
+	case err == nil:
+		h.log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", addon.Name), slog.Bool("uninstall", uninstall),
+			slog.String("client", httpapi.CallerOf(r).Name), slog.String("requestID", httpapi.RequestID(r.Context())))
+		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, ""))
+	case errors.Is(err, remove.ErrGone):
+		return errUnknownAddon
+	case errors.Is(err, remove.ErrGit):
+		return h.removeFromGit(w, r, addon, uninstall)
+	case errors.Is(err, remove.ErrDeleting):
+		httpapi.RespondError(w, r, http.StatusConflict, "being_deleted", "add-on "+name+" is already being deleted, and "+describeDeletion(addon))
+	default:
+		return err
+	}
+	return nil
+}
+
+// removeFromGit commits the deletion of the add-on's definition. An uninstall is requested in that commit, not by
+// annotating the Addon, because a failed push would leave the annotation behind.
+func (h removals) removeFromGit(w http.ResponseWriter, r *http.Request, addon *addons.Addon, uninstall bool) error {
+	if h.git == nil || addon.Labels[addons.LabelGitSync] == "" {
+		return httpapi.NewError(http.StatusConflict, "managed_in_git", "add-on "+addon.Name+" is defined in git ("+
+			cmp.Or(addon.Annotations[addons.AnnotationSource], "unknown file")+", annotation "+addons.AnnotationSource+
+			") but no GitSync manages it: delete its definition there")
+	}
+	httpapi.ExtendDeadline(w, gitTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), gitTimeout)
+	defer cancel()
+	done, err := h.git.Remove(ctx, gitops.Request{Name: addon.Name, Who: httpapi.CallerOf(r).Name}, uninstall)
+	if err == nil {
+		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, done.Commit))
+	}
+	return err
+}
+
+func removalOf(a *addons.Addon, uninstall bool, commit string) api.Removal {
+	return api.Removal{Name: a.Name, Uninstall: uninstall, ObjectsTotal: int(a.Status.ObjectsTotal), UID: string(a.UID), Commit: commit}
+}
+
+// describeDeletion describes what a deletion in progress does to the add-on's objects, and how to change that
+// outcome.
+func describeDeletion(a *addons.Addon) string {
+	if a.Uninstalls() {
+		return "its objects are being uninstalled; to retain the rest, remove the annotation " + addons.AnnotationUninstall
+	}
+	return "its objects are retained: delete them by label " + addons.LabelAddon + "=" + a.Name
+}
+
+func wantsUninstall(query url.Values) (bool, error) {
+	for k, values := range query {
+		switch {
+		case k != "uninstall":
+			return false, httpapi.BadRequest("invalid_query", "unknown parameter %q: use uninstall=true or uninstall=false", k)
+		case len(values) > 1:
+			return false, httpapi.BadRequest("invalid_query", "uninstall is given %d times", len(values))
+		case values[0] != "true" && values[0] != "false":
+			return false, httpapi.BadRequest("invalid_query", "uninstall must be true or false")
+		}
+	}
+	return query.Get("uninstall") == "true", nil
+}

@@ -1,0 +1,126 @@
+package addonapi
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
+)
+
+const (
+	// maxPlanDownloads limits the plans held in memory at once. A large chart's plan is 60 MB.
+	maxPlanDownloads = 2
+	// planWriteTimeout is the extra time allowed for sending a plan.
+	planWriteTimeout = 2 * time.Minute
+)
+
+// ErrNoPlan means that the plan in the status is no longer stored.
+var ErrNoPlan = errors.New("the plan is no longer stored")
+
+// plans serves the pending plan of an add-on.
+type plans struct {
+	store store
+	load  func(context.Context, *addons.Addon) (api.Plan, error)
+	// downloads is a semaphore that limits the plans held in memory.
+	downloads chan struct{}
+}
+
+func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
+	text, err := wantsText(r.URL.Query())
+	if err != nil {
+		return err
+	}
+	addon, err := h.store.cachedAddon(r)
+	if err != nil {
+		return err
+	}
+	if addon.Status.Plan == nil || addon.Status.Plan.Hash == "" {
+		return httpapi.NewError(http.StatusNotFound, "no_plan", "no pending plan: add-on "+addon.Name+" is "+describePhase(addon))
+	}
+	select {
+	case h.downloads <- struct{}{}:
+		defer func() { <-h.downloads }()
+	default:
+		httpapi.RetryAfter(w, time.Second)
+		return httpapi.NewError(http.StatusServiceUnavailable, "busy", fmt.Sprintf("the limit of %d concurrent plan downloads is reached; retry shortly", maxPlanDownloads))
+	}
+	p, err := h.load(r.Context(), addon)
+	switch {
+	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != addon.Status.Plan.Hash:
+		return httpapi.NewError(http.StatusGone, "plan_gone", "plan "+addon.Status.Plan.Hash+" of add-on "+addon.Name+" is no longer stored; the next reconcile recreates it")
+	case err != nil:
+		return err
+	}
+	httpapi.ExtendDeadline(w, planWriteTimeout)
+	if text {
+		httpapi.WriteAs(w, "text/plain; charset=utf-8", func(out *bufio.Writer) error { return writePlanText(out, &p, addon) })
+	} else {
+		httpapi.WriteAs(w, "application/json", func(out *bufio.Writer) error { return writePlanJSON(out, &p) })
+	}
+	return nil
+}
+
+func wantsText(query url.Values) (bool, error) {
+	for k, values := range query {
+		switch {
+		case k != "format":
+			return false, httpapi.BadRequest("invalid_query", "unknown parameter %q: use format=text or format=json", k)
+		case len(values) > 1:
+			return false, httpapi.BadRequest("invalid_query", "format is given %d times", len(values))
+		case values[0] != "text" && values[0] != "json":
+			return false, httpapi.BadRequest("invalid_query", "format must be text or json")
+		}
+	}
+	return query.Get("format") == "text", nil
+}
+
+// describePhase returns the add-on's phase followed by its status message, if any.
+func describePhase(a *addons.Addon) string {
+	v := viewOfAddon(a)
+	if v.Message == "" {
+		return string(v.Phase)
+	}
+	return string(v.Phase) + ": " + v.Message
+}
+
+// writePlanJSON streams the items last, one at a time, to avoid a second copy of the plan in memory.
+func writePlanJSON(out *bufio.Writer, p *api.Plan) error {
+	text, err := json.Marshal(struct {
+		Hash   string         `json:"hash"`
+		Made   time.Time      `json:"made,omitzero"`
+		Counts api.PlanCounts `json:"counts"`
+		Hooks  []api.PlanHook `json:"hooks"`
+	}{p.Hash, p.Made, p.Counts, httpapi.OrEmpty(p.Hooks)})
+	if err != nil {
+		return err
+	}
+	if _, err := out.Write(text[:len(text)-1]); err != nil { // omit the closing brace
+		return err
+	}
+	if _, err := io.WriteString(out, `,"items":[`); err != nil {
+		return err
+	}
+	encoder := json.NewEncoder(out)
+	encoder.SetEscapeHTML(false)
+	for i := range p.Items {
+		if i > 0 {
+			if err := out.WriteByte(','); err != nil {
+				return err
+			}
+		}
+		if err := encoder.Encode(&p.Items[i]); err != nil {
+			return err
+		}
+	}
+	_, err = io.WriteString(out, "]}\n")
+	return err
+}
