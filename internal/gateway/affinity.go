@@ -69,10 +69,16 @@ func (x *exchange) pinRoute(uid string, route *upstream.Route) {
 	if uid == x.preferred {
 		existing := x.pins[x.target.host]
 		route.Username, route.Password = existing.username, existing.password
+	}
+}
+
+// storePin makes the client's later requests to the host use the connection of r.
+func (x *exchange) storePin(r *response) {
+	if r.Proxy.UID == x.preferred {
 		return
 	}
 	if x.pins == nil || len(x.pins) >= maxPins {
 		x.pins = map[string]pin{}
 	}
-	x.pins[x.target.host] = pin{uid, route.Username, route.Password}
+	x.pins[x.target.host] = pin{r.Proxy.UID, r.route.Username, r.route.Password}
 }

@@ -1,23 +1,16 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"net"
+	"fmt"
 	"time"
 
-	"example.com/fairlead/internal/gateway/slots"
-	"example.com/fairlead/internal/gateway/upstream"
 	"example.com/fairlead/internal/pkg/traffic"
-	"example.com/fairlead/internal/pkg/tunnel"
 )
 
-const (
-	established = "HTTP/1.1 200 Connection established\r\n"
-	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. It is forwarded
-	// at once, even if the tunnel gave up its slot (a lease on the proxy) while idle; see slots.Hold.
-	maxAlert = 39
-)
+const established = "HTTP/1.1 200 Connection established\r\n"
 
 // connect serves a CONNECT request, and reports whether the connection can carry another request.
 func (p *peer) connect(ctx context.Context, t target) bool {
@@ -35,105 +28,116 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 	}
 	t.header = string(appendFields(nil, &p.request, "Host"))
 	f := &failover{peer: p, target: t}
-	conn, err := f.openTunnel(ctx)
+	r, err := f.openTunnel(ctx, nil, nil)
 	if err != nil {
 		p.unread = p.conn.Buffered()
 		return p.refuse(err, f)
 	}
-	reply := f.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &conn.Established), f.latest)
-	f.relay(ctx, f.latest.Slot, conn, append(reply, "\r\n"...), true)
+	reply := f.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &r.conn.Established), r.attempt)
+	f.serveTunnel(ctx, r, append(reply, "\r\n"...))
 	return false
 }
 
-// openTunnel tries one proxy after another until one opens a tunnel to the target. On success, the caller must
-// pass the connection and f.latest.Slot to relay, which releases both.
-func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
-	for f.attempts < maxAttempts {
-		a, err := f.next(ctx, false)
+// openTunnel tries proxies until one opens a tunnel to the target. If hello is set, the target must also respond to
+// it. The first attempt is r, unless that is nil. The caller must pass the result to serveTunnel or monitor.relay.
+func (f *failover) openTunnel(ctx context.Context, r *response, hello []byte) (*response, error) {
+	o := &opener{failover: f, hello: hello, retry: true}
+	for previous := r; r != nil || o.retry && f.attempts < maxAttempts; r = nil {
+		if r == nil {
+			a, err := f.next(ctx, false)
+			if err != nil {
+				return nil, f.finalError(err)
+			}
+			r = &response{attempt: a, usage: usage{started: time.Now()}}
+		}
+		if winner := f.connectFirst(ctx, o, r); winner != nil {
+			if winner != previous {
+				o.moveSession(ctx, winner.attempt)
+			}
+			return winner, nil
+		}
+	}
+	return nil, cmp.Or(f.err, context.Canceled)
+}
+
+// serveTunnel sends the client the reply that accepts its tunnel, and relays until the tunnel ends. If the proxy
+// returns nothing for a ClientHello, the tunnel moves to another proxy, which the client does not notice.
+func (f *failover) serveTunnel(ctx context.Context, r *response, reply []byte) {
+	f.metrics.of(r.Slot).requests.Inc()
+	m := f.newMonitor(ctx, r, false)
+	_, _ = f.conn.Write(reply) // if this fails, so does the relay
+	if hello := f.awaitHello(r.conn); hello != nil {
+		var err error
+		r, err = m.greet(r, hello)
 		if err != nil {
-			return nil, f.finalError(err)
-		}
-		route := f.route(a)
-		route.Target, route.Header = f.target.authority, f.target.header
-		u := usage{started: time.Now(), result: traffic.TunnelFailed}
-		conn, err := f.pool.Dial(ctx, &a.Proxy, route, f.wireMeter(a.Slot))
-		if err == nil {
-			u.result, u.latency = traffic.Tunnel, time.Since(u.started)
-			f.count(a, &u)
-			f.metrics.of(a.Slot).requests.Inc()
-			f.recordSuccess(ctx, a)
-			return conn, nil
-		}
-		f.count(a, &u)
-		f.logAccess("tunnel", a.Slot, &u, 0)
-		retry := f.fail(ctx, a, err)
-		if f.slots.Put(a.Slot); !retry || f.Gone() {
-			break
+			// Only the log and the statistics can name the cause, because the client has its reply.
+			if !errors.Is(err, context.Canceled) {
+				f.options.Log.InfoContext(ctx, "no proxy reached the target", "target", f.target.host, "reason", f.refusalOf(err, f).Code, "error", err)
+			}
+			return
 		}
 	}
-	return nil, f.err
+	r.result = traffic.Tunnel
+	f.count(r.attempt, &r.usage)
+	m.relay(r)
 }
 
-// relay sends the client the given reply, and then copies bytes in both directions until the tunnel ends. It takes
-// ownership of s and conn. If evictable is true and the tunnel is idle, the broker, which assigns slots to
-// requests, may take the slot away for another request. The tunnel is then either closed or left open without a
-// slot (see slots.Hold).
-func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
-	p := f.peer
-	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}
-	m.usage = tunnelUsage{usage: usage{started: time.Now(), result: traffic.Tunnel}, failover: f, slot: s}
-	defer m.usage.finish()
-	m.hold = p.slots.Attach(f.slotRequest(), s, m)
-	defer m.hold.Release()
-	defer p.pool.Discard(conn)
-	early := conn.Detach()
-	if _, err := p.conn.Write(append(reply, early...)); err != nil {
+// opener is the connector of an opaque tunnel.
+type opener struct {
+	*failover
+	hello []byte
+	// retry is false once no other proxy can help.
+	retry bool
+}
+
+func (o *opener) connect(ctx context.Context, r *response) (err error) {
+	if r.conn == nil {
+		route := o.route(r.attempt)
+		route.Target, route.Header = o.target.authority, o.target.header
+		r.conn, err = o.pool.Dial(ctx, &r.Proxy, route, o.wireMeter(r.Slot))
+		r.latency = time.Since(r.started)
+	}
+	if err != nil || o.hello == nil {
+		return err
+	}
+	if err := o.pool.Greet(ctx, r.conn, o.hello); err != nil {
+		return fmt.Errorf("the tunnel returned no data: %w", err)
+	}
+	return nil
+}
+
+// moveSession moves the session to the proxy that opened its tunnel, if that is not its own. If the client already
+// has its reply, the session's next response reports the move.
+func (o *opener) moveSession(ctx context.Context, a attempt) {
+	if !a.detour {
 		return
 	}
-	counters := p.metrics.of(s)
-	counters.received.Add(float64(len(early)))
-	m.usage.transfer(false, len(early))
-	t := tunnel.New(p.conn.Conn, conn.Conn.Conn, p.conn.Detach(), p.options.IdleTimeout)
-	t.Sent, t.Received, t.Monitor = counters.sent, counters.received, m
-	t.Run()
-}
-
-// monitor reports a tunnel's activity to the broker and lets the broker close the tunnel. It closes the TCP
-// connections directly, because closing a TLS connection can block.
-type monitor struct {
-	activity
-	peer     *peer
-	upstream *net.TCPConn
-	ctx      context.Context
-	hold     *slots.Hold
-	usage    tunnelUsage
-}
-
-// Writing implements tunnel.Monitor. If the tunnel gave up its slot while idle (see slots.Hold), Writing blocks
-// until the tunnel has a slot again.
-func (m *monitor) Writing(toTarget bool, data []byte) {
-	m.activity.Writing(toTarget, data)
-	m.usage.transfer(toTarget, len(data))
-	if len(data) <= maxAlert && m.tls {
-		return
-	}
-	waited, err := m.hold.Resume(m.ctx)
-	if waited > 0 {
-		m.usage.failover.addTraffic(m.usage.slot, &traffic.Event{Wait: waited})
-	}
-	if _, refused := errors.AsType[*slots.Refusal](err); refused {
-		_ = m.peer.refusalOf(err, m.usage.failover) // only counts it: an open tunnel cannot carry an error
-	}
-	if err != nil {
-		m.Abort()
+	o.moved = o.cause
+	o.slots.MoveSession(ctx, o.slotRequest(), a.Slot)
+	if o.hello != nil {
+		o.slots.AnnounceMove(o.slotRequest(), a.Slot, o.cause)
 	}
 }
 
-// Close implements slots.Tunnel.
-func (m *monitor) Close() { _, _ = m.peer.tcp.Close(), m.upstream.Close() }
+func (o *opener) connectFailed(ctx context.Context, r *response, err error) bool {
+	r.result = traffic.Failed
+	o.retry = o.fail(ctx, r.attempt, err) && !o.Gone()
+	return o.retry
+}
 
-// Abort implements slots.Tunnel and tunnel.Monitor.
-func (m *monitor) Abort() {
-	m.peer.abort()
-	_ = m.upstream.Close()
+func (o *opener) finish(r *response) {
+	if r.conn != nil {
+		o.pool.Discard(r.conn)
+	}
+	o.slots.Put(r.Slot)
+	if r.result == traffic.Failed {
+		r.result = traffic.TunnelFailed
+	}
+	o.count(r.attempt, &r.usage)
+	o.logAccess("tunnel", r.Slot, &r.usage, 0)
+}
+
+func (o *opener) obsolete() bool {
+	o.retry = !o.Gone()
+	return !o.retry
 }

@@ -19,7 +19,7 @@ const minSearchedPassword = 10
 // withholdProxyPage returns an error to send instead of r, if r is the error page of a proxy that has a login.
 // Such a page may repeat the login.
 func withholdProxyPage(r *response) error {
-	if r.tunneled || r.head.Status < http.StatusBadRequest || r.username == "" && r.password == "" {
+	if r.tunneled || r.head.Status < http.StatusBadRequest || r.route.Username == "" && r.route.Password == "" {
 		return nil
 	}
 	if !fromProxy(&r.head) && !repeatsLogin(r) {
@@ -41,6 +41,6 @@ func repeatsLogin(r *response) bool {
 	has := func(secret string) bool {
 		return slices.ContainsFunc([]string{secret, url.QueryEscape(secret), html.EscapeString(secret)}, func(s string) bool { return strings.Contains(text, s) })
 	}
-	return has(base64.RawStdEncoding.EncodeToString([]byte(r.username+":"+r.password))) ||
-		has(r.password) && (len(r.password) >= minSearchedPassword || has(r.username))
+	return has(base64.RawStdEncoding.EncodeToString([]byte(r.route.Username+":"+r.route.Password))) ||
+		has(r.route.Password) && (len(r.route.Password) >= minSearchedPassword || has(r.route.Username))
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -20,11 +21,6 @@ import (
 const (
 	// maxReplay is the largest request body that is buffered for further attempts.
 	maxReplay = 64 << 10
-	// hedgeAfter is how long a request waits for a response before it also tries another proxy in parallel
-	// (hedging). This applies only to requests that are safe to repeat. The first attempt continues, because a
-	// hung proxy and a slow target look the same. The wait is capped at a third of IdleTimeout, and then doubled
-	// for each additional pending attempt.
-	hedgeAfter = 15 * time.Second
 	// pollSingle and pollHedged limit one wait for an attempt's response. Between waits, the gateway checks
 	// whether the client has disconnected. pollSingle applies if one attempt is pending. pollHedged applies if
 	// several are, because the gateway then waits for each in turn.
@@ -82,7 +78,8 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 		x.final, x.fallback = x.fallback, nil
 	}
 	if x.final == nil {
-		return p.refuse(err, &x.failover)
+		// There is no error if the client left while its first attempt was connecting.
+		return p.refuse(cmp.Or(err, context.Canceled), &x.failover)
 	}
 	x.finish(x.fallback)
 	if err := withholdProxyPage(x.final); err != nil {
@@ -172,19 +169,28 @@ func (x *exchange) await(ctx context.Context) error {
 	for started := time.Now(); !x.poll(ctx, poll); {
 		switch waited := time.Since(started); {
 		case ctx.Err() != nil || !x.uploading() && x.Gone():
+			x.suspectHung()
 			return context.Canceled
 		case time.Since(time.Unix(0, x.lastProgress.Load())) > x.options.IdleTimeout:
 			for _, hung := range x.pending {
 				hung.result = traffic.Failed
 			}
+			x.suspectHung()
 			return errIdle
-		case x.attempts < maxAttempts && x.movable() && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
+		case x.attempts < maxAttempts && x.movable() && waited > x.overdueAfter()<<(len(x.pending)-1):
 			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
 			x.needsAttempt = true
 			return nil
 		}
 	}
 	return nil
+}
+
+// suspectHung steers later requests away from the proxy of an overdue request that no other proxy could be given.
+func (x *exchange) suspectHung() {
+	if !x.movable() && time.Since(time.Unix(0, x.lastProgress.Load())) > x.overdueAfter() {
+		x.slots.Unanswered(x.pending[0].Slot, x.target.host)
+	}
 }
 
 // poll waits up to timeout for each pending attempt in turn. It handles the first one that has a response or
@@ -202,6 +208,7 @@ func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
 		for _, hung := range x.pending[:i] {
 			x.suspects, hung.result = append(x.suspects, hung.Slot), traffic.Failed
 		}
+		x.recordLatency(time.Since(r.started))
 		x.judge(ctx, r)
 		return true
 	}
@@ -219,6 +226,9 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 		return
 	default:
 		x.needsAttempt = x.failRequest(ctx, r, responseError{err}) && x.movable()
+		if !x.movable() && !r.reused {
+			x.slots.Unanswered(r.Slot, x.target.host)
+		}
 	}
 	x.finish(r)
 }

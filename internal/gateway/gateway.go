@@ -3,6 +3,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -31,6 +32,9 @@ const (
 	acceptPause   = 50 * time.Millisecond
 )
 
+// DefaultHedgeAfter is the default of Options.HedgeAfter.
+const DefaultHedgeAfter = 3 * time.Second
+
 // Options configure a Gateway.
 type Options struct {
 	APIURL string
@@ -38,6 +42,9 @@ type Options struct {
 	Wait time.Duration
 	// IdleTimeout closes connections, requests and tunnels that transfer nothing.
 	IdleTimeout time.Duration
+	// HedgeAfter is how long an attempt may take before the gateway also tries another proxy. It is capped at a
+	// third of IdleTimeout.
+	HedgeAfter time.Duration
 	// LeaseTTL is how long the leases of a crashed gateway hold capacity.
 	LeaseTTL time.Duration
 	// ShutdownGrace is how long requests and tunnels may continue during shutdown.
@@ -70,6 +77,7 @@ type Gateway struct {
 	metrics *metrics
 	// meter is nil without statistics.
 	meter *traffic.Meter
+	slow  slowHosts
 
 	draining atomic.Bool
 	mu       sync.Mutex
@@ -92,7 +100,10 @@ func New(o Options) (*Gateway, error) {
 		return nil, err
 	}
 	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
-	return &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, peers: map[*peer]struct{}{}}, nil
+	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, DefaultHedgeAfter), o.IdleTimeout/3)
+	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, peers: map[*peer]struct{}{}}
+	g.slow.slowest.Limit = maxSlowHosts
+	return g, nil
 }
 
 // Serve serves the TCP listener l until ctx is canceled, then drains connections and releases all

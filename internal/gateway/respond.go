@@ -17,7 +17,9 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		if x.uploaded() {
 			r.finished = true
 			x.recordRequest(r)
-			x.relay(ctx, r.Slot, r.conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
+			m := x.newMonitor(ctx, r, true)
+			_, _ = x.conn.Write(append(appendUpgrade(b, &r.head), "\r\n"...)) // if this fails, so does the relay
+			m.relay(r)
 		}
 		return false
 	}

@@ -25,17 +25,18 @@ const uploadGrace = 100 * time.Millisecond
 type response struct {
 	attempt
 	usage
-	// username and password are the proxy's login, with its placeholders filled in.
-	username, password string
-	conn               *upstream.Conn
-	head               http1.Head
-	body               http1.Body
+	route upstream.Route
+	conn  *upstream.Conn
+	head  http1.Head
+	body  http1.Body
 	// tunneled is true if the connection is a CONNECT or SOCKS tunnel. Any response on it comes from the target,
 	// not from the proxy.
 	tunneled bool
 	// reused is true if the connection came from the pool and no response has begun. A failure
 	// in that state usually means that the other side closed the connection while it was idle.
-	reused   bool
+	reused bool
+	// redial forbids a connection from the pool.
+	redial   bool
 	poolable bool
 	finished bool
 	// rule is the number of the ban rule that the response matches, or 0.
@@ -46,15 +47,20 @@ type response struct {
 // it cannot connect, it ends the attempt, and sets x.needsAttempt if another proxy could help.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
-	route, err := x.connectFor(ctx, r, mayReuse)
-	if err != nil {
-		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
-		x.retryOwnProxy(err)
-		x.finish(r)
-		return
+	r.redial = !mayReuse
+	x.plan(r)
+	if !x.reuse(r) {
+		r = x.connectFirst(ctx, x, r)
+		if r == nil {
+			return
+		}
+	}
+	x.needsAttempt = false
+	if x.pinned {
+		x.storePin(r)
 	}
 	x.lastProgress.CompareAndSwap(0, time.Now().UnixNano())
-	x.scratch = x.appendRequest(x.scratch[:0], &route)
+	x.scratch = x.appendRequest(x.scratch[:0], &r.route)
 	if x.stream != nil {
 		x.startUpload(r, x.scratch)
 		x.scratch = nil
@@ -71,30 +77,80 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	x.pending = append(x.pending, r)
 }
 
-// connectFor sets r.conn to a pooled or new connection through the attempt's proxy, and returns the route that
-// it uses.
-func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (route upstream.Route, err error) {
-	route = x.route(r.attempt)
+// plan sets the route of attempt r.
+func (x *exchange) plan(r *response) {
+	r.route = x.route(r.attempt)
 	if x.pinned {
-		x.pinRoute(r.Proxy.UID, &route)
+		x.pinRoute(r.Proxy.UID, &r.route)
 	}
-	r.username, r.password = route.Username, route.Password
-	proxyOnly, mustTunnel := route, x.target.secure || route.Scheme == "socks5"
+	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
+	// client that is meant to keep one address.
+	r.poolable = !x.upgrade && (!r.Proxy.Rotating || r.route.Session != "" || x.pinned)
 	// Outside a tunnel, a proxy may drop the Upgrade header, share an authenticated connection, or replace the Host
 	// header of a request that the client sent through a tunnel.
-	r.tunneled = mustTunnel || x.upgrade || x.pinned || x.intercepted != nil
+	r.tunneled = x.mustTunnel(r) || x.upgrade || x.pinned || x.intercepted != nil
 	if r.tunneled {
-		route.Target, route.Header = x.target.address(), x.target.header
+		r.route.Target, r.route.Header = x.target.address(), x.target.header
 	}
 	if x.target.secure {
-		route.ServerName = cmp.Or(x.target.serverName, x.target.host)
+		r.route.ServerName = cmp.Or(x.target.serverName, x.target.host)
 	}
-	err = x.open(ctx, r, &route, mayReuse)
-	if !mustTunnel && forbidsTunnel(err) {
-		route, r.tunneled = proxyOnly, false // the proxy may allow CONNECT only to port 443, so try a plain request
-		err = x.open(ctx, r, &route, mayReuse)
+}
+
+func (x *exchange) mustTunnel(r *response) bool { return x.target.secure || r.route.Scheme == "socks5" }
+
+// reuse sets r.conn to an idle connection with r's route, and reports whether there was one.
+func (x *exchange) reuse(r *response) bool {
+	if r.poolable && !r.redial {
+		r.conn = x.pool.Reuse(r.Proxy.UID, &r.route, !x.repeatable(), x.wireMeter(r.Slot))
 	}
-	return route, err
+	r.reused = r.conn != nil
+	// A verified connection suits any request, so most requests need not look up the target's rules.
+	if !r.reused && x.target.secure && !r.route.SkipVerify && x.slots.Rules(x.target.host).SkipVerify {
+		r.route.SkipVerify = true
+		return x.reuse(r)
+	}
+	return r.reused
+}
+
+func (x *exchange) connect(ctx context.Context, r *response) (err error) {
+	// An attempt that the race has added has no route yet.
+	if r.route.Address == "" {
+		x.plan(r)
+		if x.reuse(r) {
+			return nil
+		}
+	}
+	r.conn, err = x.pool.Dial(ctx, &r.Proxy, r.route, x.wireMeter(r.Slot))
+	if x.mustTunnel(r) || !forbidsTunnel(err) {
+		return err
+	}
+	// The proxy may allow CONNECT only to port 443, so try a plain request.
+	r.route.Target, r.route.Header, r.tunneled = "", "", false
+	if x.reuse(r) {
+		return nil
+	}
+	r.conn, err = x.pool.Dial(ctx, &r.Proxy, r.route, x.wireMeter(r.Slot))
+	return err
+}
+
+func (x *exchange) connectFailed(ctx context.Context, r *response, err error) bool {
+	x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
+	x.retryOwnProxy(err)
+	return x.needsAttempt
+}
+
+// obsolete reports whether the client has left, or an earlier attempt has its response after all.
+func (x *exchange) obsolete() bool {
+	responded := func(r *response) bool {
+		_, err := r.conn.Await(time.Millisecond)
+		return err == nil
+	}
+	if x.Gone() || slices.ContainsFunc(x.pending, responded) {
+		x.needsAttempt = false
+		return true
+	}
+	return false
 }
 
 // forbidsTunnel reports whether a proxy refused a CONNECT by policy. After any other failure, another proxy is the
@@ -102,26 +158,6 @@ func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (
 func forbidsTunnel(err error) bool {
 	refused, ok := errors.AsType[*upstream.RefusedError](err)
 	return ok && slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}, refused.Head.Status)
-}
-
-func (x *exchange) open(ctx context.Context, r *response, route *upstream.Route, mayReuse bool) (err error) {
-	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
-	// client that is meant to keep one address.
-	r.poolable = !x.upgrade && (!r.Proxy.Rotating || route.Session != "" || x.pinned)
-	if r.poolable && mayReuse {
-		r.conn = x.pool.Reuse(r.Proxy.UID, route, !x.repeatable(), x.wireMeter(r.Slot))
-	}
-	r.reused = r.conn != nil
-	if r.reused {
-		return nil
-	}
-	// A verified connection suits any request, so most requests need not look up the target's rules.
-	if x.target.secure && !route.SkipVerify && x.slots.Rules(x.target.host).SkipVerify {
-		route.SkipVerify = true
-		return x.open(ctx, r, route, mayReuse)
-	}
-	r.conn, err = x.pool.Dial(ctx, &r.Proxy, *route, x.wireMeter(r.Slot))
-	return err
 }
 
 // appendRequest appends the request's head, with its fields in their original order and spelling.

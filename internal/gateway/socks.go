@@ -49,9 +49,9 @@ func (p *peer) socksConnect(ctx context.Context, f *failover, address string) er
 		p.intercept(ctx, t, socksReply(socks.Succeeded))
 		return nil
 	}
-	conn, err := f.openTunnel(ctx)
+	r, err := f.openTunnel(ctx, nil, nil)
 	if err == nil {
-		f.relay(ctx, f.latest.Slot, conn, socksReply(socks.Succeeded), true)
+		f.serveTunnel(ctx, r, socksReply(socks.Succeeded))
 	}
 	return err
 }

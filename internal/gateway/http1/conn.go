@@ -68,6 +68,16 @@ func (c *Conn) Await(timeout time.Duration) (byte, error) {
 	return next[0], nil
 }
 
+// Peek waits until n bytes have arrived, the buffer is full or the deadline passes, and returns all buffered bytes
+// without consuming them. They are valid until the next read.
+func (c *Conn) Peek(n int, deadline time.Time) []byte {
+	c.until = deadline
+	defer c.ReadUntil(time.Time{})
+	_, _ = c.reader.Peek(n) // the caller sees a short result, and the next read fails again
+	buffered, _ := c.reader.Peek(c.reader.Buffered())
+	return buffered
+}
+
 // Buffered reports whether a read would return data at once.
 func (c *Conn) Buffered() bool { return c.reader.Buffered() > 0 }
 

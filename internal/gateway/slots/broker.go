@@ -63,6 +63,10 @@ type Broker struct {
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	bindings recent.Map[bindingKey, *binding]
+	// moves holds the reasons of the session moves that no response has reported yet.
+	moves recent.Map[bindingKey, string]
+	// unanswered holds, by host, the failures that await proof; see Unanswered.
+	unanswered recent.Map[string, []*Slot]
 	// sites, badPages and servedBy hold the evidence for slowdowns.
 	sites    recent.Map[siteKey, *site]
 	badPages recent.Map[pageKey, bool]
@@ -88,6 +92,7 @@ func New(o Options) (*Broker, error) {
 		parked:   map[string]map[*Hold]struct{}{},
 		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
 		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
+		moves: recent.Map[bindingKey, string]{Limit: maxRemembered}, unanswered: recent.Map[string, []*Slot]{Limit: maxRemembered},
 		servedBy: recent.Map[addressKey, bool]{Limit: maxRemembered},
 	}, err
 }

@@ -179,6 +179,12 @@ func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 		if s.uses == 0 {
 			w.use.Moved = s.SessionMoved
 		}
+		if key := (bindingKey{account: w.account, session: w.Session, host: w.Host}); w.Session != "" {
+			if reason, _ := b.moves.Get(key); reason != "" {
+				w.use.Moved = reason
+				b.moves.Set(key, "")
+			}
+		}
 		s.busy = true
 		s.uses++
 	}

@@ -72,6 +72,15 @@ func (h *Hold) Release() {
 	}
 }
 
+// Detach ends the claim like Release, but returns the slot for the caller to Put. The slot is nil if the tunnel is
+// parked.
+func (h *Hold) Detach() *Slot {
+	h.broker.mu.Lock()
+	defer h.broker.mu.Unlock()
+	h.unpark()
+	return h.detach()
+}
+
 func (h *Hold) attach(s *Slot) {
 	b := h.broker
 	b.mu.Lock()

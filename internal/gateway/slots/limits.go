@@ -66,7 +66,7 @@ func (b *Broker) evictTunnelTo(host string, now time.Time) {
 	}
 }
 
-// excluded returns the UIDs of the proxies that the API must not choose for a request to a limited host. They are the
+// excluded returns the UIDs of the proxies that the API must not choose for a request. They are the
 // proxies that were tried, and those that recently failed, unless no other is left.
 func (b *Broker) excluded(w *waiter, now time.Time) []string {
 	if w.Session != "" || now.After(b.fleet.avoidingUntil) {

@@ -37,7 +37,11 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 	sent := b.options.Clock.Now()
 	order.SkipBusy = w.skipBusy
 	if b.fleet.limited(w.Host) {
-		order.Exclude, order.WaitedMillis = b.excluded(w, sent), w.waited().Milliseconds()
+		order.WaitedMillis = w.waited().Milliseconds()
+	}
+	// A proxy that recently failed is a last resort, for when the others stay busy.
+	if b.fleet.limited(w.Host) || w.waited() < b.options.Wait/2 {
+		order.Exclude = b.excluded(w, sent)
 	}
 	w.order, w.orderedAt = ordered, sent
 	if p != nil {

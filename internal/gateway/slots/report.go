@@ -3,6 +3,7 @@ package slots
 import (
 	"context"
 	"net/url"
+	"slices"
 	"time"
 
 	"example.com/fairlead/api/client"
@@ -72,15 +73,46 @@ func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.proxy.strikes = 0
-	for _, suspect := range suspects {
+	now := b.options.Clock.Now()
+	if len(suspects) == 0 && now.After(b.fleet.avoidingUntil) {
+		return
+	}
+	for _, suspect := range append(b.takeUnanswered(s.proxy, host, now), suspects...) {
 		if p := suspect.proxy; p != s.proxy {
-			until := b.options.Clock.Now().Add(suspectFor)
-			b.fleet.avoid(p, host, until)
+			b.fleet.avoid(p, host, now.Add(suspectFor))
 			if p.strikes++; p.strikes >= maxStrikes {
-				p.avoidUntil = until
+				p.avoidUntil = now.Add(suspectFor)
 			}
 		}
 	}
+}
+
+// Unanswered records that a request or tunnel to host got no byte on slot s, and could not be repeated. The host's
+// next requests prefer other proxies. The failure counts against the proxy only once one of those succeeds.
+func (b *Broker) Unanswered(s *Slot, host string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.fleet.avoid(s.proxy, host, b.options.Clock.Now().Add(suspectFor))
+	others, _ := b.unanswered.Get(host)
+	b.unanswered.Set(host, append(slices.DeleteFunc(others, func(o *Slot) bool { return o.proxy == s.proxy }), s))
+}
+
+// takeUnanswered returns the slots on which host recently did not answer, now that it has answered through p. If p
+// is among them, the target was at fault, so it clears them all and returns none. It requires b.mu.
+func (b *Broker) takeUnanswered(p *proxy, host string, now time.Time) []*Slot {
+	unanswered, _ := b.unanswered.Get(host)
+	if len(unanswered) == 0 {
+		return nil
+	}
+	b.unanswered.Set(host, nil)
+	unanswered = slices.DeleteFunc(unanswered, func(s *Slot) bool { return !b.fleet.avoids(s.proxy, host, now) })
+	if !slices.ContainsFunc(unanswered, func(s *Slot) bool { return s.proxy == p }) {
+		return unanswered
+	}
+	for _, s := range unanswered {
+		b.fleet.avoid(s.proxy, host, now)
+	}
+	return nil
 }
 
 // IsLast reports whether the proxy of s is the only one that could serve r.
@@ -102,6 +134,13 @@ func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.bindings.Set(bindingKey{s.account, s.account.confine(r.Selection).key, r.Session, r.Host}, nil)
+}
+
+// AnnounceMove makes the next Get for r's session and host report that the session has moved to the proxy of s.
+func (b *Broker) AnnounceMove(r Request, s *Slot, reason string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.moves.Set(bindingKey{account: s.account, session: r.Session, host: r.Host}, reason)
 }
 
 // unbind forgets which proxy a session is bound to, so that its next request consults the API. It does nothing if

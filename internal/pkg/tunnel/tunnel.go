@@ -10,6 +10,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -32,12 +33,15 @@ type Tunnel struct {
 	Sent, Received Counter
 	// Monitor, if set, observes the traffic.
 	Monitor Monitor
+	// Greeting holds the bytes that were already read from the target.
+	Greeting []byte
 
 	client, target net.Conn
 	early          []byte       // sent by the client right after its request
 	active         atomic.Int64 // time of the last transfer in either direction, in Unix nanoseconds
 	idle           atomic.Int64 // idle timeout, in nanoseconds
 	ended          atomic.Bool  // set when the first direction ends
+	targetEnded    bool
 }
 
 // Counter accumulates a number of bytes. A Prometheus counter implements it.
@@ -88,7 +92,7 @@ func (t *Tunnel) Close() { _, _ = t.client.Close(), t.target.Close() }
 // Run relays until both directions have ended, and closes the tunnel.
 func (t *Tunnel) Run() {
 	defer t.Close()
-	if t.write(t.target, t.early, t.Sent) != nil {
+	if t.write(t.client, t.Greeting, t.Received) != nil || t.write(t.target, t.early, t.Sent) != nil {
 		return
 	}
 	var back sync.WaitGroup
@@ -96,6 +100,9 @@ func (t *Tunnel) Run() {
 	t.relay(t.target, t.client, t.Sent)
 	back.Wait()
 }
+
+// TargetEnded reports whether the target's side ended the tunnel. Call it after Run.
+func (t *Tunnel) TargetEnded() bool { return t.targetEnded }
 
 // relay copies one direction. EOF is passed on as a half-close; an error closes the tunnel.
 func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
@@ -107,6 +114,9 @@ func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
 		if n, err = t.copyOnce(dst, src, buffer, t.deadline(), count); err == nil && n == len(buffer) {
 			err = t.burst(dst, src, count)
 		}
+	}
+	if src == t.target && !t.ended.Load() {
+		t.targetEnded = errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
 	}
 	if t.Monitor != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
 		t.Monitor.Abort()

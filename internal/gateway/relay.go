@@ -1,0 +1,115 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net"
+	"time"
+
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/pkg/tunnel"
+)
+
+// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. It is forwarded
+// at once, even if the tunnel gave up its slot (a lease on the proxy) while idle; see slots.Hold.
+const maxAlert = 39
+
+// monitor reports a tunnel's activity to the broker and lets the broker close the tunnel. It closes the TCP
+// connections directly, because closing a TLS connection can block.
+type monitor struct {
+	activity
+	failover *failover
+	upstream *net.TCPConn
+	ctx      context.Context
+	hold     *slots.Hold
+	usage    tunnelUsage
+	// answered is true once the target has sent a byte. Only the direction from the target may access it.
+	answered bool
+}
+
+// newMonitor takes ownership of r's slot and connection, which monitor.relay frees. While the tunnel is idle, the
+// broker may take the slot for another request (see slots.Hold), unless the tunnel is an upgraded HTTP connection.
+func (f *failover) newMonitor(ctx context.Context, r *response, upgraded bool) *monitor {
+	m := &monitor{ctx: ctx, failover: f, answered: upgraded, activity: activity{clock: f.options.Clock, last: f.options.Clock.Now(), pinned: upgraded}}
+	m.usage = tunnelUsage{usage: usage{started: time.Now(), result: traffic.Tunnel}, failover: f}
+	m.attach(r)
+	return m
+}
+
+func (m *monitor) attach(r *response) {
+	m.upstream, m.usage.slot = r.conn.TCP, r.Slot
+	m.hold = m.failover.slots.Attach(m.failover.slotRequest(), r.Slot, m)
+}
+
+// greet sends the ClientHello through r and, if need be, through other proxies. It returns the attempt on which the
+// target responded. After an error, there is nothing left to relay or free.
+func (m *monitor) greet(r *response, hello []byte) (*response, error) {
+	f := m.failover
+	m.Writing(true, hello)
+	defer m.Written()
+	s := m.hold.Detach()
+	if s == nil {
+		f.pool.Discard(r.conn)
+		return nil, context.Canceled
+	}
+	r.Slot = s
+	r, err := f.openTunnel(m.ctx, r, hello)
+	if err == nil {
+		f.metrics.of(r.Slot).sent.Add(float64(len(hello)))
+		m.attach(r)
+	}
+	return r, err
+}
+
+// relay copies bytes in both directions until the tunnel ends.
+func (m *monitor) relay(r *response) {
+	f := m.failover
+	defer m.usage.finish()
+	counters := f.metrics.of(r.Slot)
+	defer m.hold.Release()
+	defer f.pool.Discard(r.conn)
+	early := r.conn.Detach()
+	t := tunnel.New(f.conn.Conn, r.conn.Conn.Conn, f.conn.Detach(), f.options.IdleTimeout)
+	t.Sent, t.Received, t.Monitor, t.Greeting = counters.sent, counters.received, m, early
+	t.Run()
+
+	// A client that sent nothing, or left at once, proves nothing about the proxy.
+	if !m.answered && (t.TargetEnded() || m.usage.sent.Load() > 0 && time.Since(m.usage.started) > f.overdueAfter()) {
+		f.slots.Unanswered(r.Slot, f.target.host)
+	}
+}
+
+// Writing implements tunnel.Monitor. If the tunnel gave up its slot while idle (see slots.Hold), Writing blocks
+// until the tunnel has a slot again.
+func (m *monitor) Writing(toTarget bool, data []byte) {
+	f := m.failover
+	m.activity.Writing(toTarget, data)
+	m.usage.transfer(toTarget, len(data))
+	if !toTarget && !m.answered {
+		m.answered = true
+		f.slots.Served(m.usage.slot, f.target.host, f.suspects)
+	}
+	if len(data) <= maxAlert && m.tls {
+		return
+	}
+	waited, err := m.hold.Resume(m.ctx)
+	if waited > 0 {
+		f.addTraffic(m.usage.slot, &traffic.Event{Wait: waited})
+	}
+	if _, refused := errors.AsType[*slots.Refusal](err); refused {
+		_ = f.refusalOf(err, f) // only counts it: an open tunnel cannot carry an error
+	}
+	if err != nil {
+		m.Abort()
+	}
+}
+
+// Close implements slots.Tunnel.
+func (m *monitor) Close() { _, _ = m.failover.tcp.Close(), m.upstream.Close() }
+
+// Abort implements slots.Tunnel and tunnel.Monitor.
+func (m *monitor) Abort() {
+	m.failover.abort()
+	_ = m.upstream.Close()
+}
