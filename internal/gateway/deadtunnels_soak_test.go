@@ -19,7 +19,7 @@ const pageSpider = `import scrapy
 class Pages(scrapy.Spider):
     name = "pages"
     start_urls = ["https://example.com/%d" % i for i in range(1, 1001)]
-    custom_settings = {"RETRY_ENABLED": False, "DOWNLOAD_TIMEOUT": 15, "LOG_LEVEL": "ERROR", "TELNETCONSOLE_ENABLED": False}
+    custom_settings = {"RETRY_ENABLED": False, "DOWNLOAD_TIMEOUT": 15, "TELNETCONSOLE_ENABLED": False}
     def parse(self, response):
         print(response.text, end="")
 `
@@ -27,8 +27,8 @@ class Pages(scrapy.Spider):
 // The site closes every connection, so each page needs a new tunnel.
 func TestSoakClientsWithoutRetriesGetEveryPagePastABrokenProxy(t *testing.T) {
 	clients := map[string][]string{
-		"curl":   {"curl", "-sSk", "--max-time", "15", "--parallel", "--parallel-immediate", "--parallel-max", "8", "https://example.com/[1-1000]"},
-		"scrapy": {"scrapy", "runspider", writeFile(t, "pages.py", pageSpider)},
+		"curl":   {"curl", "-k", "--no-progress-meter", "--max-time", "15", "--parallel", "--parallel-immediate", "--parallel-max", "8", "https://example.com/[1-1000]"},
+		"scrapy": {"scrapy", "runspider", "--loglevel=ERROR", writeFile(t, "pages.py", pageSpider)},
 	}
 	for _, fault := range []string{"closes after CONNECT", "hangs after CONNECT"} {
 		for _, options := range []string{"any", "intercept"} {
@@ -39,7 +39,7 @@ func TestSoakClientsWithoutRetriesGetEveryPagePastABrokenProxy(t *testing.T) {
 						_, _ = fmt.Fprintln(w, r.URL.Path)
 					})
 					tried := s.addBroken("broken", brokenProxies[fault])
-					gateway := s.replica(func(o *Options) { o.Clock, o.HedgeAfter = clock.RealClock{}, DefaultHedgeAfter })
+					gateway := s.replica(func(o *Options) { o.Clock, o.HedgeAfter = clock.RealClock{}, defaultHedgeAfter })
 					cmd := exec.CommandContext(t.Context(), localtest.Program(t, command[0]), command[1:]...)
 					cmd.Env = []string{"https_proxy=http://name%3Da%7Cb%7Cbroken%2C" + options + ":crawler-token@" + gateway.address}
 					cmd.Stderr = t.Output()

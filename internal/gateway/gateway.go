@@ -32,8 +32,8 @@ const (
 	acceptPause   = 50 * time.Millisecond
 )
 
-// DefaultHedgeAfter is the default of Options.HedgeAfter.
-const DefaultHedgeAfter = 3 * time.Second
+// defaultHedgeAfter is the default of Options.HedgeAfter.
+const defaultHedgeAfter = 3 * time.Second
 
 // Options configure a Gateway.
 type Options struct {
@@ -100,7 +100,7 @@ func New(o Options) (*Gateway, error) {
 		return nil, err
 	}
 	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
-	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, DefaultHedgeAfter), o.IdleTimeout/3)
+	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
 	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, peers: map[*peer]struct{}{}}
 	g.slow.slowest.Limit = maxSlowHosts
 	return g, nil
