@@ -63,10 +63,17 @@ type List struct {
 	Withheld []int
 	// WithheldKeys is like Withheld for a JSON list, and holds quoted keys.
 	WithheldKeys []string
+
+	// Doubtful describes the first entry that was accepted although it may be a total or a note.
+	Doubtful string
 }
 
-// Warning describes the withheld columns, or returns "".
+// Warning describes the withheld columns and a doubtful entry, or returns "".
 func (l *List) Warning() string {
+	return strings.Trim(l.describeWithheld()+"; "+l.Doubtful, "; ")
+}
+
+func (l *List) describeWithheld() string {
 	const cause = " are not attributes, because they may hold a credential; to use one, name it with --format or list.format"
 	switch {
 	case len(l.WithheldKeys) > 0:
@@ -111,6 +118,7 @@ func ParseFormat(data []byte, defaultScheme, layout string) (*List, error) {
 	} else if err := p.parseJSON(text); err != nil {
 		return nil, err
 	}
+	p.addBareWords()
 	return p.finish()
 }
 
@@ -141,6 +149,8 @@ type parser struct {
 	// their keys.
 	table  *table
 	tables map[string]*table
+	// bareWords are the entries that are deferred until the rest of the list is known.
+	bareWords []bareWord
 }
 
 type identity struct {
@@ -224,6 +234,15 @@ func isBlankOrComment(line string) bool {
 }
 
 func (p *parser) add(e item, err error) {
+	if err == nil && e.isBareWord() && len(p.bareWords) < maxEntries {
+		p.bareWords = append(p.bareWords, bareWord{e, p.position})
+		return
+	}
+	p.accept(e, err)
+}
+
+// accept adds the entries of e to the list, or counts an invalid line.
+func (p *parser) accept(e item, err error) {
 	if err == nil {
 		e.Scheme, err = NormalizeScheme(cmp.Or(e.Scheme, p.scheme))
 	}
