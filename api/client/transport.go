@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/http"
 	"strconv"
@@ -108,21 +109,31 @@ func (l *Lease) host() string {
 
 func normalizeHost(host string) string { return strings.TrimSuffix(strings.ToLower(host), ".") }
 
-// RetryAfter returns the delay in the Retry-After header, up to 24 hours. It returns 0 if the header is absent
-// or invalid.
+// RetryAfter returns the delay in the Retry-After header, rounded up to between a second and 24 hours. It returns 0
+// if the header is absent or invalid. A 403 or 503 that requests no delay also yields 0, because some CDNs add
+// "Retry-After: 0" to all their error pages.
 func RetryAfter(resp *http.Response) time.Duration {
-	header := resp.Header.Get("Retry-After")
-	if n, err := strconv.Atoi(header); err == nil {
-		return time.Duration(min(max(0, n), int(maxRetryAfter/time.Second))) * time.Second
+	seconds, ok := retryAfterSeconds(resp.Header)
+	if !ok || seconds <= 0 && (resp.StatusCode == http.StatusForbidden || resp.StatusCode == http.StatusServiceUnavailable) {
+		return 0
+	}
+	return time.Duration(min(max(1, math.Ceil(seconds)), maxRetryAfter.Seconds())) * time.Second
+}
+
+// retryAfterSeconds reads a date or a decimal number. RFC 9110 has no fractions, but servers send them.
+func retryAfterSeconds(h http.Header) (seconds float64, ok bool) {
+	header := h.Get("Retry-After")
+	if seconds, err := strconv.ParseFloat(header, 64); err == nil {
+		return seconds, strings.Trim(header, "0123456789.") == ""
 	}
 	at, err := http.ParseTime(header)
 	if err != nil {
-		return 0
+		return 0, false
 	}
 	// Measure from the response's Date header if possible, which avoids clock skew.
-	now, err := http.ParseTime(resp.Header.Get("Date"))
+	now, err := http.ParseTime(h.Get("Date"))
 	if err != nil {
 		now = time.Now()
 	}
-	return min(max(0, at.Sub(now)), maxRetryAfter)
+	return at.Sub(now).Seconds(), true
 }

@@ -19,7 +19,9 @@ const lastProxyCooldown = 2 * time.Second
 func (x *exchange) observe(ctx context.Context, r *response) (retryAfter time.Duration) {
 	o := slots.Outcome{Path: x.target.path, Status: r.head.Status, Banned: r.rule > 0}
 	if o.Refused() {
-		o.RetryAfter = client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
+		o.RetryAfter = client.RetryAfter(&http.Response{
+			StatusCode: r.head.Status, Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}},
+		})
 	}
 	x.pace = x.slots.Observe(ctx, x.slotRequest(), r.Slot, o)
 	return o.RetryAfter

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -179,8 +178,7 @@ func retryAfter(header string, now time.Time) time.Duration {
 	if date, err := http.ParseTime(header); err == nil {
 		return date.Sub(now)
 	}
-	seconds, _ := strconv.ParseInt(header, 10, 32)
-	return time.Duration(seconds) * time.Second
+	return api.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {header}}})
 }
 
 // withoutURL removes the receiver's URL from err, including the host, because some services put the token in a

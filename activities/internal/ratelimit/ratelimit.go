@@ -2,6 +2,7 @@
 package ratelimit
 
 import (
+	"math"
 	"net/http"
 	"strconv"
 	"sync"
@@ -77,8 +78,8 @@ func isLimit(resp *http.Response) bool {
 
 func until(header http.Header, now time.Time) time.Time {
 	at, _ := http.ParseTime(header.Get("Retry-After"))
-	if seconds, err := strconv.ParseInt(header.Get("Retry-After"), 10, 32); err == nil {
-		at = now.Add(time.Duration(seconds) * time.Second)
+	if seconds, err := strconv.ParseFloat(header.Get("Retry-After"), 64); err == nil && seconds >= 0 {
+		at = now.Add(time.Duration(math.Ceil(min(seconds, maxWait.Seconds()))) * time.Second)
 	}
 	if reset, err := strconv.ParseInt(header.Get("X-Ratelimit-Reset"), 10, 64); err == nil && at.IsZero() && header.Get("X-Ratelimit-Remaining") == "0" {
 		at = time.Unix(reset, 0)
