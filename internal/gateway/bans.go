@@ -59,13 +59,13 @@ func decodedStart(r *response) []byte {
 		return nil
 	}
 	limit, wait, encodings := maxSearched, waitKnownLength, strings.ToLower(r.head.Get("Content-Encoding"))
-	if encodings != "" {
+	if encodings != "" || r.head.Coding != "" {
 		limit = maxEncoded
 	}
 	if r.head.Length < 0 {
 		wait = waitUnknownLength
 	}
-	text := r.body.Peek(limit, wait)
+	text := decode(r.head.Coding, r.body.Peek(limit, wait))
 	for _, encoding := range slices.Backward(strings.Split(encodings, ",")) {
 		text = decode(strings.TrimSpace(encoding), text)
 	}

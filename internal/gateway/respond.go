@@ -69,9 +69,6 @@ func (x *exchange) appendResponseHead(b []byte, r *response) []byte {
 // gets neither field.
 func (x *exchange) appendFraming(b []byte, h *http1.Head, length int64) []byte {
 	if !h.Bodyless(x.request.Method) {
-		if h.Coding != "" {
-			b = http1.AppendField(b, "Transfer-Encoding", h.Coding)
-		}
 		return http1.AppendFraming(b, length)
 	}
 	if announced := h.Get("Content-Length"); announced != "" && h.Status != http.StatusNoContent {

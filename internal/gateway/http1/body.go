@@ -31,6 +31,7 @@ type Body struct {
 
 	conn   *Conn
 	length int64
+	coding string
 	// left is what remains of the body, or of the current chunk.
 	left    int64
 	inChunk bool
@@ -43,7 +44,7 @@ type Body struct {
 
 // Body returns the body that follows h on c.
 func (c *Conn) Body(h *Head) Body {
-	b := Body{conn: c, length: h.Length, left: max(h.Length, 0), strict: h.Method != ""}
+	b := Body{conn: c, length: h.Length, coding: h.Coding, left: max(h.Length, 0), strict: h.Method != ""}
 	switch h.Length {
 	case 0:
 		b.err = io.EOF
@@ -191,11 +192,16 @@ func (b *Body) nextChunk() error {
 }
 
 // Send writes head (the start line and header fields) to dst and streams b after it, in chunks if chunked is true.
-// It calls progress with the size of each piece of the body. After an error, the message on dst is incomplete.
+// It undoes a transfer coding such as gzip, and calls progress with the size of each piece of the body. After an error,
+// the message on dst is incomplete.
 func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)) error {
 	buffer, _ := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buffer)
 	out := buffer[:0]
+	var source io.Reader = b
+	if b.coding != "" {
+		source = &decoder{coding: b.coding, body: bufio.NewReader(b)}
+	}
 	// Send the head in the same write as the body only if body data is ready, so that the head is not delayed.
 	if len(head) < bufferSize-minRead && (b.err != nil || len(b.peeked) > 0 || b.conn.Buffered()) {
 		out = append(out, head...)
@@ -204,7 +210,7 @@ func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)
 	}
 	for {
 		var readErr error
-		out, readErr = b.appendPiece(out, chunked, progress)
+		out, readErr = b.appendPiece(out, source, chunked, progress)
 		if _, err := dst.Write(out); err != nil || errors.Is(readErr, io.EOF) {
 			return err
 		}
@@ -216,14 +222,14 @@ func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)
 
 // appendPiece reads the next piece of the body into the free capacity of out, with chunk framing if chunked is
 // true.
-func (b *Body) appendPiece(out []byte, chunked bool, progress func(int)) ([]byte, error) {
+func (b *Body) appendPiece(out []byte, source io.Reader, chunked bool, progress func(int)) ([]byte, error) {
 	if !chunked {
-		n, err := b.Read(out[len(out):cap(out)])
+		n, err := source.Read(out[len(out):cap(out)])
 		progress(n)
 		return out[:len(out)+n], err
 	}
 	data := out[len(out)+chunkHeader : cap(out)-len("\r\n0\r\n\r\n")]
-	n, err := b.Read(data)
+	n, err := source.Read(data)
 	if progress(n); n > 0 {
 		out = append(strconv.AppendInt(out, int64(n), 16), "\r\n"...)
 		out = append(append(out, data[:n]...), "\r\n"...)

@@ -54,7 +54,7 @@ type Head struct {
 	Length int64
 	// Close is true if the connection ends after this message.
 	Close bool
-	// Coding is a response's transfer coding other than chunked, such as gzip. Body does not decode it.
+	// Coding is a response's transfer coding other than chunked, such as gzip. Only Body.Send decodes it.
 	Coding string
 
 	// connection joins the values of the Connection and Proxy-Connection fields.
