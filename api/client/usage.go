@@ -86,6 +86,8 @@ type ByteLimit struct {
 	Limit    int64     `json:"limit"`
 	Used     int64     `json:"used"`
 	ResetsAt time.Time `json:"resetsAt"`
+	// ResetDay is the day of the month on which a monthly limit resets, if one is configured.
+	ResetDay int32 `json:"resetDay,omitempty"`
 	// Message describes the state and the remedy for people.
 	Message string `json:"message"`
 }

@@ -1080,6 +1080,7 @@ components:
         limit: {type: integer}
         used: {type: integer}
         resetsAt: {type: string, format: date-time}
+        resetDay: {type: integer, description: "The day of the month on which a monthly limit resets, if one is configured."}
         message: {type: string}
     Traffic:
       allOf:
@@ -1151,6 +1152,7 @@ components:
                 perMinute: {type: number}
                 perProxyPerMinute: {type: number}
                 maxConcurrent: {type: integer}
+                includeSubdomains: {type: boolean}
             refusals: {$ref: "#/components/schemas/Refusals"}
             slowdowns:
               type: array

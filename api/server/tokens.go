@@ -234,7 +234,7 @@ func parseTokens(data []byte) (tokensFile, error) {
 		if unknown := unknownFieldsIn(data, &f); unknown != nil {
 			err = unknown
 		}
-		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, namespaces, quota: {leases, waiting}, byteLimit: {daily, monthly}}]: %w", err)
+		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, namespaces, quota: {leases, waiting}, byteLimit: {daily, monthly, resetDay}}]: %w", err)
 	}
 	if err := yamldoc.Single(data); err != nil {
 		return f, err

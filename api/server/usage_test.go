@@ -72,6 +72,20 @@ func TestUsageAndLimitsOfTeams(t *testing.T) {
 	}
 }
 
+func TestMonthlyLimitResetsOnTheBillingDay(t *testing.T) {
+	w := newTeams(t, strings.Replace(crawlerIn("z", ""), "[crawler]", "[operator], byteLimit: {monthly: 2kB, resetDay: 31}", 1))
+	const rows = `{"rows":[{"day":"2026-02-27","pool":"a/b","client":"z","bytesSent":5000},{"day":"2026-02-28","pool":"a/b","client":"z","bytesSent":800}]}`
+	if r := w.do(http.MethodPut, "/v1/usage", rows, withBearer("z")); r.code != http.StatusNoContent {
+		t.Fatalf("import: %d %s", r.code, r.text)
+	}
+	const state = "false false token z has used %s of its monthly limit of 2 kB, which resets at %s 00:00 UTC"
+	wantLines(t, "1 March", w.usage("z", ""), fmt.Sprintf(state, "800 B", "2026-03-31"))
+	w.advance(29 * 24 * time.Hour)
+	wantLines(t, "30 March", w.usage("z", ""), fmt.Sprintf(state, "800 B", "2026-03-31"))
+	w.advance(24 * time.Hour)
+	wantLines(t, "31 March", w.usage("z", ""), fmt.Sprintf(state, "0 B", "2026-04-30"))
+}
+
 func TestInstanceTimeCountsOnlyCreatedInstances(t *testing.T) {
 	member := func(providerID string) func(*crawl.Proxy) {
 		return func(p *crawl.Proxy) {

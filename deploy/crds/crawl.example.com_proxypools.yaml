@@ -114,7 +114,8 @@ spec:
                       rule: self.matches('^[0-9]{1,6}([.][0-9]{1,3})? ?(B|[kKMGT]i?B?)$')
                         && self.matches('[1-9]')
                   monthly:
-                    description: monthly is the limit for each calendar month.
+                    description: monthly is the limit for each month, which starts
+                      on resetDay.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -122,10 +123,20 @@ spec:
                         unit, such as 500MB, 1.5GB or 2TiB
                       rule: self.matches('^[0-9]{1,6}([.][0-9]{1,3})? ?(B|[kKMGT]i?B?)$')
                         && self.matches('[1-9]')
+                  resetDay:
+                    description: |-
+                      resetDay is the day of the month on which the monthly limit resets, at 00:00 UTC, such as a vendor's billing day. In
+                      a shorter month, the limit resets on the last day. Defaults to 1.
+                    format: int32
+                    maximum: 31
+                    minimum: 1
+                    type: integer
                 type: object
                 x-kubernetes-validations:
                 - message: set daily, monthly or both
                   rule: has(self.daily) || has(self.monthly)
+                - message: resetDay requires monthly
+                  rule: '!has(self.resetDay) || has(self.monthly)'
               list:
                 description: list is the source of a pool of External proxies.
                 properties:

@@ -11,13 +11,20 @@ import (
 // ByteLimit limits the bytes that gateways send and receive. Days and months are in UTC.
 //
 // +kubebuilder:validation:XValidation:rule="has(self.daily) || has(self.monthly)",message="set daily, monthly or both"
+// +kubebuilder:validation:XValidation:rule="!has(self.resetDay) || has(self.monthly)",message="resetDay requires monthly"
 type ByteLimit struct {
 	// daily is the limit for each day, such as 500MB, 1.5GB or 2TiB.
 	// +optional
 	Daily *ByteSize `json:"daily,omitempty"`
-	// monthly is the limit for each calendar month.
+	// monthly is the limit for each month, which starts on resetDay.
 	// +optional
 	Monthly *ByteSize `json:"monthly,omitempty"`
+	// resetDay is the day of the month on which the monthly limit resets, at 00:00 UTC, such as a vendor's billing day. In
+	// a shorter month, the limit resets on the last day. Defaults to 1.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=31
+	// +optional
+	ResetDay *int32 `json:"resetDay,omitempty"`
 }
 
 // ByteSize is a positive number with a unit. GB and G are powers of 1000, and GiB and Gi are powers of 1024.

@@ -92,13 +92,38 @@ func LimitsOf(owner apiclient.ByteLimit, spec *crawl.ByteLimit) (limits []apicli
 		if invalid != nil {
 			err = fmt.Errorf("%s: %w", period, invalid)
 		}
-		owner.Period, owner.Limit = period, n
-		limits = append(limits, owner)
+		limit := owner
+		limit.Period, limit.Limit = period, n
+		if period == periodMonthly && spec.ResetDay != nil {
+			limit.ResetDay = *spec.ResetDay
+		}
+		limits = append(limits, limit)
 	}
 	if len(limits) == 0 {
 		return nil, errors.New("set daily, monthly or both; omit it for no limit")
 	}
-	return limits, err
+	return limits, cmp.Or(err, checkResetDay(spec))
+}
+
+func checkResetDay(spec *crawl.ByteLimit) error {
+	if day := spec.ResetDay; day != nil && (*day < 1 || *day > 31 || spec.Monthly == nil) {
+		return errors.New("resetDay must be between 1 and 31, and requires monthly")
+	}
+	return nil
+}
+
+// billingMonth returns the start and the end of the month that contains today, if months start on resetDay. A month
+// without that day starts on its last day.
+func billingMonth(today time.Time, resetDay int) (from, until time.Time) {
+	resetIn := func(month time.Month) time.Time {
+		last := time.Date(today.Year(), month+1, 0, 0, 0, 0, 0, time.UTC)
+		return last.AddDate(0, 0, min(resetDay, last.Day())-last.Day())
+	}
+	month := today.Month()
+	if today.Before(resetIn(month)) {
+		month--
+	}
+	return resetIn(month), resetIn(month + 1)
 }
 
 // measure fills in the state of limits, and returns them.
@@ -108,8 +133,7 @@ func (u *Usage) measure(totals *ledger.Ledger, limits []apiclient.ByteLimit) []a
 		l, from := &limits[i], today
 		l.ResetsAt = today.AddDate(0, 0, 1)
 		if l.Period == periodMonthly {
-			from = today.AddDate(0, 0, 1-today.Day())
-			l.ResetsAt = from.AddDate(0, 1, 0)
+			from, l.ResetsAt = billingMonth(today, max(1, int(l.ResetDay)))
 		}
 		l.Used = totals.Bytes(l.Pool, l.Client, from, l.ResetsAt)
 		l.Message = describeLimit(l)
