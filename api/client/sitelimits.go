@@ -13,6 +13,8 @@ type SiteLimits struct {
 	PerMinute         float64 `json:"perMinute,omitempty"`
 	PerProxyPerMinute float64 `json:"perProxyPerMinute,omitempty"`
 	MaxConcurrent     int     `json:"maxConcurrent,omitempty"`
+	// IncludeSubdomains means that the host Target shares the limits with its subdomains.
+	IncludeSubdomains bool `json:"includeSubdomains,omitempty"`
 }
 
 // SiteSlowdown is the pace of the proxies of one namespace, after the site refused several of them.
@@ -28,10 +30,14 @@ type SiteSlowdown struct {
 // Notes describes the site's limits and slowdowns for people, in one sentence each.
 func (s SiteDetails) Notes() (notes []string) {
 	if l := s.Limits; l != nil {
-		notes = append(notes, fmt.Sprintf("Limits of %s: %s.", l.Target, l.describe()))
+		target := l.Target
+		if l.IncludeSubdomains {
+			target += " and its subdomains"
+		}
+		notes = append(notes, fmt.Sprintf("Limits of %s: %s.", target, l.describe()))
 		if s.Tunnels > 0 {
 			notes = append(notes, "Each opaque tunnel counts as one request, however many it carries, so the site may get more than the limits allow. "+
-				"Add intercept to the crawlers' user names.")
+				"Add intercept to the crawlers' user names, and set requireIntercept for the target.")
 		}
 	}
 	for _, slow := range s.Slowdowns {

@@ -244,6 +244,8 @@ type Budget struct {
 	// Target is a host, "*.domain" or "*". Only the most specific Budget applies to a host. The subdomains of a
 	// domain share its limits, whereas "*" gives each host its own.
 	Target string
+	// IncludeSubdomains makes the subdomains of the host Target share its limits.
+	IncludeSubdomains bool
 	// PerProxyPerMinute limits the grants on each proxy within any minute.
 	PerProxyPerMinute float64
 	// PerMinute spaces the grants on all proxies evenly.

@@ -57,7 +57,12 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 	e.feed.reset()
 	e.budgets = map[string]limits{}
 	for _, b := range budgets {
-		e.budgets[b.Target] = limitsOf(b)
+		l := limitsOf(b)
+		if b.IncludeSubdomains { // Both patterns lead to one site, which is named after l.pattern.
+			l.pattern = "*." + b.Target
+			e.budgets[l.pattern] = l
+		}
+		e.budgets[b.Target] = l
 	}
 	for _, s := range e.sites {
 		s.changeLimits(now)

@@ -34,6 +34,7 @@ type targetsFile struct {
 
 type targetEntry struct {
 	Target            string     `yaml:"target"`
+	IncludeSubdomains bool       `yaml:"includeSubdomains"`
 	PerProxyPerMinute *float64   `yaml:"perProxyPerMinute"`
 	PerMinute         *float64   `yaml:"perMinute"`
 	MaxConcurrent     *float64   `yaml:"maxConcurrent"`
@@ -41,6 +42,7 @@ type targetEntry struct {
 	RetryAfter        string     `yaml:"retryAfter"`
 	Bans              []banEntry `yaml:"bans"`
 	Intercept         *bool      `yaml:"intercept"`
+	RequireIntercept  *bool      `yaml:"requireIntercept"`
 	SkipVerify        *bool      `yaml:"insecureSkipVerify"`
 
 	line int
@@ -57,8 +59,8 @@ func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
-	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent", "slowDown", "retryAfter",
-		"bans", "intercept", "insecureSkipVerify")
+	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent",
+		"slowDown", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains")
 	if err != nil {
 		return err
 	}
@@ -164,14 +166,20 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", t.line, err)
 		}
-		if before, twice := seen[target]; twice {
-			return nil, fmt.Errorf("line %d: target %s already has an entry on line %d: remove one", t.line, target, before)
-		}
-		seen[target] = t.line
 		policies.budgets = append(policies.budgets, t.budget(target))
-		policies.rules[target] = t.rules()
-		for _, rule := range t.Bans {
-			policies.bans[target] = append(policies.bans[target], reservation.BanRule(rule))
+		patterns := []string{target}
+		if t.IncludeSubdomains {
+			patterns = append(patterns, "*."+target)
+		}
+		for _, pattern := range patterns {
+			if before, twice := seen[pattern]; twice {
+				return nil, fmt.Errorf("line %d: target %s already has an entry on line %d: remove one", t.line, pattern, before)
+			}
+			seen[pattern] = t.line
+			policies.rules[pattern] = t.rules()
+			for _, rule := range t.Bans {
+				policies.bans[pattern] = append(policies.bans[pattern], reservation.BanRule(rule))
+			}
 		}
 	}
 	return policies, nil
@@ -185,7 +193,7 @@ func (e targetEntry) validate() (string, error) {
 		return "", fmt.Errorf("target %w", err)
 	case target == "":
 		return "", errors.New("target must be a host, such as shop.example")
-	case reflect.DeepEqual(e, targetEntry{Target: e.Target, line: e.line}):
+	case reflect.DeepEqual(e, targetEntry{Target: e.Target, IncludeSubdomains: e.IncludeSubdomains, line: e.line}):
 		return "", fmt.Errorf("%s has no limit, ban rule or setting: add one, such as perMinute", target)
 	case !slices.Contains([]string{"", "proxy", "site"}, e.RetryAfter):
 		return "", fmt.Errorf("retryAfter of %s must be proxy or site", target)
@@ -193,10 +201,21 @@ func (e targetEntry) validate() (string, error) {
 		return "", fmt.Errorf("maxConcurrent of %s must be a whole number", target)
 	}
 	return target, cmp.Or(
+		e.checkConflicts(target),
 		checkLimit("perProxyPerMinute", target, e.PerProxyPerMinute),
 		checkLimit("perMinute", target, e.PerMinute),
 		checkLimit("maxConcurrent", target, e.MaxConcurrent),
 	)
+}
+
+func (e targetEntry) checkConflicts(target string) error {
+	if _, err := hostname.NormalizePattern("*." + target); e.IncludeSubdomains && err != nil {
+		return fmt.Errorf("includeSubdomains requires a domain such as shop.example, not %s", target)
+	}
+	if r := e.rules(); r.RequireIntercept && r.Tunnel {
+		return fmt.Errorf("%s has both requireIntercept and intercept: false: remove one", target)
+	}
+	return nil
 }
 
 func checkLimit(field, target string, limit *float64) error {
@@ -210,14 +229,14 @@ func checkLimit(field, target string, limit *float64) error {
 func (e targetEntry) budget(target string) lease.Budget {
 	return lease.Budget{
 		Target: target, PerProxyPerMinute: ptr.Deref(e.PerProxyPerMinute, math.Inf(1)), PerMinute: ptr.Deref(e.PerMinute, 0),
-		MaxConcurrent: int(min(ptr.Deref(e.MaxConcurrent, 0), math.MaxInt32)),
+		MaxConcurrent: int(min(ptr.Deref(e.MaxConcurrent, 0), math.MaxInt32)), IncludeSubdomains: e.IncludeSubdomains,
 	}
 }
 
 func (e targetEntry) rules() reservation.Rules {
 	return reservation.Rules{
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
-		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site",
+		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site", RequireIntercept: ptr.Deref(e.RequireIntercept, false),
 	}
 }
 
@@ -229,6 +248,9 @@ func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
 	byPattern := map[string]lease.Budget{}
 	for _, b := range t.file.Current().budgets {
 		byPattern[b.Target] = b
+		if b.IncludeSubdomains {
+			byPattern["*."+b.Target] = b
+		}
 	}
 	b, _ := hostname.Match(byPattern, host)
 	limits := apiclient.SiteLimits{Target: b.Target, PerMinute: b.PerMinute, MaxConcurrent: b.MaxConcurrent}
@@ -238,5 +260,6 @@ func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
 	if limits == (apiclient.SiteLimits{Target: b.Target}) {
 		return nil
 	}
+	limits.IncludeSubdomains = b.IncludeSubdomains
 	return &limits
 }

@@ -5,25 +5,32 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
+	"net/http"
 
 	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/gateway/slots"
 	"example.com/fairlead/internal/gateway/upstream"
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
+const codeInterceptRequired = "intercept_required"
+
 // intercepts reports whether to intercept a tunnel to host. It first verifies the client's token, because a client
 // cannot be asked for credentials inside a tunnel.
 func (p *peer) intercepts(ctx context.Context, host string) (bool, error) {
-	if !p.login.intercept {
-		return false, nil
-	}
 	if err := p.slots.Login(ctx, p.login.token); err != nil {
 		return false, err
 	}
-	if p.slots.Rules(host).Tunnel {
+	switch rules := p.slots.Rules(host); {
+	case rules.RequireIntercept && !p.login.intercept:
+		return false, &slots.Refusal{
+			Status: http.StatusForbidden, Code: codeInterceptRequired,
+			Message: host + " has requireIntercept in the targets file, because limits cannot count the requests in an opaque tunnel; " +
+				"add the option intercept to the user name, and trust the gateway's CA",
+		}
+	case rules.Tunnel || !p.login.intercept:
 		return false, nil
-	}
-	if p.options.Authority == nil {
+	case p.options.Authority == nil:
 		return false, errNoCA
 	}
 	return true, nil

@@ -66,14 +66,8 @@ func (p *peer) refuse(err error, f *failover) bool {
 		return false
 	}
 	reason, body := p.refusalOf(err, f), p.errorPage(err, f)
-	phrase := http.StatusText(reason.Status)
-	// Put the upstream proxy's status in the reason phrase, because many clients show only the status line of a
-	// failed CONNECT.
 	refused, _ := errors.AsType[*upstream.RefusedError](err)
-	if refused != nil {
-		phrase += " (proxy: " + strconv.Itoa(refused.Head.Status) + " " + refused.Head.Reason + ")"
-	}
-	b := http1.AppendField(http1.AppendStatus(nil, reason.Status, phrase), headerError, reason.Code)
+	b := http1.AppendField(http1.AppendStatus(nil, reason.Status, reasonPhrase(reason, refused)), headerError, reason.Code)
 	if refused != nil {
 		b = appendFields(b, refused.Head, "Content-Type", "Content-Encoding", "WWW-Authenticate")
 	}
@@ -92,6 +86,19 @@ func (p *peer) refuse(err error, f *failover) bool {
 	}
 	_, err = p.conn.Write(b)
 	return err == nil
+}
+
+// reasonPhrase adds the cause to the status text, because many clients show only the status line of a failed CONNECT.
+// refused may be nil.
+func reasonPhrase(reason *slots.Refusal, refused *upstream.RefusedError) string {
+	phrase := http.StatusText(reason.Status)
+	switch {
+	case refused != nil:
+		phrase += " (proxy: " + strconv.Itoa(refused.Head.Status) + " " + refused.Head.Reason + ")"
+	case reason.Code == codeInterceptRequired:
+		phrase += " (this target requires the option intercept in the proxy user name)"
+	}
+	return phrase
 }
 
 func (p *peer) errorPage(err error, f *failover) string {

@@ -9,6 +9,8 @@ type Rules struct {
 	SkipVerify bool `json:"skipVerify,omitempty"`
 	// Tunnel leaves the target's tunnels opaque, even for a client with the intercept option.
 	Tunnel bool `json:"tunnel,omitempty"`
+	// RequireIntercept refuses opaque tunnels, whose requests no limit can count.
+	RequireIntercept bool `json:"requireIntercept,omitempty"`
 	// Concurrent means that the target limits its concurrent requests, so an idle tunnel can hold up another.
 	Concurrent bool `json:"concurrent,omitempty"`
 	// NoSlowDown disables slowdowns. PauseSite starts one at the first Retry-After.

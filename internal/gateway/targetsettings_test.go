@@ -1,0 +1,35 @@
+package gateway
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestSubdomainsShareTheLimitOfTheirDomain(t *testing.T) {
+	for first, second := range map[string]string{"pics.example": "a.b.pics.example", "img.pics.example": "pics.example"} {
+		t.Run(first, func(t *testing.T) {
+			w := newTestEnvWith(t, `targets: [{target: pics.example, includeSubdomains: true, perMinute: 0.1}, {target: own.pics.example, slowDown: true}]`)
+			w.stub("a", 10)
+			w.expect(anyProxy, "http://"+first+"/", "a")
+			w.expectAfterWait(anyProxy, "http://"+second+"/", "503 budget_exceeded")
+			w.expect(anyProxy, "http://epics.example/", "a", "a")
+			w.expect(anyProxy, "http://own.pics.example/", "a", "a")
+			equal(t, "notes", w.site(second).Notes(), []string{"Limits of pics.example and its subdomains: 0.1 requests per minute."})
+		})
+	}
+}
+
+func TestRequireInterceptRefusesOpaqueTunnels(t *testing.T) {
+	s := newSite(t, "targets: [{target: example.com, includeSubdomains: true, requireIntercept: true}]", func(http.ResponseWriter, *http.Request, string) {})
+	for target, want := range map[string]string{"example.com:443": "403 intercept_required", "www.example.com:80": "403 intercept_required", "other.example:443": "200"} {
+		got, _ := s.do(anyProxy, http.MethodConnect, target, "\r\n")
+		equal(t, target, got, want)
+	}
+	for scheme, says := range map[string]string{"http": "requires the option intercept", "socks5": "not allowed"} {
+		if _, err := s.client(scheme, "any").Get(secureShop); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: error = %v, want one that says %q", scheme, err, says)
+		}
+		equal(t, scheme+" with intercept", fetchPages(s.client(scheme, "intercept"), "page", 1), []string{"200"})
+	}
+}
