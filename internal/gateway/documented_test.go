@@ -81,10 +81,11 @@ func badRequestCodes(t *testing.T) map[string]bool {
 			switch f := call.Fun.(type) {
 			case *ast.SelectorExpr:
 				follow(f.Sel.Name)
-			case *ast.Ident:
-				if follow(f.Name); f.Name == "badRequest" {
+				if f.Sel.Name == "BadRequest" {
 					codes[literal(call.Args[0])] = true
 				}
+			case *ast.Ident:
+				follow(f.Name)
 			}
 		})
 	}
