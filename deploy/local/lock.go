@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -55,6 +56,8 @@ func lock(dir string, self owner) (*os.File, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read the state directory: %w", err)
 		}
+		// A file system that is mounted on the directory brings lost+found.
+		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return e.Name() == "lost+found" })
 		if len(entries) > 0 {
 			return nil, fmt.Errorf("%s contains unrelated files (%s, …): choose an empty or new state directory", dir, entries[0].Name())
 		}

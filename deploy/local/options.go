@@ -45,6 +45,9 @@ type Options struct {
 	Kubeconfig string
 	// TemporalAddress names an existing Temporal to use instead of a local one.
 	TemporalAddress string
+	// Production omits the echo target and the examples, restricts Temporal to clients that have Stack.TemporalTLS,
+	// and allows Stack.RenewCertificates. It cannot be combined with Node.
+	Production bool
 	// Clean starts with an empty state directory.
 	Clean bool
 	// BeforeClean, if set, is called before the state is deleted, to stop anything that depends on it. If it
@@ -102,7 +105,10 @@ func (o *Options) check() error {
 	var needed []string
 	if o.Kubeconfig == "" {
 		needed = append(needed, controlplane.Programs()...)
-		needed = append(needed, controlplane.ControllerPrograms()...)
+		needed = append(needed, "kube-controller-manager")
+	}
+	if o.Node {
+		needed = append(needed, "kube-scheduler")
 	}
 	if o.TemporalAddress == "" {
 		needed = append(needed, temporal.ProgramIn(o.BinDir))
@@ -143,9 +149,9 @@ func (o *Options) listensOn(value *int) bool {
 	case &o.Ports.Kubernetes, &o.Ports.Etcd:
 		return o.Kubeconfig == "" && !o.Node // with a node, they listen in its network namespace instead
 	case &o.Ports.Temporal, &o.Ports.TemporalUI:
-		return o.TemporalAddress == ""
+		return o.TemporalAddress == "" && *value != 0
 	}
-	return true
+	return !o.Production
 }
 
 func address(port int) string { return net.JoinHostPort(loopback, strconv.Itoa(port)) }

@@ -1,5 +1,5 @@
-// Package local runs the servers behind `fairlead dev`: a Kubernetes control plane, an optional
-// node, Temporal and an echo target. It does not run Fairlead's own components.
+// Package local runs the servers behind `fairlead dev` and `fairlead server`: a Kubernetes control plane, an
+// optional node, Temporal and an echo target. It does not run Fairlead's own components.
 //
 // The state directory contains:
 //
@@ -11,13 +11,15 @@
 //	examples    example manifests, with their chart and git repositories
 //	node        the node's runtime files
 //	run         the pid and start time of each server
-//	log         each server's output, from this run and the previous one (.1)
+//	log         each server's output, and the output before its last start or rotation (.1)
 package local
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -45,6 +47,8 @@ type Stack struct {
 	Kubeconfig string
 	// TemporalAddress is the host:port of Temporal's gRPC frontend.
 	TemporalAddress string
+	// TemporalTLS is the configuration that a client of Temporal needs, or nil if it needs none.
+	TemporalTLS *tls.Config
 	// UIAddress is the URL of Temporal's Web UI. It is empty if the stack uses an existing Temporal server
 	// (Options.TemporalAddress).
 	UIAddress string
@@ -102,7 +106,7 @@ func (s *Stack) start(ctx context.Context) error {
 	tasks, tasksCtx := errgroup.WithContext(ctx)
 	tasks.Go(func() error { return s.startCluster(tasksCtx) })
 	tasks.Go(func() error { return s.startTemporal(tasksCtx) })
-	if err := tasks.Wait(); err != nil {
+	if err := tasks.Wait(); err != nil || s.options.Production {
 		return err
 	}
 	return s.startEcho(ctx)
@@ -153,6 +157,7 @@ func (s *Stack) startCluster(ctx context.Context) error {
 	}
 	options := ClusterOptions{ControlPlane: controlplane.Options{
 		Dir: o.StateDir, BinDir: o.BinDir, Port: o.Ports.Kubernetes, EtcdPort: o.Ports.Etcd, Fsync: true, Progress: o.Progress,
+		Renewable: o.Production,
 	}}
 	if o.Node {
 		options.Node = &node.Options{
@@ -192,12 +197,12 @@ func (s *Stack) startTemporal(ctx context.Context) error {
 	}
 	server, err := temporal.Start(ctx, s.group, temporal.Options{
 		Dir: filepath.Join(o.StateDir, "temporal"), BinDir: o.BinDir,
-		Port: o.Ports.Temporal, UIPort: o.Ports.TemporalUI, Progress: o.Progress,
+		Port: o.Ports.Temporal, UIPort: o.Ports.TemporalUI, Private: o.Production, Progress: o.Progress,
 	})
 	if err != nil {
 		return err
 	}
-	s.TemporalAddress, s.UIAddress = server.Address, server.UI
+	s.TemporalAddress, s.UIAddress, s.TemporalTLS = server.Address, server.UI, server.TLS
 	o.Progress("Temporal is ready")
 	return nil
 }
@@ -230,7 +235,30 @@ func (s *Stack) startEcho(ctx context.Context) error {
 	return examples.Write()
 }
 
-// Done returns a channel that is closed when a server exits unexpectedly. The caller should then call Stop.
+// Supervise restarts the servers that exit from now on; see child.Group.Supervise.
+func (s *Stack) Supervise(log *slog.Logger) { s.group.Supervise(log) }
+
+// Servers returns the state of the servers that the stack runs.
+func (s *Stack) Servers() []child.Status { return s.group.Statuses() }
+
+// RenewCertificates renews the local cluster's certificates if they need it. It requires Options.Production and
+// Supervise, and must not be called concurrently.
+func (s *Stack) RenewCertificates(ctx context.Context) error {
+	if s.cluster.ControlPlane == nil {
+		return nil
+	}
+	return s.cluster.RenewCertificates(ctx, s.Kubeconfig)
+}
+
+// Defragment shrinks the local cluster's etcd database.
+func (s *Stack) Defragment(ctx context.Context) error {
+	if s.cluster.ControlPlane == nil {
+		return nil
+	}
+	return s.cluster.Defragment(ctx)
+}
+
+// Done returns a channel that is closed when a server exits and is not restarted. The caller should then call Stop.
 func (s *Stack) Done() <-chan struct{} { return s.group.Done() }
 
 // Err reports which server exited and why. It returns nil until Done is closed.

@@ -24,6 +24,7 @@ func serverConfig(o options, db *config.SQL) (*config.Config, error) {
 	cfg := &config.Config{Services: services}
 	cfg.Global.Membership.MaxJoinDuration = 30 * time.Second
 	cfg.Global.Membership.BroadcastAddress = loopback
+	cfg.Global.TLS = serverTLS(o.TLSFile)
 	cfg.Persistence = config.Persistence{
 		DefaultStore:     storeName,
 		VisibilityStore:  storeName,

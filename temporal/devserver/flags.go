@@ -77,6 +77,7 @@ func (o *options) flags() *flag.FlagSet {
 	f.Func("log-level", "`level` of the log: debug, info, warn, error or never (default error)", o.setLogLevel)
 	f.Func("log-format", "`format` of the log: text or json (default text)", o.setLogFormat)
 	f.StringVar(&o.ReadyFile, "ready-file", o.ReadyFile, "`file` that exists while the server is ready")
+	f.StringVar(&o.TLSFile, "tls-file", o.TLSFile, "PEM `file` with a self-signed certificate for localhost and its key, which gRPC clients must present")
 	return f
 }
 

@@ -34,6 +34,7 @@ type options struct {
 	LogLevel         slog.Level
 	LogJSON          bool
 	ReadyFile        string
+	TLSFile          string
 }
 
 func defaults() options {

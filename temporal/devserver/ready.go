@@ -22,7 +22,11 @@ const (
 func waitReady(ctx context.Context, o options) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	c, err := client.NewLazyClient(client.Options{HostPort: o.address(), Logger: silent{}})
+	secure, err := clientTLS(o.TLSFile)
+	if err != nil {
+		return err
+	}
+	c, err := client.NewLazyClient(client.Options{HostPort: o.address(), Logger: silent{}, ConnectionOptions: client.ConnectionOptions{TLS: secure}})
 	if err != nil {
 		return fmt.Errorf("connect to %s: %w", o.address(), err)
 	}

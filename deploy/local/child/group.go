@@ -6,32 +6,38 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
 )
 
-// Group is a set of child processes. The group fails if any of them exits unexpectedly.
+// Group is a set of child processes. The group fails if any of them exits unexpectedly, unless it is supervised.
 type Group struct {
-	runDir string
-	logDir string
-	failed chan struct{}
-	watch  sync.WaitGroup
+	runDir  string
+	logDir  string
+	failed  chan struct{}
+	stopped chan struct{}
+	watch   sync.WaitGroup
 
-	mu       sync.Mutex
-	children []*Process // in start order
-	stopping bool
-	err      error
+	mu          sync.Mutex
+	children    []*member // in start order
+	supervising bool
+	log         *slog.Logger
+	stopping    bool
+	err         error
 }
 
 // NewGroup returns an empty group. It stores the children's logs in dir/log, and a record of each child's PID in
 // dir/run.
 func NewGroup(dir string) (*Group, error) {
 	g := &Group{
-		runDir: filepath.Join(dir, "run"),
-		logDir: filepath.Join(dir, "log"),
-		failed: make(chan struct{}),
+		runDir:  filepath.Join(dir, "run"),
+		logDir:  filepath.Join(dir, "log"),
+		failed:  make(chan struct{}),
+		stopped: make(chan struct{}),
+		log:     slog.Default(),
 	}
 	for _, d := range []string{g.runDir, g.logDir} {
 		if err := os.MkdirAll(d, 0o750); err != nil {
@@ -41,7 +47,7 @@ func NewGroup(dir string) (*Group, error) {
 	return g, nil
 }
 
-// Start runs a child. The group fails if the child exits before Stop is called.
+// Start runs a child. The group fails if the child exits before Stop or Supervise is called.
 func (g *Group) Start(spec Spec) (*Process, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -52,22 +58,10 @@ func (g *Group) Start(spec Spec) (*Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.children = append(g.children, p)
-	g.watch.Go(func() { g.observe(p) })
+	m := &member{spec: spec, process: p}
+	g.children = append(g.children, m)
+	g.watch.Go(func() { g.observe(m, p) })
 	return p, nil
-}
-
-// observe waits for a child to exit, and fails the group unless the group is stopping.
-func (g *Group) observe(p *Process) {
-	<-p.Done()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	_ = os.Remove(p.recordFile) // failure is harmless: the stack's next start ignores records of dead processes
-	if g.stopping || g.err != nil {
-		return
-	}
-	g.err = p.Exit()
-	close(g.failed)
 }
 
 // Done returns a channel that is closed when a child exits unexpectedly.
@@ -80,12 +74,20 @@ func (g *Group) Err() error {
 	return g.err
 }
 
-// Stop stops the children one at a time in reverse start order, or concurrently if the group has failed. When
+// Stop stops the children one at a time in reverse start order, or concurrently if one of them is down. When
 // ctx is done, the remaining children are killed. All children have exited when Stop returns.
 func (g *Group) Stop(ctx context.Context) error {
 	g.mu.Lock()
+	if !g.stopping {
+		close(g.stopped)
+	}
 	g.stopping = true
-	children, failed := g.children, g.err != nil
+	failed := g.err != nil
+	var children []*Process
+	for _, m := range g.children {
+		children = append(children, m.process)
+		failed = failed || !m.process.running()
+	}
 	g.mu.Unlock()
 
 	defer g.watch.Wait()

@@ -146,8 +146,8 @@ func readRecord(path string) (record, error) {
 	if err != nil {
 		return rec, fmt.Errorf("read process record: %w", err)
 	}
-	if err := json.Unmarshal(data, &rec); err != nil {
-		return rec, fmt.Errorf("process record %s is corrupt; delete it: %w", path, err)
+	if json.Unmarshal(data, &rec) != nil {
+		return record{}, nil // only a crash of the machine tears a record, and no process survives that
 	}
 	return rec, nil
 }

@@ -1,6 +1,7 @@
 package child
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 const (
 	tailBytes = 16 << 10
 	tailLines = 8
+	// maxLogBytes is the size at which a running child's log is rotated.
+	maxLogBytes = 8 << 20
 )
 
 // ExitError reports the unexpected exit of a child.
@@ -27,15 +30,19 @@ type ExitError struct {
 
 // Error returns the child's name, exit status, log file and last log lines.
 func (e *ExitError) Error() string {
-	how := "exit status 0"
-	if e.Cause != nil {
-		how = e.Cause.Error()
-	}
+	how := e.status()
 	if len(e.Tail) == 0 {
 		return fmt.Sprintf("%s exited unexpectedly (%s) with no output (log %s)", e.Name, how, e.LogFile)
 	}
 	return fmt.Sprintf("%s exited unexpectedly (%s); last lines of %s:\n  %s",
 		e.Name, how, e.LogFile, strings.Join(e.Tail, "\n  "))
+}
+
+func (e *ExitError) status() string {
+	if e.Cause == nil {
+		return "exit status 0"
+	}
+	return e.Cause.Error()
 }
 
 // Unwrap returns Cause.
@@ -53,28 +60,39 @@ func openLog(path string) (*os.File, error) {
 	return f, nil
 }
 
-// tail returns the last lines of a log, or nil if the log cannot be read.
-func tail(path string) []string {
+// trimLog moves the end of a log that has reached maxLogBytes to path.1. It copies and truncates, because the child
+// has the file open for appending. Errors are ignored: on a full disk, truncating matters more than the copy.
+func trimLog(path string) {
+	if info, err := os.Stat(path); err != nil || info.Size() < maxLogBytes {
+		return
+	}
+	end := readEnd(path, maxLogBytes)
+	_ = os.Truncate(path, 0)
+	_ = os.WriteFile(path+".1", end, 0o600)
+}
+
+// readEnd returns the whole lines within the last limit bytes of a log, or nil if the log cannot be read.
+func readEnd(path string, limit int64) []byte {
 	f, err := os.Open(path) // #nosec G304 -- a path of the state directory
 	if err != nil {
 		return nil
 	}
 	defer func() { _ = f.Close() }()
-	cut := false
-	if info, err := f.Stat(); err == nil && info.Size() > tailBytes {
-		if _, err := f.Seek(-tailBytes, io.SeekEnd); err != nil {
-			return nil
-		}
-		cut = true
-	}
+	start, err := f.Seek(-limit, io.SeekEnd) // fails for a shorter file, which is then read from its start
+	cut := err == nil && start > 0
 	data, err := io.ReadAll(f)
 	if err != nil {
 		return nil
 	}
-	text := strings.TrimSpace(string(data))
-	if _, rest, ok := strings.Cut(text, "\n"); cut && ok {
-		text = rest // the first line is truncated
+	if _, rest, ok := bytes.Cut(data, []byte("\n")); cut && ok && len(rest) > 0 {
+		return rest // the first line is truncated
 	}
+	return data
+}
+
+// tail returns the last lines of a log, or nil if the log cannot be read.
+func tail(path string) []string {
+	text := strings.TrimSpace(string(readEnd(path, tailBytes)))
 	if text == "" {
 		return nil
 	}

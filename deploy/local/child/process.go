@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -35,6 +36,15 @@ type Spec struct {
 	// KeepsNothing marks a child that loses no data when it is killed. Having to kill such a child after Grace is
 	// not an error. If the parent process dies, the child receives SIGKILL instead of SIGTERM.
 	KeepsNothing bool
+	// Damage, if set, matches the output with which the child reports that its data is damaged. The group then
+	// kills the child, calls Repair and starts the child again, even if the group is not supervised.
+	Damage *regexp.Regexp
+	// Repair returns a description of what it did. An error fails the group.
+	Repair func() (string, error)
+}
+
+func (s Spec) damaged(logFile string) bool {
+	return s.Damage != nil && s.Damage.Match(readEnd(logFile, tailBytes))
 }
 
 // Process is a started child.
@@ -45,6 +55,9 @@ type Process struct {
 	grace      time.Duration
 	safeToKill bool // see Spec.KeepsNothing
 	pid        int
+	started    time.Time
+	program    string
+	executable os.FileInfo // of program, when the child started
 	done       chan struct{}
 	waitErr    error // valid once done is closed
 }
@@ -75,6 +88,8 @@ func (g *Group) launch(spec Spec) (*Process, error) {
 		cmd.SysProcAttr = attributes(syscall.SIGKILL)
 	}
 
+	p.started, p.program = time.Now(), cmd.Path
+	p.executable, _ = os.Stat(p.program) // if this fails, so does the start
 	started := make(chan error)
 	go p.run(cmd, started)
 	if err := <-started; err != nil {
@@ -120,16 +135,29 @@ func (p *Process) Exit() *ExitError {
 	return &ExitError{Name: p.name, LogFile: p.logFile, Cause: p.waitErr, Tail: tail(p.logFile)}
 }
 
+func (p *Process) running() bool {
+	select {
+	case <-p.done:
+		return false
+	default:
+		return true
+	}
+}
+
+// replaced reports whether the child's executable has changed since the child started.
+func (p *Process) replaced() bool {
+	now, err := os.Stat(p.program)
+	return err == nil && p.executable != nil && (now.Size() != p.executable.Size() || !now.ModTime().Equal(p.executable.ModTime()))
+}
+
 // errKilled reports a child that did not exit after SIGTERM.
 var errKilled = errors.New("the process ignored SIGTERM and was killed")
 
 // stop sends SIGTERM to the child, and kills it after grace or when ctx is done. It waits for the child to
 // exit.
 func (p *Process) stop(ctx context.Context, grace time.Duration) error {
-	select {
-	case <-p.done:
+	if !p.running() {
 		return nil
-	default:
 	}
 	if err := signalGroup(p.pid, syscall.SIGTERM); err != nil {
 		return fmt.Errorf("stop %s: %w", p.name, err)

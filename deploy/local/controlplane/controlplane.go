@@ -43,6 +43,9 @@ type Options struct {
 	Fsync bool
 	// Progress, if set, receives start-up messages.
 	Progress func(message string)
+	// Renewable makes ControlPlane.Config refer to the certificate files instead of holding their contents, so that its
+	// clients follow RenewCertificates.
+	Renewable bool
 }
 
 // ControlPlane is a running API server with its etcd.
@@ -55,6 +58,8 @@ type ControlPlane struct {
 	options Options
 	group   *child.Group
 	pkiDir  string
+	// renewing is set while the servers have yet to load reissued certificates.
+	renewing bool
 }
 
 // Start runs etcd and kube-apiserver as children of group and waits until the API server is ready. The state
@@ -67,7 +72,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*ControlPlane, e
 		group:   group,
 		pkiDir:  filepath.Join(o.Dir, "pki"),
 	}
-	if err := ensurePKI(c.pkiDir, o, time.Now()); err != nil {
+	if _, err := ensurePKI(c.pkiDir, o, time.Now()); err != nil {
 		return nil, err
 	}
 	data, err := c.kubeconfig(Admin)
@@ -76,6 +81,10 @@ func Start(ctx context.Context, group *child.Group, o Options) (*ControlPlane, e
 	}
 	if c.Config, err = kube.Decode(data); err != nil {
 		return nil, fmt.Errorf("connect to the local API server: %w", err)
+	}
+	if o.Renewable {
+		admin := string(Admin)
+		c.Config.TLSClientConfig = rest.TLSClientConfig{CAFile: c.AuthorityFile(), CertFile: certFile(c.pkiDir, admin), KeyFile: keyFile(c.pkiDir, admin)}
 	}
 
 	o.Progress("starting etcd and the Kubernetes API server")

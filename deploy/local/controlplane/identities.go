@@ -34,38 +34,32 @@ const (
 	KubeProxy         Identity = "kube-proxy"
 )
 
-// ensurePKI issues every certificate that is missing or no longer valid.
-func ensurePKI(dir string, o Options, now time.Time) error {
+// ensurePKI issues every certificate that is missing or no longer valid, and reports whether it issued any. It may
+// have done so even if it returns an error.
+func ensurePKI(dir string, o Options, now time.Time) (issued bool, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("create certificate directory: %w", err)
-	}
-	cluster, err := openAuthority(dir, authorityCluster, now)
-	if err != nil {
-		return err
+		return false, fmt.Errorf("create certificate directory: %w", err)
 	}
 	// etcd has a separate CA, because an etcd client bypasses RBAC.
-	etcd, err := openAuthority(dir, authorityEtcd, now)
-	if err != nil {
-		return err
-	}
-	for _, l := range clusterLeaves(o) {
-		if err := cluster.ensure(l); err != nil {
-			return err
+	for name, leaves := range map[string][]leaf{authorityCluster: clusterLeaves(o), authorityEtcd: etcdLeaves()} {
+		a, err := openAuthority(dir, name, now)
+		if err != nil {
+			return issued, err
 		}
-	}
-	for _, l := range etcdLeaves() {
-		if err := etcd.ensure(l); err != nil {
-			return err
+		for _, l := range leaves {
+			reissued, err := a.ensure(l)
+			issued = issued || reissued
+			if err != nil {
+				return issued, err
+			}
 		}
 	}
 	// The service account key is never rotated, because that would invalidate every token in the cluster.
-	if _, err := readPEM(keyFile(dir, keyServiceAccount)); errors.Is(err, os.ErrNotExist) {
+	_, err = readPEM(keyFile(dir, keyServiceAccount))
+	if errors.Is(err, os.ErrNotExist) {
 		_, err = writeKey(keyFile(dir, keyServiceAccount))
-		return err
-	} else if err != nil {
-		return err
 	}
-	return nil
+	return issued, err
 }
 
 func clusterLeaves(o Options) []leaf {

@@ -44,13 +44,13 @@ type authority struct {
 	now  time.Time
 }
 
-// openAuthority loads a CA from dir. It creates a new CA if none exists, or if the stored CA would expire before a
-// leaf certificate issued now.
+// openAuthority loads a CA from dir. It creates a new CA if none exists, or if the stored CA would not be valid for
+// the whole lifetime of a leaf certificate issued now.
 func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	a := &authority{dir: dir, name: name, now: now}
 	cert, key, err := readPair(dir, name)
 	switch {
-	case err == nil && now.Before(cert.NotAfter.Add(-leafLifetime)):
+	case err == nil && !now.Before(cert.NotBefore) && now.Before(cert.NotAfter.Add(-leafLifetime)):
 		a.cert, a.key = cert, key
 		return a, nil
 	case err != nil && !errors.Is(err, os.ErrNotExist):
@@ -70,15 +70,16 @@ func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	return a, nil
 }
 
-// ensure issues the certificate for l unless a valid one exists. A certificate is invalid if it expires within
-// renewBefore, was signed by another CA, has another common name or lacks one of l's IP addresses.
-func (a *authority) ensure(l leaf) error {
+// ensure issues the certificate for l unless a valid one exists, and reports whether it did. A certificate is
+// invalid if it is not valid yet, expires within renewBefore, was signed by another CA, has another common name or
+// lacks one of l's IP addresses.
+func (a *authority) ensure(l leaf) (bool, error) {
 	cert, _, err := readPair(a.dir, l.name)
 	if err == nil && a.valid(cert, l) {
-		return nil
+		return false, nil
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
+		return false, err
 	}
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: l.commonName, Organization: l.organization},
@@ -90,7 +91,7 @@ func (a *authority) ensure(l leaf) error {
 		IPAddresses: l.addresses,
 	}
 	_, _, err = issue(a.dir, l.name, template, a.cert, a.key)
-	return err
+	return err == nil, err
 }
 
 func (a *authority) valid(cert *x509.Certificate, l leaf) bool {
@@ -101,7 +102,7 @@ func (a *authority) valid(cert *x509.Certificate, l leaf) bool {
 		CurrentTime: a.now.Add(renewBefore),
 		KeyUsages:   []x509.ExtKeyUsage{x509.ExtKeyUsageAny},
 	})
-	if err != nil || cert.Subject.CommonName != l.commonName {
+	if err != nil || a.now.Before(cert.NotBefore) || cert.Subject.CommonName != l.commonName {
 		return false
 	}
 	for _, ip := range l.addresses {
@@ -194,7 +195,13 @@ func readPEM(path string) ([]byte, error) {
 // writeFile atomically writes a file that only the current user can read.
 func writeFile(path string, data []byte) error {
 	tmp := path + ".tmp"
-	if err := os.WriteFile(tmp, data, 0o600); err != nil {
+	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // #nosec G304 -- a path of the state directory
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	// Without the sync, a power failure could leave an empty file, which would stop the next start.
+	_, err = f.Write(data)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	if err := os.Rename(tmp, path); err != nil {

@@ -78,7 +78,7 @@ func TestCertificates(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			dir := t.TempDir()
-			if err := ensurePKI(dir, first, epoch); err != nil {
+			if _, err := ensurePKI(dir, first, epoch); err != nil {
 				t.Fatal(err)
 			}
 			before := contents(t, dir)
@@ -87,7 +87,7 @@ func TestCertificates(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if err := ensurePKI(dir, tt.options, epoch.Add(tt.later)); err != nil {
+			if _, err := ensurePKI(dir, tt.options, epoch.Add(tt.later)); err != nil {
 				t.Fatal(err)
 			}
 			if diff := cmp.Diff(tt.want, changed(before, contents(t, dir))); diff != "" {
@@ -100,11 +100,11 @@ func TestCertificates(t *testing.T) {
 func TestNewAuthorityReissuesLeafCertificates(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{}.withDefaults()
-	if err := ensurePKI(dir, o, epoch); err != nil {
+	if _, err := ensurePKI(dir, o, epoch); err != nil {
 		t.Fatal(err)
 	}
 	later := epoch.Add(authorityLifetime - leafLifetime + time.Hour)
-	if err := ensurePKI(dir, o, later); err != nil {
+	if _, err := ensurePKI(dir, o, later); err != nil {
 		t.Fatal(err)
 	}
 	for signer, names := range map[string][]string{
@@ -130,9 +130,21 @@ func TestNewAuthorityReissuesLeafCertificates(t *testing.T) {
 	}
 }
 
+func TestCertificatesFromTheFutureAreReissued(t *testing.T) {
+	dir := t.TempDir()
+	for _, step := range []struct {
+		now    time.Time
+		issued bool
+	}{{epoch, true}, {epoch.Add(-clockSkew / 2), false}, {epoch.Add(-2 * clockSkew), true}, {epoch.Add(-2 * clockSkew), false}} {
+		if issued, err := ensurePKI(dir, Options{}.withDefaults(), step.now); err != nil || issued != step.issued {
+			t.Errorf("at %s: issued = %t (%v), want %t", step.now, issued, err, step.issued)
+		}
+	}
+}
+
 func TestKeysArePrivate(t *testing.T) {
 	dir := t.TempDir()
-	if err := ensurePKI(dir, Options{}.withDefaults(), epoch); err != nil {
+	if _, err := ensurePKI(dir, Options{}.withDefaults(), epoch); err != nil {
 		t.Fatal(err)
 	}
 	files, err := os.ReadDir(dir)
@@ -152,7 +164,7 @@ func TestKeysArePrivate(t *testing.T) {
 
 func TestEtcdDoesNotTrustTheClusterAuthority(t *testing.T) {
 	dir := t.TempDir()
-	if err := ensurePKI(dir, Options{}.withDefaults(), epoch); err != nil {
+	if _, err := ensurePKI(dir, Options{}.withDefaults(), epoch); err != nil {
 		t.Fatal(err)
 	}
 	etcd, _, err := readPair(dir, authorityEtcd)

@@ -3,12 +3,14 @@ package temporal
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"time"
 
@@ -21,12 +23,16 @@ import (
 const Program = "temporal-devserver"
 
 const (
-	childName = "temporal"
-	host      = "127.0.0.1"
+	childName    = "temporal"
+	databaseFile = "temporal.db"
+	host         = "127.0.0.1"
 	// startTimeout matches that of the local Kubernetes control plane, which starts at the same time.
 	startTimeout = 3 * time.Minute
 	pollEvery    = 50 * time.Millisecond
 )
+
+// damagedDatabase matches the errors with which SQLite reports a damaged or emptied file.
+var damagedDatabase = regexp.MustCompile(`database disk image is malformed|file is not a database|malformed database schema|no such table`)
 
 // Options configures the server's state directory and ports.
 type Options struct {
@@ -42,6 +48,8 @@ type Options struct {
 	Namespaces []string
 	// Disposable means that the database is not used again, so the server may be killed instead of shut down.
 	Disposable bool
+	// Private makes the server accept only clients that have Server.TLS. CLI cannot do that, and ignores it.
+	Private bool
 	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 }
@@ -52,6 +60,8 @@ type Server struct {
 	Address string
 	// UI is the URL of the Web UI, empty without one.
 	UI string
+	// TLS is the configuration that a client of a private server needs. It is nil if the server accepts any client.
+	TLS *tls.Config
 }
 
 // Start runs the server as a child of group and waits until it is ready.
@@ -74,8 +84,15 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	}
 	if ProgramIn(o.BinDir) == CLI {
 		command, check = o.cliCommand(), func(ctx context.Context) error { return cliReady(ctx, s.Address) }
+	} else if o.Private {
+		file := filepath.Join(o.Dir, "tls.pem")
+		var err error
+		if s.TLS, err = writeCredential(file); err != nil {
+			return nil, fmt.Errorf("create Temporal's certificate: %w", err)
+		}
+		command = append(command, "--tls-file="+file)
 	}
-	spec := child.Spec{Name: childName, Command: append(command, o.flags()...)}
+	spec := child.Spec{Name: childName, Command: append(command, o.flags()...), Damage: damagedDatabase, Repair: o.setDatabaseAside}
 	if o.Disposable {
 		spec.KeepsNothing, spec.Grace = true, time.Second
 	}
@@ -100,12 +117,28 @@ func ProgramIn(dir string) string {
 	return CLI
 }
 
+// setDatabaseAside moves the database to the folder "damaged", replacing an earlier one. It holds only work in
+// progress, which Fairlead starts again from the state in Kubernetes.
+func (o Options) setDatabaseAside() (string, error) {
+	aside := filepath.Join(o.Dir, "damaged")
+	if err := errors.Join(os.RemoveAll(aside), os.Mkdir(aside, 0o700)); err != nil {
+		return "", fmt.Errorf("set Temporal's damaged database aside: %w", err)
+	}
+	// The main file goes last, so that an interruption cannot leave a write-ahead log for a new database to replay.
+	for _, name := range []string{databaseFile + "-wal", databaseFile + "-shm", databaseFile + "-journal", databaseFile} {
+		if err := os.Rename(filepath.Join(o.Dir, name), filepath.Join(aside, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return "", fmt.Errorf("set Temporal's damaged database aside: %w", err)
+		}
+	}
+	return "its damaged database was moved to " + aside, nil
+}
+
 // flags returns the flags that both Program and CLI accept.
 func (o Options) flags() []string {
 	line := []string{
 		"--ip=" + host,
 		"--port=" + strconv.Itoa(o.Port),
-		"--db-filename=" + filepath.Join(o.Dir, "temporal.db"),
+		"--db-filename=" + filepath.Join(o.Dir, databaseFile),
 	}
 	if o.UIPort == 0 {
 		line = append(line, "--headless")

@@ -1,0 +1,199 @@
+package child
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	minBackoff = 250 * time.Millisecond
+	maxBackoff = 30 * time.Second
+	// stableAfter is how long a child must run for its backoff to be reset.
+	stableAfter = 10 * time.Second
+	// logCheckEvery is the interval between checks of a running child's log.
+	logCheckEvery = 5 * time.Second
+)
+
+// Status is the state of a child.
+type Status struct {
+	// Name of the child.
+	Name string
+	// Up is false while the child waits for a restart, or keeps exiting soon after its start.
+	Up bool
+	// Restarts counts the child's exits.
+	Restarts int
+	// LastExit describes the most recent exit, which happened at ExitedAt.
+	LastExit string
+	ExitedAt time.Time
+	// LogFile is the path of the child's output.
+	LogFile string
+}
+
+// member is a child across its restarts. Group.mu guards the fields after spec.
+type member struct {
+	spec    Spec
+	process *Process
+	status  Status
+	// backoff is the delay that preceded the latest restart.
+	backoff time.Duration
+	// stopReason is set while Group.Restart stops the process.
+	stopReason string
+}
+
+// Supervise makes the group restart a child that exits, with a backoff, instead of failing. Call it once the
+// children are ready, so that a child that cannot start is still reported through Done. The group also still fails
+// if a child exits after its executable was replaced, because only the caller can upgrade its data safely.
+func (g *Group) Supervise(log *slog.Logger) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.supervising, g.log = true, log
+}
+
+// Statuses returns the state of each child, sorted by name.
+func (g *Group) Statuses() []Status {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	var all []Status
+	for _, m := range g.children {
+		s := m.status
+		crashLooping := m.backoff > minBackoff && time.Since(m.process.started) < stableAfter
+		s.Name, s.LogFile, s.Up = m.spec.Name, m.process.logFile, m.process.running() && !crashLooping
+		all = append(all, s)
+	}
+	slices.SortFunc(all, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Restart stops the named children of a supervised group in reverse start order. The group then starts them again,
+// and reports reason as their last exit.
+func (g *Group) Restart(ctx context.Context, reason string, names ...string) error {
+	g.mu.Lock()
+	var processes []*Process
+	for _, m := range slices.Backward(g.children) {
+		if slices.Contains(names, m.spec.Name) && m.process.running() {
+			m.stopReason = reason
+			processes = append(processes, m.process)
+		}
+	}
+	g.mu.Unlock()
+	var errs []error
+	for _, p := range processes {
+		errs = append(errs, p.stop(ctx, p.grace))
+	}
+	return errors.Join(errs...)
+}
+
+// observe restarts a child whenever it exits, until the group stops or fails.
+func (g *Group) observe(m *member, p *Process) {
+	for p != nil {
+		monitor(m.spec, p)
+		_ = os.Remove(p.recordFile) // failure is harmless: the stack's next start ignores records of dead processes
+		if !g.handleExit(m, p) {
+			return
+		}
+		p = g.relaunch(m)
+	}
+}
+
+// monitor waits for p to exit. Meanwhile it bounds p's log, and kills p if the log shows that its data is damaged.
+func monitor(spec Spec, p *Process) {
+	tick := time.NewTicker(logCheckEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-p.done:
+			return
+		case <-tick.C:
+		}
+		if spec.damaged(p.logFile) {
+			_ = p.kill() // the next tick retries
+			continue
+		}
+		trimLog(p.logFile)
+	}
+}
+
+// handleExit records the exit of p, and reports whether to restart the child. It fails the group if the exit is
+// unexpected and a restart is not allowed.
+func (g *Group) handleExit(m *member, p *Process) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.stopping || g.err != nil {
+		return false
+	}
+	exit := p.Exit()
+	reason := exit.status()
+	switch {
+	case m.stopReason != "":
+		reason, m.stopReason = m.stopReason, ""
+	case m.spec.damaged(p.logFile):
+		var err error
+		if reason, err = m.spec.Repair(); err != nil {
+			g.fail(errors.Join(exit, err))
+			return false
+		}
+		g.log.Warn("restarting a server", "server", p.name, "reason", reason)
+	case g.supervising:
+		g.log.Warn("restarting a server", "server", p.name, "error", exit)
+	default:
+		g.fail(exit)
+		return false
+	}
+	if time.Since(p.started) >= stableAfter {
+		m.backoff = 0
+	}
+	m.status.Restarts++
+	m.status.LastExit, m.status.ExitedAt = reason, time.Now()
+	return true
+}
+
+// relaunch starts a child again after its backoff. It retries while that fails, as it does on a full disk, and
+// returns nil if the group stops first.
+func (g *Group) relaunch(m *member) *Process {
+	for {
+		g.mu.Lock()
+		m.backoff = min(max(2*m.backoff, minBackoff), maxBackoff)
+		due := time.After(m.backoff)
+		g.mu.Unlock()
+		select {
+		case <-g.stopped:
+			return nil
+		case <-due:
+		}
+		if p := g.tryLaunch(m); p != nil {
+			return p
+		}
+	}
+}
+
+func (g *Group) tryLaunch(m *member) *Process {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.stopping || g.err != nil {
+		return nil
+	}
+	if m.process.replaced() {
+		g.fail(fmt.Errorf("the executable of %s was replaced; start Fairlead again to use it", m.spec.Name))
+		return nil
+	}
+	p, err := g.launch(m.spec)
+	if err != nil {
+		g.log.Error("cannot restart a server; retrying", "server", m.spec.Name, "error", err)
+		m.status.LastExit = err.Error()
+		return nil
+	}
+	m.process = p
+	return p
+}
+
+// fail must be called at most once, with g.mu held.
+func (g *Group) fail(err error) {
+	g.err = err
+	close(g.failed)
+}
