@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/localserver"
 )
 
 // Environment variables that configure the API connection.
@@ -52,12 +53,15 @@ type Connection struct {
 	Retrying func(pause time.Duration)
 
 	outage outage
+	// urlGiven reports whether the user chose URL. It is nil without AddFlags.
+	urlGiven func() bool
 }
 
 // AddFlags registers the --api-url and --token-file flags.
 func (c *Connection) AddFlags(f *pflag.FlagSet) {
-	f.StringVar(&c.URL, flagURL, cmp.Or(os.Getenv(EnvURL), DefaultURL), "`URL` of the HTTP API; overrides $"+EnvURL)
-	f.StringVar(&c.TokenFile, flagTokenFile, os.Getenv(EnvTokenFile), "`file` containing the API token; overrides $"+EnvTokenFile+" (default: "+DefaultTokenFile+", if it exists)")
+	f.StringVar(&c.URL, flagURL, cmp.Or(os.Getenv(EnvURL), DefaultURL), "`URL` of the HTTP API; overrides $"+EnvURL+" and a running fairlead server")
+	c.urlGiven = func() bool { return f.Changed(flagURL) || os.Getenv(EnvURL) != "" }
+	f.StringVar(&c.TokenFile, flagTokenFile, os.Getenv(EnvTokenFile), "`file` containing the API token; overrides $"+EnvTokenFile+" (default: that of a running fairlead server, or "+DefaultTokenFile+")")
 }
 
 // Action is the body of a command that calls the API.
@@ -74,11 +78,24 @@ func (c *Connection) Runs(a Action) func(*cobra.Command, []string) error {
 	}
 }
 
-// client creates an API client. If no token file is configured, it uses DefaultTokenFile if that exists.
-func (c *Connection) client(warn func(...any)) (*client.Client, error) {
+// applyDefaults completes the settings from a running `fairlead server`, or else from `fairlead dev`.
+func (c *Connection) applyDefaults() {
+	if server, ok := localserver.Find(); ok {
+		if c.urlGiven != nil && !c.urlGiven() {
+			c.URL = server.URL
+		}
+		// The server's token must not be sent to any other API.
+		if c.URL == server.URL {
+			c.TokenFile = cmp.Or(c.TokenFile, server.TokenFile)
+		}
+	}
 	if _, err := os.Stat(DefaultTokenFile); c.TokenFile == "" && err == nil {
 		c.TokenFile = DefaultTokenFile
 	}
+}
+
+func (c *Connection) client(warn func(...any)) (*client.Client, error) {
+	c.applyDefaults()
 	retrying := func(err error, pause time.Duration, until time.Time) {
 		if c.Retrying != nil {
 			c.Retrying(pause)

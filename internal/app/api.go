@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"golang.org/x/sync/errgroup"
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/lease"
@@ -30,6 +31,8 @@ type apiSettings struct {
 	sessionIdle time.Duration
 	leases      leaseSettings
 	tls         tlsSettings
+	// local, if set, serves the API without TLS to this machine, in addition to address.
+	local net.Listener
 	// accessLog is the path of the access log, or "".
 	accessLog       string
 	importNamespace string
@@ -77,6 +80,13 @@ func (s *apiSettings) check() error {
 	return nil
 }
 
+func (s *apiSettings) scheme() string {
+	if s.tls.certFile != "" {
+		return "https"
+	}
+	return "http"
+}
+
 func (r *runner) addAPI(context.Context) error {
 	targets, err := r.openTargets()
 	if err != nil {
@@ -90,7 +100,7 @@ func (r *runner) addAPI(context.Context) error {
 	api, d, err := r.newAPI(server.Options{
 		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(recorder.Record), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
 		Pools: r.servedPools(r.api.importNamespace), AccessLog: access,
-		Installation: &server.Installation{Components: r.healthChecker().Components, TestNotifications: r.testNotifications, RecordActivity: recorder.Record},
+		Installation: &server.Installation{Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record},
 	})
 	if err != nil {
 		return err
@@ -182,7 +192,12 @@ func (r *runner) listen(ctx context.Context, api *server.API, handler http.Handl
 		l = tls.NewListener(l, secure)
 	}
 	api.SetPeerName(r.api.tls.peerName)
-	return server.Serve(ctx, l, handler, r.log)
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return server.Serve(ctx, l, handler, r.log) })
+	if r.api.local != nil {
+		group.Go(func() error { return server.Serve(ctx, r.api.local, handler, r.log) })
+	}
+	return group.Wait()
 }
 
 // watchProxies feeds the cached Proxies to the API.

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/drain"
 	"example.com/fairlead/activities/provider"
+	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/temporal/conn"
 )
@@ -49,6 +50,8 @@ type settings struct {
 	// checkedGateway is the address at which the API checks the gateways. It is a pointer, because Combined learns
 	// the address after it has copied its settings.
 	checkedGateway *string
+	// machineHealth, if set, reports the state of the servers and resources that Combined runs on.
+	machineHealth func() []apiclient.Component
 	// onPolling, if set, is called once the worker serves all its queues.
 	onPolling func()
 	// duringOutage, if set, is called when the Kubernetes API is unavailable at startup. Its context is

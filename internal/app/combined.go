@@ -3,15 +3,19 @@ package app
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
+	"net"
 	"path/filepath"
 	"sync/atomic"
 
 	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
+
+	apiclient "example.com/fairlead/api/client"
 )
 
-// Combined runs every component in one process, for `fairlead dev`.
+// Combined runs every component in one process, for `fairlead dev` and `fairlead server`.
 type Combined struct {
 	settings settings
 	gateway  gatewaySettings
@@ -23,6 +27,8 @@ type Environment struct {
 	REST              *rest.Config
 	TemporalAddress   string
 	TemporalNamespace string
+	// TemporalTLS, if set, authenticates to the local Temporal server.
+	TemporalTLS *tls.Config
 	// StateDir holds the lease journal, the add-on cache and the gateway's default CA.
 	StateDir      string
 	ProvidersFile string
@@ -33,6 +39,14 @@ type Environment struct {
 	HTTPAddress, TokensFile string
 	// APIURL and APITokenFile are how the other components call the API.
 	APIURL, APITokenFile string
+	// CertFile and KeyFile, if set, make the API serve HTTPS on HTTPAddress.
+	CertFile, KeyFile string
+	// LocalListener, if set, also serves the API, without TLS.
+	LocalListener net.Listener
+	// AnyGatewayPort lets the gateway fall back to a free port, unless --gateway-address is set.
+	AnyGatewayPort bool
+	// Health reports the state of the servers and resources that the components run on.
+	Health func() []apiclient.Component
 	// Console configures the web console.
 	Console ConsoleSettings
 	// OnReady is called once, when the API can grant leases and the worker is polling its task queues.
@@ -60,6 +74,16 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	return c
 }
 
+// OnlyProxies disables add-ons. It fails if --only asks for them.
+func (c *Combined) OnlyProxies() error {
+	m := &c.settings.manager
+	if len(m.only) > 0 && m.managesAddons() {
+		return errors.New("--only " + onlyAddons + " requires --kubeconfig: add-ons need a cluster that runs pods")
+	}
+	m.only = append(m.only, onlyProxies)
+	return nil
+}
+
 // Check validates the flags, so that a mistake is reported before any state is deleted or any server starts. It
 // does not read the files that they name.
 func (c *Combined) Check() error {
@@ -73,6 +97,8 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 	s.rest, s.providersFile, s.defaultProbeURL = env.REST, env.ProvidersFile, env.ProbeURL
 	s.addons.cacheDir = filepath.Join(env.StateDir, "addons")
 	s.api.address, s.api.tokensFile = env.HTTPAddress, env.TokensFile
+	s.api.tls.certFile, s.api.tls.keyFile, s.api.local = env.CertFile, env.KeyFile, env.LocalListener
+	s.machineHealth = env.Health
 	s.api.targetsFile = cmp.Or(s.api.targetsFile, env.TargetsFile)
 	c.gateway.files.targetCA = cmp.Or(c.gateway.files.targetCA, env.TargetCA)
 	s.console, s.api.accessLog = env.Console, c.gateway.accessLog
@@ -82,6 +108,7 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 	servers := connections{
 		temporalAddress:   env.TemporalAddress,
 		temporalNamespace: env.TemporalNamespace,
+		localTLS:          env.TemporalTLS,
 		ignoreEnv:         !c.flags.Changed(flagTemporalAddress),
 	}
 	disconnect, err := servers.open(ctx, &s, dial)

@@ -30,6 +30,8 @@ type connections struct {
 	// ignoreEnv ignores the TEMPORAL_* variables. `fairlead dev` sets it when it uses its own local Temporal
 	// server, because the credentials in those variables are meant for another server.
 	ignoreEnv bool
+	// localTLS, if set, authenticates to the local Temporal server.
+	localTLS *tls.Config
 }
 
 func (c *connections) addFlags(f *pflag.FlagSet) {
@@ -94,6 +96,9 @@ func (c *connections) temporal() (conn.Options, error) {
 		if base, err = temporalFromEnv(); err != nil {
 			return conn.Options{}, err
 		}
+	}
+	if c.localTLS != nil {
+		base.ConnectionOptions = temporalclient.ConnectionOptions{TLS: c.localTLS, GrpcCompression: &temporalclient.GrpcCompressionNone{}}
 	}
 	host, err := os.Hostname()
 	if err != nil {

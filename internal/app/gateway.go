@@ -101,11 +101,10 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 	if err := g.files.defaultCA(env.StateDir); err != nil {
 		return err
 	}
-	// Without --gateway-address, use a free port if the gateway's default port is in use, or if the API is going
-	// to listen on it.
+	// A free port is used if the gateway's default port is in use, or if the API is going to listen on it.
 	const freePort = "127.0.0.1:0"
 	var fallback []string
-	if !c.flags.Changed(flagGatewayAddress) {
+	if env.AnyGatewayPort && !c.flags.Changed(flagGatewayAddress) {
 		fallback = []string{freePort}
 		if strings.HasSuffix(env.HTTPAddress, defaultGatewayPort) {
 			g.address = freePort

@@ -53,7 +53,9 @@ func (r *runner) heartbeat(component string) func(context.Context) error {
 	}
 }
 
-func (r *runner) consoleURL() string { return cmp.Or(r.notify.consoleURL, "http://"+r.api.address) }
+func (r *runner) consoleURL() string {
+	return cmp.Or(r.notify.consoleURL, r.api.scheme()+"://"+r.api.address)
+}
 
 // checkTemporal calls DescribeNamespace, because Temporal Cloud does not allow API keys to call CheckHealth.
 func (r *runner) checkTemporal(ctx context.Context) error {
@@ -61,12 +63,18 @@ func (r *runner) checkTemporal(ctx context.Context) error {
 	return err
 }
 
-func (r *runner) healthChecker() *health.Checker {
+// components returns the function that reports the state of the installation.
+func (r *runner) components() func(context.Context) []apiclient.Component {
 	c := &health.Checker{Client: r.live, Temporal: r.checkTemporal, GatewayAddress: *r.checkedGateway, Now: time.Now, Leases: map[string][]client.ObjectKey{}}
 	for _, component := range []string{health.Workers, health.Starter, health.Prober} {
 		c.Leases[component] = r.heartbeatLeases(component)
 	}
-	return c
+	if r.machineHealth == nil {
+		return c.Components
+	}
+	return func(ctx context.Context) []apiclient.Component {
+		return append(c.Components(ctx), r.machineHealth()...)
+	}
 }
 
 // readNotifySettings returns the settings that the starter last published.

@@ -37,12 +37,13 @@ func NewCommand(version string) *cobra.Command {
 		Short: "Manage crawler egress proxies and cluster add-ons",
 		Long: `Fairlead creates, probes and replaces egress proxies and leases them to crawlers
 over HTTP. It also installs cluster add-ons from Helm charts and git repositories.`,
-		Example: `  fairlead dev                                      # run everything locally
+		Example: `  fairlead dev                                      # try everything locally
+  fairlead server                                   # run on one machine, without a cluster
   fairlead worker --temporal-address temporal:7233  # run one component`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if level == "" && cmd.Name() == "dev" {
+			if level == "" && (cmd.Name() == "dev" || cmd.Name() == "server") {
 				level = "warn" // info logs would scroll the startup banner off the screen
 			}
 			var l slog.Level
@@ -59,10 +60,11 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 			return nil
 		},
 	}
-	root.PersistentFlags().StringVar(&level, "log-level", "", "minimum log `level`: debug, info, warn or error (default info; warn for dev)")
+	root.PersistentFlags().StringVar(&level, "log-level", "", "minimum log `level`: debug, info, warn or error (default info; warn for dev and server)")
 	root.PersistentFlags().StringVar(&format, "log-format", "text", "log `format`: text or json")
 	root.AddCommand(
 		dev.Command(),
+		dev.ServerCommand(version, backup.Command),
 		workerCommand(),
 		starterCommand(),
 		apiCommand(),

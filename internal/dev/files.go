@@ -14,9 +14,9 @@ import (
 // proxiesDir returns the state directory of the process provider.
 func proxiesDir(stateDir string) string { return filepath.Join(stateDir, "proxies") }
 
-// writeDefaultProviders creates the providers file unless it exists.
-func writeDefaultProviders(file, proxies string) error {
-	text := fmt.Sprintf(`# The providers that a Proxy can name in spec.provider. This file is reloaded when
+// devProviders returns the initial providers file of `fairlead dev`.
+func devProviders(proxies string) string {
+	return fmt.Sprintf(`# The providers that a Proxy can name in spec.provider. This file is reloaded when
 # it changes; docs/proxies/providers.md describes it.
 providers:
   - name: process        # forward proxies as local processes
@@ -28,8 +28,14 @@ providers:
     kubernetes:
       image: localhost/squid:dev
 `, proxies)
-	return createIfMissing(file, text)
 }
+
+// serverProviders is the initial providers file of `fairlead server`. It has no provider, because a process proxy
+// without addresses of its own would let crawlers reach the services on this machine's loopback interface.
+const serverProviders = `# The providers that create proxies; vendor lists need none. This file is reloaded
+# when it changes; docs/proxies/providers.md describes it.
+providers: []
+`
 
 // writeDefaultTargets creates the targets file unless it exists.
 func writeDefaultTargets(file string) error {

@@ -21,9 +21,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakStackStopsSoonAfterAServerDies kills etcd while activities are running, so their requests to the API
+// TestSoakDevRestartsAServerThatDies kills etcd while activities are running, so their requests to the API
 // server hang.
-func TestSoakStackStopsSoonAfterAServerDies(t *testing.T) {
+func TestSoakDevRestartsAServerThatDies(t *testing.T) {
 	s := newStack(t)
 	s.start()
 	c := s.client()
@@ -39,14 +39,15 @@ func TestSoakStackStopsSoonAfterAServerDies(t *testing.T) {
 	if err := syscall.Kill(etcd, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	const soon = 18 * time.Second // waiting for the dead server would take at least 20 s
-	select {
-	case <-s.exited:
-	case <-time.After(soon):
-		t.Fatalf("fairlead dev has not exited after %s\n%s", soon, s.out)
-	}
-	if out := s.out.String(); s.err == nil || !strings.Contains(out, "etcd exited unexpectedly (signal: killed)") || strings.Contains(out, `{"level"`) {
-		t.Errorf("fairlead dev exited with %v and printed\n%s", s.err, out)
+	s.out.await(t, "etcd exited unexpectedly (signal: killed)")
+	eventually.Sees(t, "the proxies are Ready", 2*time.Minute, func() (bool, string) {
+		var list crawl.ProxyList
+		err := c.List(t.Context(), &list)
+		waiting := slices.DeleteFunc(list.Items, func(p crawl.Proxy) bool { return p.Status.Phase == crawl.PhaseReady })
+		return err == nil && len(waiting) == 0, fmt.Sprint(err, waiting)
+	})
+	if !s.running() || len(s.processes()) != 8 {
+		t.Errorf("running = %t with the proxy processes %v, want true and 8", s.running(), s.processes())
 	}
 }
 

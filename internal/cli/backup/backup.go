@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/api/cli"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/localserver"
 )
 
 const (
@@ -36,14 +37,14 @@ type servers struct {
 }
 
 func (s *servers) addFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, ~/.kube/config or the in-cluster configuration)")
+	f.StringVar(&s.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, ~/.kube/config or the in-cluster configuration)")
 	s.api.AddFlags(f)
 	s.api.Patience = apiRetries
 }
 
 // cluster returns a client and the address of the API server.
 func (s *servers) cluster() (client.Client, string, error) {
-	config, err := kube.Load(s.kubeconfig)
+	config, err := kube.Load(localserver.Kubeconfig(s.kubeconfig))
 	if err != nil {
 		return nil, "", fmt.Errorf("find the Kubernetes cluster (--kubeconfig): %w", err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/localserver"
 	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/proxylist"
 )
@@ -66,7 +67,7 @@ file. Invalid lines are reported and skipped.`,
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&i.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
+	f.StringVar(&i.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, or ~/.kube/config)")
 	f.StringVarP(&i.Namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's)")
 	f.StringVar(&i.Scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5")
 	f.StringVar(&i.Format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
@@ -142,7 +143,7 @@ func (i *importer) describe(list *proxylist.List) {
 
 func (i *importer) connect() error {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = i.kubeconfig
+	rules.ExplicitPath = localserver.Kubeconfig(i.kubeconfig)
 	overrides := &clientcmd.ConfigOverrides{Timeout: "30s"}
 	overrides.Context.Namespace = i.Namespace
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)

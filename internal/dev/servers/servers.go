@@ -1,7 +1,7 @@
-// Package servers finds or installs the Kubernetes and Temporal binaries that `fairlead dev` runs.
+// Package servers finds or installs the Kubernetes and Temporal binaries that `fairlead dev` and `fairlead server` run.
 //
 // Older servers cannot open the data of newer ones, so a state directory records where its
-// servers came from, and every later start uses the same source.
+// servers came from, and every later start of `fairlead dev` uses the same source.
 package servers
 
 import (
@@ -32,6 +32,8 @@ type Finder struct {
 	BuildScript string
 	// Kubernetes, Node and Temporal select the servers that are needed.
 	Kubernetes, Node, Temporal bool
+	// Upgrade ignores the recorded source. The caller must then check that the servers can open the data.
+	Upgrade bool
 	// Out receives the output of installers.
 	Out io.Writer
 }
@@ -62,8 +64,9 @@ func (f Finder) Find(ctx context.Context) (string, error) {
 }
 
 const alternatives = `Provide the servers in one of these ways:
-  - install micromamba, mamba or conda, and fairlead dev downloads them from conda-forge
-  - put etcd, kube-apiserver, kube-controller-manager, kube-scheduler and temporal on PATH
+  - unpack the release archive fairlead-server, which contains them
+  - install micromamba, mamba or conda, and fairlead downloads them from conda-forge
+  - put etcd, kube-apiserver, kube-controller-manager and temporal on PATH
   - compile them with "make tools" in a checkout, and pass its .bin directory as --bin-dir
   - use running servers with --kubeconfig and --temporal-address`
 
@@ -83,9 +86,9 @@ type source struct {
 }
 
 // recorded returns the source of the servers that created the state directory, or the zero value if the
-// directory holds no server data yet.
+// directory holds no server data yet or f.Upgrade is set.
 func (f Finder) recorded() (source, error) {
-	if !exists(filepath.Join(f.StateDir, "etcd")) && !exists(filepath.Join(f.StateDir, "temporal")) {
+	if f.Upgrade || !exists(filepath.Join(f.StateDir, "etcd")) && !exists(filepath.Join(f.StateDir, "temporal")) {
 		return source{}, nil
 	}
 	path := filepath.Join(f.StateDir, recordFile)
@@ -156,10 +159,10 @@ func (f Finder) compile(ctx context.Context) error {
 func (f Finder) programs(temporalServer string) []string {
 	var names []string
 	if f.Kubernetes {
-		names = slices.Concat(controlplane.Programs(), controlplane.ControllerPrograms())
+		names = append(controlplane.Programs(), "kube-controller-manager")
 	}
 	if f.Node {
-		names = append(names, "kubelet", "kube-proxy")
+		names = append(names, "kube-scheduler", "kubelet", "kube-proxy")
 	}
 	if f.Temporal {
 		names = append(names, temporalServer)

@@ -1,0 +1,46 @@
+package dev
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestServerRejectsFlagsBeforeItCreatesState(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--http-address=:8090":                             "pass --tls-cert-file, or --allow-plaintext",
+		"--http-address=proxy.example:8090":                "pass --tls-cert-file, or --allow-plaintext",
+		"--gateway-address=0.0.0.0:8091":                   "pass --gateway-tls-cert, or --allow-plaintext",
+		"--gateway-address=[::]:8091":                      "pass --gateway-tls-cert, or --allow-plaintext",
+		"--tls-cert-file=absent.pem --tls-key-file=absent": "load the certificate",
+		"--only=addons":                                    "requires --kubeconfig",
+		"--keep-backups=0":                                 "must be at least 1",
+		"--clean":                                          "unknown flag",
+		"--echo-port=8085":                                 "unknown flag",
+	} {
+		dir := filepath.Join(t.TempDir(), "state")
+		cmd := ServerCommand("dev", nil)
+		cmd.SetArgs(append(strings.Fields(flags), "--state-dir", dir, "--bin-dir", t.TempDir()))
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+		if err := cmd.ExecuteContext(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error = %v, want %q", flags, err, want)
+		}
+		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("%s: the state directory was created", flags)
+		}
+	}
+}
+
+func TestServerHasTheProbeURLOfTheChart(t *testing.T) {
+	values, err := os.ReadFile("../../deploy/charts/fairlead/values.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(string(values), "\ndefaultProbeURL: "+defaultProbeURL+"\n") {
+		t.Errorf("the chart's defaultProbeURL is not %s", defaultProbeURL)
+	}
+}

@@ -1,0 +1,174 @@
+// Package upkeep keeps the state directory of `fairlead server` usable for years: it renews certificates, writes
+// backups, watches the disk, and prepares the data for new versions.
+package upkeep
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/deploy/local/child"
+)
+
+const (
+	// checkEvery is short because the clock can jump past a certificate's expiry. A check takes a few milliseconds.
+	checkEvery = 10 * time.Second
+	// taskTimeout bounds one round of maintenance.
+	taskTimeout = 10 * time.Minute
+	// minFreeBytes leaves room for etcd's next two log segments, and for a copy of a database of usual size.
+	minFreeBytes = 256 << 20
+
+	backupsDir               = "backups"
+	dailyPrefix, dailySuffix = "fairlead-", ".backup"
+)
+
+// Stack is the part of local.Stack that needs maintenance.
+type Stack interface {
+	RenewCertificates(context.Context) error
+	Defragment(context.Context) error
+}
+
+// Maintainer performs the periodic maintenance of a running server.
+type Maintainer struct {
+	StateDir string
+	Stack    Stack
+	// Backup writes a backup to a new file, atomically.
+	Backup func(ctx context.Context, file string) error
+	// KeepBackups is the number of daily backups to retain, at least 1.
+	KeepBackups int
+	Log         *slog.Logger
+
+	mu     sync.Mutex
+	states []client.Component
+}
+
+// Run performs maintenance until ctx is canceled. A task that fails is retried in the next round.
+func (m *Maintainer) Run(ctx context.Context) {
+	tick := time.NewTicker(checkEvery)
+	defer tick.Stop()
+	for {
+		m.round(ctx, time.Now())
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// States returns the latest result of each task. It is safe to call while Run runs.
+func (m *Maintainer) States() []client.Component {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.states)
+}
+
+// ServerStates describes supervised servers for `fairlead status`.
+func ServerStates(servers []child.Status) (states []client.Component) {
+	for _, s := range servers {
+		c := client.Component{Name: "server/" + s.Name, State: client.ComponentUp}
+		if s.Restarts > 0 {
+			c.Message = fmt.Sprintf("restarts: %d; last exit at %s: %s", s.Restarts, s.ExitedAt.UTC().Format(time.RFC3339), s.LastExit)
+		}
+		if !s.Up {
+			c.State, c.Message = client.ComponentDown, fmt.Sprintf("restarting; see %s; %s", s.LogFile, c.Message)
+		}
+		states = append(states, c)
+	}
+	return states
+}
+
+func (m *Maintainer) round(ctx context.Context, now time.Time) {
+	task, cancel := context.WithTimeout(ctx, taskTimeout)
+	defer cancel()
+	report := func(name, message string, err error) {
+		if ctx.Err() == nil { // a task that the shutdown interrupts has not failed
+			m.report(name, message, err)
+		}
+	}
+	free, diskErr := checkDisk(m.StateDir)
+	report("disk", free, diskErr)
+	report("certificates", "", m.Stack.RenewCertificates(task))
+
+	// The date in the name decides whether a backup is due, which holds across restarts and changes of the clock.
+	file := filepath.Join(m.StateDir, backupsDir, dailyPrefix+now.UTC().Format(time.DateOnly)+dailySuffix)
+	if _, err := os.Stat(file); err == nil {
+		report("backup", file, nil)
+		return
+	}
+	err := m.backUp(task, file)
+	report("backup", file, err)
+	if err == nil && diskErr == nil {
+		if err := m.Stack.Defragment(task); err != nil && ctx.Err() == nil {
+			m.Log.Warn("cannot defragment etcd; retrying tomorrow", "error", err)
+		}
+	}
+}
+
+// backUp deletes old backups only after it has written the new one.
+func (m *Maintainer) backUp(ctx context.Context, file string) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+		return err
+	}
+	if err := m.Backup(ctx, file); err != nil {
+		return fmt.Errorf("today's backup is missing: %w", err)
+	}
+	return rotate(file, dailyPrefix+"????-??-??"+dailySuffix, m.KeepBackups)
+}
+
+// report stores the result of a task, and logs when the task starts to fail or recovers.
+func (m *Maintainer) report(name, message string, err error) {
+	state := client.Component{Name: name, State: client.ComponentUp, Message: message}
+	if err != nil {
+		state.State, state.Message = client.ComponentDown, err.Error()
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i := slices.IndexFunc(m.states, func(c client.Component) bool { return c.Name == name })
+	if i < 0 {
+		i = len(m.states)
+		m.states = append(m.states, client.Component{State: client.ComponentUp})
+	}
+	switch changed := m.states[i].State != state.State; {
+	case changed && err != nil:
+		m.Log.Error("maintenance needs attention", "component", name, "error", err)
+	case changed:
+		m.Log.Info("maintenance has recovered", "component", name)
+	}
+	m.states[i] = state
+}
+
+// checkDisk describes the free space of dir's file system, or returns an error if there is too little.
+func checkDisk(dir string) (string, error) {
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(dir, &fs); err != nil {
+		return "", fmt.Errorf("read the free space of %s: %w", dir, err)
+	}
+	free := fs.Bavail * uint64(fs.Bsize) // #nosec G115 -- a block size is positive
+	if free < minFreeBytes {
+		return "", fmt.Errorf("only %d MiB are free for %s; on a full disk, changes and new leases are refused", free>>20, dir)
+	}
+	return fmt.Sprintf("%.1f GiB free", float64(free)/(1<<30)), nil
+}
+
+// rotate retains newest and the last keep-1 of its siblings that match pattern, in the order of their names.
+func rotate(newest, pattern string, keep int) error {
+	dir := filepath.Dir(newest)
+	entries, err := os.ReadDir(dir)
+	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
+		matches, _ := filepath.Match(pattern, e.Name()) // the patterns are valid
+		return !matches || e.Name() == filepath.Base(newest)
+	})
+	for _, e := range entries[:max(0, len(entries)-keep+1)] {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
+}

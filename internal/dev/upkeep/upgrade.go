@@ -1,0 +1,183 @@
+package upkeep
+
+import (
+	"context"
+	"debug/buildinfo"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/version"
+
+	"example.com/fairlead/deploy/local/temporal"
+)
+
+const (
+	versionsFile = "versions.json"
+	copyPrefix   = "before-upgrade-"
+	// keepCopies is the number of upgrades whose copy of the data is retained.
+	keepCopies = 2
+
+	etcdDir, temporalDir = "etcd", "temporal"
+	leasesFile           = "leases.db"
+	programTemporal      = "temporal"
+)
+
+var versionNumber = regexp.MustCompile(`\d+\.\d+\.\d+`)
+
+// Versions maps the programs that use a state directory to their versions.
+type Versions map[string]string
+
+func (v Versions) String() string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(v)) {
+		all = append(all, name+" "+v[name])
+	}
+	return strings.Join(all, ", ")
+}
+
+// ReadVersions returns the version of Fairlead, and those of the selected servers in binDir.
+func ReadVersions(ctx context.Context, fairlead, binDir string, withKubernetes, withTemporal bool) (Versions, error) {
+	v := Versions{"fairlead": fairlead}
+	if withKubernetes {
+		for _, name := range []string{"etcd", "kube-apiserver"} {
+			out, err := exec.CommandContext(ctx, filepath.Join(binDir, name), "--version").Output() // #nosec G204 -- a server that is about to run
+			if err != nil {
+				return nil, fmt.Errorf("run %s --version in %s: %w", name, binDir, err)
+			}
+			v[name] = string(versionNumber.Find(out))
+		}
+	}
+	if withTemporal {
+		// The schema of the database depends on the server module, which both kinds of server contain.
+		v[programTemporal] = "unknown"
+		if info, err := buildinfo.ReadFile(filepath.Join(binDir, temporal.ProgramIn(binDir))); err == nil {
+			for _, module := range info.Deps {
+				if module.Path == "go.temporal.io/server" {
+					v[programTemporal] = module.Version
+				}
+			}
+		}
+	}
+	return v, nil
+}
+
+// Upgrade prepares a state directory, on which no server may be running, for the given versions. If they differ from
+// those of the last start, it first copies the data. It refuses a downgrade to an earlier minor version.
+func Upgrade(stateDir string, next Versions, out io.Writer) error {
+	previous, err := readRecorded(stateDir)
+	if err != nil {
+		return err
+	}
+	// The workflows of a cluster that was deleted must not act on the instances that a restore is about to adopt.
+	newCluster := next["etcd"] != "" && !exists(filepath.Join(stateDir, etcdDir))
+	used := exists(filepath.Join(stateDir, etcdDir)) || exists(filepath.Join(stateDir, leasesFile))
+	if used && !newCluster && !maps.Equal(previous, next) {
+		if err := checkNoDowngrade(stateDir, previous, next); err != nil {
+			return err
+		}
+		saved, err := copyData(stateDir, time.Now())
+		if err != nil {
+			return fmt.Errorf("back up the data before the upgrade, which has not started: %w", err)
+		}
+		_, _ = fmt.Fprintf(out, "upgrading to %s; the previous data is in %s\n", next, saved)
+	}
+	// Temporal cannot migrate a SQLite database, which holds only work in progress.
+	if newCluster || previous[programTemporal] != next[programTemporal] {
+		if err := os.RemoveAll(filepath.Join(stateDir, temporalDir)); err != nil {
+			return err
+		}
+	}
+	// The versions are recorded before the servers start. Otherwise an upgrade that fails, and that systemd retries,
+	// would rotate the good copy away.
+	return record(stateDir, next)
+}
+
+// readRecorded returns nil for a new directory, and for one that only `fairlead dev` has used.
+func readRecorded(stateDir string) (v Versions, err error) {
+	file := filepath.Join(stateDir, versionsFile)
+	data, err := os.ReadFile(file) // #nosec G304 -- in the state directory
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &v)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s (if it is damaged, delete it): %w", file, err)
+	}
+	return v, nil
+}
+
+func record(stateDir string, v Versions) error {
+	data, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(stateDir, versionsFile)
+	if err := writeSynced(file+".new", data); err != nil {
+		return err
+	}
+	return os.Rename(file+".new", file)
+}
+
+func checkNoDowngrade(stateDir string, previous, next Versions) error {
+	for _, name := range slices.Sorted(maps.Keys(next)) {
+		was, wasErr := version.ParseMajorMinor(previous[name])
+		is, isErr := version.ParseMajorMinor(next[name])
+		// A development build has no comparable version, and Temporal gets a new database.
+		if wasErr == nil && isErr == nil && name != programTemporal && is.LessThan(was) {
+			return fmt.Errorf("%s was last used by %s %s, whose data %s cannot safely open: install the newer version again, "+
+				`or see "Undo an upgrade" in docs/operations/server.md`, stateDir, name, previous[name], next[name])
+		}
+	}
+	return nil
+}
+
+// copyData copies the files that an upgrade may convert, and returns the directory of the copy.
+func copyData(stateDir string, now time.Time) (string, error) {
+	// The copy gets its name when it is complete.
+	partial := filepath.Join(stateDir, backupsDir, "partial")
+	defer func() { _ = os.RemoveAll(partial) }() // frees a full disk; the next attempt retries
+	if err := errors.Join(os.RemoveAll(partial), os.MkdirAll(partial, 0o700)); err != nil {
+		return "", err
+	}
+	for _, name := range []string{etcdDir, leasesFile, versionsFile} {
+		if from := filepath.Join(stateDir, name); exists(from) {
+			if out, err := exec.Command("cp", "-RpH", from, partial).CombinedOutput(); err != nil { // #nosec G204 -- paths of the state directory
+				return "", fmt.Errorf("copy %s: %w: %s", from, err, out)
+			}
+		}
+	}
+	saved := filepath.Join(stateDir, backupsDir, copyPrefix+now.UTC().Format("2006-01-02T150405Z"))
+	syscall.Sync()
+	if err := os.Rename(partial, saved); err != nil {
+		return "", err
+	}
+	return saved, rotate(saved, copyPrefix+"*", keepCopies)
+}
+
+func writeSynced(file string, data []byte) error {
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // #nosec G304 -- in the state directory
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

@@ -1,0 +1,84 @@
+// Package localserver lets commands find the `fairlead server` that runs on this machine.
+package localserver
+
+import (
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+const (
+	// systemDir is the state directory of the systemd unit.
+	systemDir = "/var/lib/fairlead"
+	// devLock is the lock file of a `fairlead dev` in the working directory. Like fileName, it has the field "pid".
+	devLock  = ".fairlead/lock"
+	fileName = "server.json"
+)
+
+// Server says how to reach a running server. It holds no secret.
+type Server struct {
+	PID        int    `json:"pid"`
+	URL        string `json:"url"`
+	TokenFile  string `json:"tokenFile"`
+	Kubeconfig string `json:"kubeconfig"`
+}
+
+// Announce lets Find return s until withdraw is called or the process s.PID exits.
+func Announce(stateDir string, s Server) (withdraw func(), err error) {
+	data, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	file := filepath.Join(stateDir, fileName)
+	if err := os.WriteFile(file, data, 0o600); err != nil {
+		return nil, err
+	}
+	// The link is needed only for a directory other than systemDir, and a service may have no home to put it in.
+	if link := userLink(); link != "" && stateDir != systemDir {
+		_ = os.MkdirAll(filepath.Dir(link), 0o700)
+		_ = os.Remove(link)
+		_ = os.Symlink(file, link)
+	}
+	return func() { _ = os.Remove(file) }, nil // Find ignores a leftover file, whose process is gone
+}
+
+// Find returns the running server that this user started last, or else that of the systemd unit, if the user may
+// read its state directory. It finds none while `fairlead dev` runs in the working directory, so that a command
+// that is meant for the experiment never reaches the real fleet.
+func Find() (Server, bool) {
+	dev, devRuns := readRunning(devLock)
+	for _, file := range []string{userLink(), filepath.Join(systemDir, fileName)} {
+		if s, ok := readRunning(file); ok && (!devRuns || dev.PID == s.PID) {
+			return s, true
+		}
+	}
+	return Server{}, false
+}
+
+// Kubeconfig returns the kubeconfig of the running server, unless the user chose one with flag or $KUBECONFIG. In
+// every other case it returns flag.
+func Kubeconfig(flag string) string {
+	if s, ok := Find(); ok && flag == "" && os.Getenv("KUBECONFIG") == "" {
+		return s.Kubeconfig
+	}
+	return flag
+}
+
+// userLink returns "" if the user has no configuration directory.
+func userLink() string {
+	dir, err := os.UserConfigDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "fairlead", fileName)
+}
+
+func readRunning(file string) (s Server, ok bool) {
+	data, err := os.ReadFile(file) // #nosec G304 -- one of this package's fixed paths
+	if err != nil || json.Unmarshal(data, &s) != nil || s.PID <= 0 {
+		return Server{}, false
+	}
+	return s, !errors.Is(syscall.Kill(s.PID, 0), syscall.ESRCH)
+}
