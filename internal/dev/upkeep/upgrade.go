@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
@@ -34,7 +35,8 @@ const (
 	programTemporal      = "temporal"
 )
 
-var versionNumber = regexp.MustCompile(`\d+\.\d+\.\d+`)
+// serverVersion finds the number in the --version output of etcd, kube-apiserver and the Temporal CLI.
+var serverVersion = regexp.MustCompile(`(?:etcd Version: |Kubernetes v|Server )(\d+\.\d+\.\d+)`)
 
 // Versions maps the programs that use a state directory to their versions.
 type Versions map[string]string
@@ -50,25 +52,22 @@ func (v Versions) String() string {
 // ReadVersions returns the version of Fairlead, and those of the selected servers in binDir.
 func ReadVersions(ctx context.Context, fairlead, binDir string, withKubernetes, withTemporal bool) (Versions, error) {
 	v := Versions{"fairlead": fairlead}
+	var programs []string
 	if withKubernetes {
-		for _, name := range []string{"etcd", "kube-apiserver"} {
-			out, err := exec.CommandContext(ctx, filepath.Join(binDir, name), "--version").Output() // #nosec G204 -- a server that is about to run
-			if err != nil {
-				return nil, fmt.Errorf("run %s --version in %s: %w", name, binDir, err)
-			}
-			v[name] = string(versionNumber.Find(out))
-		}
+		programs = []string{"etcd", "kube-apiserver"}
 	}
 	if withTemporal {
-		// The schema of the database depends on the server module, which both kinds of server contain.
-		v[programTemporal] = "unknown"
-		if info, err := buildinfo.ReadFile(filepath.Join(binDir, temporal.ProgramIn(binDir))); err == nil {
-			for _, module := range info.Deps {
-				if module.Path == "go.temporal.io/server" {
-					v[programTemporal] = module.Version
-				}
-			}
+		programs = append(programs, temporal.ProgramIn(binDir))
+	}
+	for _, name := range programs {
+		number, err := readVersion(ctx, filepath.Join(binDir, name))
+		if err != nil {
+			return nil, fmt.Errorf("read the version of %s in %s: %w", name, binDir, err)
 		}
+		if name == temporal.Program {
+			name = programTemporal
+		}
+		v[name] = number
 	}
 	return v, nil
 }
@@ -102,6 +101,28 @@ func Upgrade(stateDir string, next Versions, out io.Writer) error {
 	// The versions are recorded before the servers start. Otherwise an upgrade that fails, and that systemd retries,
 	// would rotate the good copy away.
 	return record(stateDir, next)
+}
+
+func readVersion(ctx context.Context, program string) (string, error) {
+	if filepath.Base(program) == temporal.Program { // it has no --version
+		info, err := buildinfo.ReadFile(program)
+		if err != nil {
+			return "", err
+		}
+		if i := slices.IndexFunc(info.Deps, func(m *debug.Module) bool { return m.Path == "go.temporal.io/server" }); i >= 0 {
+			return strings.TrimPrefix(info.Deps[i].Version, "v"), nil
+		}
+		return "", errors.New("it does not contain the Temporal server")
+	}
+	out, err := exec.CommandContext(ctx, program, "--version").Output() // #nosec G204 -- a server that is about to run
+	if err != nil {
+		return "", err
+	}
+	match := serverVersion.FindSubmatch(out)
+	if match == nil {
+		return "", fmt.Errorf("unexpected output %q", out)
+	}
+	return string(match[1]), nil
 }
 
 // readRecorded returns nil for a new directory, and for one that only `fairlead dev` has used.
