@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"sync"
 	"time"
 
 	temporalclient "go.temporal.io/sdk/client"
@@ -13,6 +14,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
 	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/supervisor"
 	"example.com/fairlead/temporal/conn"
 )
 
@@ -26,48 +28,43 @@ type slot struct {
 
 	name     string
 	gate     *gate
-	worker   *program
-	starter  *program
+	programs sync.WaitGroup
 	servers  []*http.Server
 	temporal temporalclient.Client
 }
 
 func (r *run) openSlot(ctx context.Context, i int) (*slot, error) {
 	s := &slot{run: r, name: slotName(i)}
-	s.worker = s.program("worker")
-	s.starter = s.program("starter", "--addon-sweep-interval", "1h")
-	s.gate = &gate{slot: s.name, kill: s.worker.kill, now: time.Now}
-	if err := errors.Join(s.route(s.worker, s.gate), s.route(s.starter, &gate{slot: s.name, now: time.Now})); err != nil {
+	worker := s.program("worker", "--cache-dir", filepath.Join(s.dir, s.name+"-cache"))
+	starter := s.program("starter", "--addon-sweep-interval", "1h")
+	s.gate = &gate{slot: s.name, kill: worker.Kill, now: time.Now}
+	if err := errors.Join(s.route(worker, s.gate), s.route(starter, &gate{slot: s.name, now: time.Now})); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
 	var err error
 	if s.temporal, err = conn.Dial(ctx, conn.Options{Address: r.stack.address, Namespace: s.name, Log: r.log}); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	s.worker.start(ctx)
-	s.starter.start(ctx)
+	for component, p := range map[string]*supervisor.Program{"worker": worker, "starter": starter} {
+		pauses := dice.New(s.seed, s.name, component)
+		s.programs.Go(func() { p.Supervise(ctx, func() time.Duration { return pauses.Between(0, time.Second) }) })
+	}
 	return s, nil
 }
 
-// program configures a Fairlead component for this slot.
-func (s *slot) program(component string, more ...string) *program {
-	p := &program{
-		name: s.name + "-" + component, log: filepath.Join(s.dir, s.name+"-"+component+".log"),
-		pauses: dice.New(s.seed, s.name, component), onExit: s.stop,
-		command: []string{
+// program configures a Fairlead component for this slot. An exit without a kill stops the run.
+func (s *slot) program(component string, more ...string) *supervisor.Program {
+	return &supervisor.Program{
+		Name: s.name + "-" + component, Log: filepath.Join(s.dir, s.name+"-"+component+".log"), OnExit: s.stop,
+		Command: append([]string{
 			filepath.Join(s.binDir, "fairlead"), component, "--only", "addons",
 			"--temporal-address", s.stack.address, "--temporal-namespace", s.name,
-		},
+		}, more...),
 	}
-	if component == "worker" {
-		more = append(more, "--cache-dir", filepath.Join(s.dir, s.name+"-cache"))
-	}
-	p.command = append(p.command, more...)
-	return p
 }
 
 // route starts the gate g, and gives the program p a kubeconfig that points to that gate.
-func (s *slot) route(p *program, g *gate) error {
+func (s *slot) route(p *supervisor.Program, g *gate) error {
 	gateURL, server, err := s.stack.startGate(g)
 	if err != nil {
 		return err
@@ -77,23 +74,19 @@ func (s *slot) route(p *program, g *gate) error {
 	c.Clusters[s.name] = &clientcmdapi.Cluster{Server: gateURL}
 	c.Contexts[s.name] = &clientcmdapi.Context{Cluster: s.name}
 	c.CurrentContext = s.name
-	file := filepath.Join(s.dir, p.name+".kubeconfig")
+	file := filepath.Join(s.dir, p.Name+".kubeconfig")
 	if err := clientcmd.WriteToFile(*c, file); err != nil {
-		return fmt.Errorf("write the kubeconfig of %s: %w", p.name, err)
+		return fmt.Errorf("write the kubeconfig of %s: %w", p.Name, err)
 	}
-	p.command = append(p.command, "--kubeconfig", file)
+	p.Command = append(p.Command, "--kubeconfig", file)
 	return nil
 }
 
 // close waits for the programs to exit and closes the gates. The caller must first cancel the context that it
 // passed to openSlot, which stops the programs.
 func (s *slot) close() error {
+	s.programs.Wait()
 	var errs []error
-	for _, p := range []*program{s.worker, s.starter} {
-		if p.done != nil {
-			p.wait()
-		}
-	}
 	for _, server := range s.servers {
 		errs = append(errs, server.Close())
 	}

@@ -65,9 +65,9 @@ func (r *run) injectOutages(ctx context.Context) error {
 func (r *run) injectOutage(ctx context.Context, o scheduledOutage) error {
 	switch o.outage {
 	case killWorker:
-		r.worker.kill()
+		r.worker.Kill()
 	case killStarter:
-		r.starter.kill()
+		r.starter.Kill()
 	case secondStarter:
 		return r.runSecondStarter(ctx, 5*o.duration)
 	case killAPIServer:

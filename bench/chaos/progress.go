@@ -68,7 +68,7 @@ func (p *progress) print(ctx context.Context, r *run) {
 
 func (p *progress) line(r *run) string {
 	objects, instances := r.observer.sizes()
-	starts, crashes := r.worker.counts()
+	starts, crashes := r.worker.Starts(), r.worker.crashes.Load()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return fmt.Sprintf("%s; %d objects, %d instances; worker %d starts, %d crashes", table(p.counts), objects, instances, starts, crashes)

@@ -2,10 +2,8 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"syscall"
 	"time"
 
 	"example.com/fairlead/bench/internal/dice"
@@ -20,7 +18,8 @@ func (p *phase) killSingle(ctx context.Context, n int) error {
 	}
 	at := p.now()
 	only := p.replicas[0]
-	if err := errors.Join(only.kill(ctx), only.start()); err != nil {
+	only.Kill()
+	if err := only.Start(); err != nil {
 		return err
 	}
 	served, err := p.waitAnyServing(ctx, p.urls)
@@ -83,7 +82,7 @@ func (p *phase) failOver(ctx context.Context, n int) error {
 	p.result.failovers++
 	p.result.failover = append(p.result.failover, took)
 	p.mu.Unlock()
-	p.printf("%s: fault %d, the leader %s is %s, another replica serves after %s", p.name, n+1, leader.name, kind, took)
+	p.printf("%s: fault %d, the leader %s is %s, another replica serves after %s", p.name, n+1, leader.Name, kind, took)
 	if err := p.heal(ctx, leader, kind, at+duration); err != nil {
 		return err
 	}
@@ -94,11 +93,12 @@ func (p *phase) failOver(ctx context.Context, n int) error {
 func (p *phase) inject(ctx context.Context, r *replica, kind fault) error {
 	switch kind {
 	case faultPause:
-		return r.pause(ctx)
+		return r.Pause(ctx)
 	case faultPartition:
 		return p.stack.network.cut(ctx, r.link)
 	}
-	return errors.Join(r.kill(ctx), r.start())
+	r.Kill()
+	return r.Start()
 }
 
 // heal ends a fault at the given time. A killed replica has already been restarted.
@@ -112,7 +112,7 @@ func (p *phase) heal(ctx context.Context, r *replica, kind fault, at time.Durati
 	if kind == faultPartition {
 		return p.stack.network.heal(ctx, r.link)
 	}
-	return r.signal(syscall.SIGCONT)
+	return r.Resume()
 }
 
 // leader returns the replica that serves requests without forwarding them.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -49,14 +48,14 @@ func (p *phase) newCaller(name string) *caller {
 
 // execute starts the replicas and the load, injects the faults with an audit after each, and finally checks
 // linearizability.
-func (p *phase) execute(ctx context.Context, faults int, inject func(context.Context, int) error) (err error) {
+func (p *phase) execute(ctx context.Context, faults int, inject func(context.Context, int) error) error {
 	defer func() {
 		for _, r := range p.replicas {
-			err = errors.Join(err, r.kill(context.WithoutCancel(ctx)))
+			r.Kill()
 		}
 	}()
 	for _, r := range p.replicas {
-		if err := r.start(); err != nil {
+		if err := r.Start(); err != nil {
 			return err
 		}
 	}

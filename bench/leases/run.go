@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"example.com/fairlead/bench/internal/supervisor"
 )
 
 type options struct {
@@ -124,11 +126,20 @@ func (r *run) runPostgresPhase(ctx context.Context) error {
 		}
 		one := r.newReplica(fmt.Sprintf("replica-%d", i+1), r.stack.network.namespaceAddress(link), r.stack.ports.Ports[2], "--leases-postgres", dsn)
 		one.link = link
-		one.command = slices.Concat(r.stack.network.prefix(link), one.command, []string{"--advertise-url", one.url})
+		one.Command = slices.Concat(r.stack.network.prefix(link), one.Command, []string{"--advertise-url", one.url})
 		several = append(several, one)
 	}
 	p := r.newPhase("postgres", several)
 	return p.execute(ctx, r.rounds*len(leaderFaults), p.failOver)
+}
+
+// replica is one `fairlead api` process.
+type replica struct {
+	*supervisor.Program
+
+	url string
+	// link is the number of the replica's network namespace, or 0 for the host's.
+	link int
 }
 
 // newReplica configures a `fairlead api` process. The parameter leases holds the flags that select the lease
@@ -140,10 +151,8 @@ func (r *run) newReplica(name, host string, port int, leases ...string) *replica
 		filepath.Join(r.binDir, "fairlead"), "api", "--kubeconfig", r.stack.kubeconfig, "--tokens", r.stack.tokens,
 		"--http-address", address, "--temporal-address", "127.0.0.1:1", "--max-lease-ttl", "2h", "--cooldown", firstBan.String(),
 	}
-	return &replica{
-		name: name, url: "http://" + address, command: append(command, leases...), log: filepath.Join(r.dir, name+".log"),
-		onExit: func(err error) { r.stop(err) },
-	}
+	program := &supervisor.Program{Name: name, Command: append(command, leases...), Log: filepath.Join(r.dir, name+".log"), OnExit: r.stop}
+	return &replica{Program: program, url: "http://" + address}
 }
 
 // measure returns the duration of an interval, and for how much of it the host was stalled, as detected by slow
