@@ -12,6 +12,8 @@ generate() (
   "$bin/controller-gen" rbac:roleName=fairlead output:rbac:dir=deploy/rbac \
     paths=./starter/... paths=./worker/... paths=./activities/... paths=./api/...
   go run ./internal/schemagen deploy/crds/rendimiento.ai_addons.yaml deploy/schema/addon-definition.json
+  # The parser embeds the schema, and Go embeds only files under its package.
+  cp deploy/schema/addon-definition.json api/addons/definition/schema.json
   # docgen links the whole program, which is faster without debug information.
   go run -ldflags '-s -w' ./internal/docgen docs/reference deploy/crds/*.yaml
 )

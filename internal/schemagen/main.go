@@ -97,7 +97,9 @@ func definition(s *schema) *schema {
 	name := *s.Properties["namespace"]
 	name.Description = "name of the add-on."
 	s.Properties["name"] = &name
-	s.Properties["values"] = &schema{Type: types{"object"}, Description: "values are chart values. Use valuesFrom for secrets."}
+	// maxLength remains for the parser, which applies it to the values as text. JSON Schema ignores it for an object.
+	values := s.Properties["values"]
+	values.Type, values.Description = types{"object"}, "values are chart values. Use valuesFrom for secrets."
 	s.Required = []string{"name", "namespace"}
 	s.AnyOf = []*schema{{Required: []string{"helm"}}, {Required: []string{"git"}}}
 	adapt(s)
@@ -106,7 +108,7 @@ func definition(s *schema) *schema {
 
 // adapt changes s and its nested schemas to reject unknown fields and to accept null for optional ones. It also
 // makes repo optional in a git source, where it defaults to the definition's own repository. A git source is
-// recognized by having a repo field but no chart field.
+// recognized by having the fields repo and revision.
 func adapt(s *schema) {
 	if s.Items != nil {
 		adapt(s.Items)
@@ -115,7 +117,7 @@ func adapt(s *schema) {
 		return
 	}
 	s.Additional = json.RawMessage("false")
-	if repo := s.Properties["repo"]; repo != nil && s.Properties["chart"] == nil {
+	if repo := s.Properties["repo"]; repo != nil && s.Properties["revision"] != nil {
 		s.Required = slices.DeleteFunc(s.Required, func(field string) bool { return field == "repo" })
 		repo.Description += "\nDefaults to the repository that holds the definition."
 	}

@@ -57,7 +57,7 @@ var unsupportedFields = map[string]string{
 // Parse parses and validates a definition. The error lists the problems found, normally as file:line: cause.
 // Syntax is checked first, then field names and types, then values. Parse stops at the first stage that fails.
 func Parse(file string, data []byte) (*Definition, error) {
-	found := problems{file: file, lines: map[string]int{}}
+	found := problems{file: file, lines: map[string]int{}, invalid: map[string]bool{}}
 	doc, err := parseDocument(data)
 	if err != nil {
 		found.checkIndentation(data)
@@ -89,6 +89,9 @@ func Parse(file string, data []byte) (*Definition, error) {
 		return nil, fmt.Errorf("%s: values: %w", file, err)
 	}
 	d := &Definition{Name: c.Name, Spec: c.AddonSpec}
+	if err := found.checkLimits(d); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
 	found.checkRules(d)
 	return d, found.err()
 }

@@ -32,7 +32,7 @@ func TestParseRejectsWhatTheCRDRejects(t *testing.T) {
 		// serverErr is the expected API server message, if the CRD has a custom one.
 		serverErr string
 	}{
-		"a name too long for a label":   {text: "name: " + long(64) + "\nnamespace: web\n" + chart, object: func(a *addons.Addon) { a.Name = long(64) }, wantErr: "web.yaml:1: name is"},
+		"a name too long for a label":   {text: "name: " + long(64) + "\nnamespace: web\n" + chart, object: func(a *addons.Addon) { a.Name = long(64) }, wantErr: "web.yaml:1: name has 64 characters; the limit is 63"},
 		"a name too long for a release": {text: "name: " + long(54) + "\nnamespace: web\n" + chart, object: func(a *addons.Addon) { a.Name = long(54) }, wantErr: "web.yaml:1: name is also the Helm release name, which is limited to 53 characters: set releaseName", serverErr: "the name is also the Helm release name, which is limited to 53 characters: set spec.releaseName"},
 		"no namespace":                  {text: "name: web\n" + chart, object: func(a *addons.Addon) { a.Spec.Namespace = "" }, wantErr: "namespace is missing"},
 		"an invalid namespace":          {text: "name: web\nnamespace: No_Way\n" + chart, object: func(a *addons.Addon) { a.Spec.Namespace = "No_Way" }, wantErr: "web.yaml:2: namespace is"},

@@ -19,6 +19,8 @@ type problems struct {
 	file  string
 	lines map[string]int // line numbers by field path, such as git.path or dependsOn[0].name
 	items []problem
+	// invalid holds the paths of the fields that have an error.
+	invalid map[string]bool
 }
 
 type problem struct {
@@ -26,8 +28,13 @@ type problem struct {
 	text string
 }
 
-// add records an error at the field's line. For a missing field, it uses the line of the nearest parent.
+// add records an error at the field's line. For a missing field, it uses the line of the nearest parent. Only a
+// field's first error is recorded.
 func (p *problems) add(field, format string, args ...any) {
+	if p.invalid[field] {
+		return
+	}
+	p.invalid[field] = true
 	line, known := p.lines[field]
 	for !known && field != "" {
 		field = field[:max(strings.LastIndexAny(field, ".["), 0)]
