@@ -8,10 +8,12 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/credit"
+	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -20,12 +22,6 @@ import (
 const describeTimeout = 2 * time.Second
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
-
-// commitDescriber is implemented by source.Sources.
-type commitDescriber interface {
-	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
-	Repository(ctx context.Context, a *addons.Addon) (*git.Repo, error)
-}
 
 // attributeSync records the cause of the sync that has just ended, in the last entry of now.History. For an
 // uninstall, a rollback or a drift correction, it sets the entry's Purpose. For any other sync, it sets the commit
@@ -41,7 +37,8 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 	case changed.ID:
 		e.Author, e.Subject = changed.Author, changed.Subject
 	default:
-		if sources, ok := a.Look.Sources.(commitDescriber); ok {
+		sources := extension.Of[optional.CommitDescriber](a.Look.Sources, "syncs are recorded without their commit's author")
+		if sources != nil {
 			ctx, cancel := context.WithTimeout(ctx, describeTimeout)
 			defer cancel()
 			summary, _ := sources.DescribeCommit(ctx, o, e.Commit) // ignore errors: write the status even if git is unavailable
@@ -56,7 +53,7 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 
 // sourceChange returns the last commit that changed the add-on's files, if several commits have arrived since the
 // revision of its last successful sync.
-func sourceChange(ctx context.Context, sources commitDescriber, o *addons.Addon, old *addons.AddonStatus, tip string) (string, git.Summary, bool) {
+func sourceChange(ctx context.Context, sources optional.CommitDescriber, o *addons.Addon, old *addons.AddonStatus, tip string) (string, git.Summary, bool) {
 	var previous string
 	for _, e := range old.History {
 		if e.Outcome == addons.OutcomeSucceeded {

@@ -8,18 +8,13 @@ import (
 	"helm.sh/helm/v3/pkg/release"
 	helmtime "helm.sh/helm/v3/pkg/time"
 
-	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
 	"example.com/fairlead/temporal/wire"
 )
-
-// exporter is an optional extension of look.Sources. It converts an applied render to a Helm release record.
-type exporter interface {
-	Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error)
-}
 
 // EjectToHelm writes a Helm release record for the applied render, so that Helm can manage the release from now
 // on. It is idempotent.
@@ -59,9 +54,12 @@ func (a *Activities) eject(ctx context.Context, o *addons.Addon) error {
 
 // checkedRecord returns Helm's record of the applied release, after a dry run of its writes has succeeded.
 func (a *Activities) checkedRecord(ctx context.Context, o *addons.Addon) (*release.Release, error) {
-	sources, ok := a.Look.Sources.(exporter)
+	sources, ok := a.Look.Sources.(optional.Exporter)
+	if !ok {
+		return nil, permanent{fmt.Errorf("%T cannot export a Helm release", a.Look.Sources)}
+	}
 	history := o.Status.ReleaseHistory()
-	if !ok || len(history) == 0 || o.Status.Sync != nil || o.Status.Sets == nil {
+	if len(history) == 0 || o.Status.Sync != nil || o.Status.Sets == nil {
 		return nil, permanent{errors.New("the add-on has no completed release")}
 	}
 	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(o.Status.Sets.Render))

@@ -127,7 +127,7 @@ func (a *Activities) refuseIfFrozen(ctx context.Context, o *addons.Addon) error 
 }
 
 func (a *Activities) gate() gate.Gate {
-	sources, _ := a.Look.Sources.(*source.Sources)
+	sources, _ := a.Look.Sources.(*source.Sources) // without them, Gate.Follow holds the change and says why
 	return gate.Gate{Client: a.Client, Namespace: a.System, Sources: sources, Now: a.Now(), Log: a.Log}
 }
 

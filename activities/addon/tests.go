@@ -9,7 +9,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"example.com/fairlead/activities/addon/hooks"
-	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/outcome"
@@ -27,11 +27,6 @@ const (
 	// Security does. The earlier attempts wait for a new namespace's default ServiceAccount.
 	forbiddenAttempts = 4
 )
-
-// tester is an optional extension of look.Sources. It returns the test hooks of an applied render.
-type tester interface {
-	Tests(ctx context.Context, a *addons.Addon, applied kept.Render) ([]manifest.Hook, error)
-}
 
 // RunTests runs the test hooks of the applied release as `helm test` does: in order, until one fails. A retry
 // finds the hooks that an earlier attempt started, and does not create them again.
@@ -73,7 +68,7 @@ func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent
 	if err != nil {
 		return nil, classifyLost(err)
 	}
-	sources, ok := a.Look.Sources.(tester)
+	sources, ok := a.Look.Sources.(optional.Tester)
 	if !ok {
 		return nil, permanent{fmt.Errorf("%T cannot render tests", a.Look.Sources)}
 	}

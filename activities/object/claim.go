@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/temporal/wire"
 )
@@ -115,7 +116,8 @@ func runID(ctx context.Context) string {
 // instance as gone.
 func (a *Activities) clusterID(ctx context.Context) (string, error) {
 	id, err := a.Cluster.ID(ctx, a.Client)
-	if registry, ok := a.Providers.(*provider.Registry); ok && err == nil && !registry.Serves(id) {
+	registry := extension.Of[extension.ClusterBound](a.Providers, "a reconcile does not wait for the providers after the cluster ID changes")
+	if registry != nil && err == nil && !registry.Serves(id) {
 		return "", &outcome.NotYet{After: time.Second, What: "the providers are switching to cluster ID " + id}
 	}
 	return id, err

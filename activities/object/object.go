@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -33,6 +34,11 @@ type Providers interface {
 	// Config is a hash of the provider's settings.
 	Config(name string) string
 }
+
+var (
+	_ extension.ClusterBound  = (*provider.Registry)(nil)
+	_ extension.RolloutLimits = (*provider.Registry)(nil)
+)
 
 // Activities implements the activities on Proxy objects.
 type Activities struct {

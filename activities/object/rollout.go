@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -141,7 +142,7 @@ func (a *Activities) proxies(ctx context.Context) ([]crawl.Proxy, error) {
 }
 
 func (a *Activities) maxUnavailable(name string, total int) int {
-	if limits, ok := a.Providers.(interface{ MaxUnavailable(string, int) int }); ok {
+	if limits := extension.Of[extension.RolloutLimits](a.Providers, "proxies are replaced one at a time"); limits != nil {
 		return min(limits.MaxUnavailable(name, total), maxTurns)
 	}
 	return 1

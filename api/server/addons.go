@@ -72,9 +72,9 @@ func (s *server) addonRoutes() *addonapi.Routes {
 			p, err := a.Sets.Plan(ctx, addon)
 			return p.response(), err
 		},
-		Freeze:    extension.Of[client.Client](a.Live, s.Log, "add-ons cannot be frozen"),
-		Inventory: extension.Of[extension.InventoryChecker](a.Sets, s.Log, "an uninstall is accepted even if the inventory is lost"),
-		Comparer:  extension.Of[extension.ReleaseComparer](a.Inspector, s.Log, "releases cannot be compared"),
-		Images:    extension.Of[extension.ImageLister](a.Inspector, s.Log, "images cannot be listed"),
+		Freeze:    extension.Of[client.Client](a.Live, "add-ons cannot be frozen"),
+		Inventory: extension.Of[extension.InventoryChecker](a.Sets, "an uninstall is accepted even if the inventory is lost"),
+		Comparer:  extension.Of[extension.ReleaseComparer](a.Inspector, "releases cannot be compared"),
+		Images:    extension.Of[extension.ImageLister](a.Inspector, "images cannot be listed"),
 	})
 }

@@ -121,7 +121,7 @@ func New(o Options) (*API, error) {
 	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	s.addons = s.addonRoutes()
-	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock}
+	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
 	s.traffic = &trafficapi.Traffic{Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, Access: o.Tokens.accessOf, Clock: o.Clock}
 	if err := s.registerMetrics(); err != nil {
 		return nil, err

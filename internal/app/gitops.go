@@ -12,7 +12,6 @@ import (
 	sdkworker "go.temporal.io/sdk/worker"
 	"go.temporal.io/sdk/workflow"
 
-	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/gitsync"
@@ -63,12 +62,11 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	})
 }
 
-// gitSyncQueue returns the task queue for GitSyncs. It shares the add-ons' git reader, so that a commit is
+// gitSyncQueue returns the task queue for GitSyncs. Pass the add-ons' git reader, so that a commit is
 // fetched only once.
-func (r *runner) gitSyncQueue(addons *worker.AddonOptions) worker.Queue {
-	sources, _ := addons.Activities.Look.Sources.(*source.Sources) // addonOptions always sets this type
+func (r *runner) gitSyncQueue(reader *git.Reader) worker.Queue {
 	return worker.Queue{Name: wire.QueueGitSync, Register: func(registry sdkworker.Registry, recorder *events.Recorder) {
-		acts := gitsync.New(r.live, r.gitSource(sources.Git))
+		acts := gitsync.New(r.live, r.gitSource(reader))
 		acts.Events = recorder
 		registry.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
 		registry.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})

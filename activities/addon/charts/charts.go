@@ -18,6 +18,7 @@ import (
 
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/internal/ratelimit"
+	"example.com/fairlead/internal/pkg/extension"
 )
 
 // Source identifies a chart in a repository.
@@ -209,8 +210,11 @@ func (f *Fetcher) sessionFor(repo *url.URL, creds *Credentials) *session {
 
 // transport returns f.Transport, extended to trust the PEM certificates in ca.
 func (f *Fetcher) transport(ca string) http.RoundTripper {
-	base, ok := f.Transport.(*http.Transport)
-	if ca == "" || !ok {
+	if ca == "" {
+		return f.Transport
+	}
+	base := extension.Of[*http.Transport](f.Transport, "the CA in a repository's Secret is ignored")
+	if base == nil {
 		return f.Transport
 	}
 	roots, err := x509.SystemCertPool()

@@ -3,27 +3,22 @@ package look
 import (
 	"context"
 
-	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/extension"
 )
-
-// follower is implemented by Sources that can update a render with values from the live objects. See
-// source.Sources.Follow.
-type follower interface {
-	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
-}
 
 // Rotated reports whether a value that the chart reads from the cluster, such as a password, has changed in one of
 // the selected objects. A chart reads such values with Helm's lookup function. Rotated renders the chart only if a
 // looked-up object differs from the stored render. Call it only if Settled(a) is true, which means that the add-on
 // is idle and has a stored render.
 func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
-	sources, ok := l.Sources.(follower)
-	if !ok {
+	sources := l.follower()
+	if sources == nil {
 		return false, nil
 	}
 	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
@@ -52,8 +47,8 @@ func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.R
 			changed = append(changed, item.ID)
 		}
 	}
-	sources, ok := l.Sources.(follower)
-	if !ok || len(changed) == 0 || !a.Status.Adopted {
+	sources := l.follower()
+	if sources == nil || len(changed) == 0 || !a.Status.Adopted {
 		return false, nil
 	}
 	followed, updated, err := sources.Follow(ctx, a, rendered.Render, changed)
@@ -61,4 +56,9 @@ func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.R
 		rendered.Render, rendered.Known = followed, -1
 	}
 	return updated, err
+}
+
+// follower returns nil if l.Sources cannot update a render with values from the live objects.
+func (l *Looker) follower() optional.Follower {
+	return extension.Of[optional.Follower](l.Sources, "a sync reverts live values that a chart looks up, such as a rotated password")
 }

@@ -9,11 +9,13 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/pkg/extension"
 )
 
 // Approvals returns the reasons why the plan p, which applies the render r, must wait for approval. Secrets in the
@@ -59,11 +61,16 @@ func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error
 	}
 	services, _ := list["items"].([]any)
 	services = slices.DeleteFunc(services, isAvailable)
-	if cache, cached := s.Cluster.(interface{ Refresh() }); cached && len(services) == 0 {
+	if cache := s.discoveryCache(); cache != nil && len(services) == 0 {
 		cache.Refresh()
 		in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx)
 	}
 	return services, err
+}
+
+// discoveryCache returns nil if s.Cluster's list of APIs cannot be refreshed.
+func (s *Sources) discoveryCache() optional.DiscoveryCache {
+	return extension.Of[optional.DiscoveryCache](s.Cluster, "charts may be rendered with an outdated list of APIs")
 }
 
 // dependsOn reports whether the chart or its values mention the API group of one of the given APIServices. The

@@ -11,10 +11,12 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/extension"
 )
 
 // chartTimeout limits the wait for a chart that is not cached, so that a slow repository does not delay drift
@@ -100,16 +102,12 @@ func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, cha
 	return out, nil
 }
 
-// deletedSecrets is implemented by a Cluster that records the last state of deleted Secrets.
-type deletedSecrets interface {
-	DeletedSecret(namespace, name string) map[string]any
-}
-
 // lastState returns the live object, or nil. For an applied Secret that was deleted, it returns the state at that
 // moment if it is known. Otherwise a password that was rotated just before would be replaced by the stored one.
 func (s *Sources) lastState(ctx context.Context, o manifest.Object, applied bool) (map[string]any, error) {
 	live, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: o.GetAPIVersion(), Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName()})
-	if deleted, ok := s.Cluster.(deletedSecrets); ok && err == nil && live == nil && applied && isSecret(o) {
+	deleted := extension.Of[optional.DeletedSecrets](s.Cluster, "a deleted Secret is restored from the stored render, not from its last state")
+	if deleted != nil && err == nil && live == nil && applied && isSecret(o) {
 		return deleted.DeletedSecret(o.GetNamespace(), o.GetName()), nil
 	}
 	return live, err

@@ -12,16 +12,13 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/activities/addon/internal/annotations"
+	"example.com/fairlead/activities/addon/internal/optional"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/internal/pkg/extension"
 )
-
-// helmStorage is implemented by a Cluster that can read Helm's release records.
-type helmStorage interface {
-	HelmRelease(ctx context.Context, namespace, name string) (*release.Release, error)
-}
 
 // helmRecord describes a running release that Helm installed. It is zero if there is none.
 type helmRecord struct {
@@ -43,8 +40,8 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 // renders again if the cache was wrong about those APIs.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
-	cache, cached := r.Cluster.(interface{ Refresh() })
-	if err != nil || !cached || len(out.Own.APIs) == 0 {
+	cache := r.discoveryCache()
+	if err != nil || cache == nil || len(out.Own.APIs) == 0 {
 		return out, err
 	}
 	cache.Refresh()
@@ -119,8 +116,8 @@ func (r *rendering) upgrade(ctx context.Context, next kept.Release) (kept.Render
 
 // helmRecord reads the Helm release that the add-on's first sync would adopt.
 func (r *rendering) helmRecord(ctx context.Context) (helmRecord, error) {
-	storage, ok := r.Cluster.(helmStorage)
-	if !ok || r.addon.Status.Adopted {
+	storage := extension.Of[optional.HelmStorage](r.Cluster, "a release that Helm installed is rendered as a new installation")
+	if storage == nil || r.addon.Status.Adopted {
 		return helmRecord{}, nil
 	}
 	last, err := storage.HelmRelease(ctx, r.req.Namespace, r.req.Release)

@@ -99,6 +99,13 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	return places, nil
 }
 
+var _ interface {
+	provider.AsyncCreator
+	provider.Retainer
+	provider.Reclaimer
+	provider.FieldUser
+} = (*backend)(nil)
+
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
 
 func (s settings) validate() error {

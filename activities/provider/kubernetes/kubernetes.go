@@ -71,7 +71,11 @@ type Provider struct {
 	cluster   *cluster
 }
 
-var _ provider.Provider = (*Provider)(nil)
+var _ interface {
+	provider.Provider
+	provider.DirectCreator
+	provider.FieldUser
+} = (*Provider)(nil)
 
 // Builder builds providers of this type. `own` is the client configuration for the cluster that holds the Proxy
 // objects.

@@ -79,6 +79,8 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	return places, nil
 }
 
+var _ provider.FieldUser = (*backend)(nil)
+
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
 
 func (b *backend) host(id provider.ID) (*host, error) {

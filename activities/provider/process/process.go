@@ -66,7 +66,11 @@ type Provider struct {
 	allowDestinations []string
 }
 
-var _ provider.Provider = (*Provider)(nil)
+var _ interface {
+	provider.Provider
+	provider.DirectCreator
+	provider.FieldUser
+} = (*Provider)(nil)
 
 // Builder builds providers of this type.
 func Builder(o Options) provider.Builder {

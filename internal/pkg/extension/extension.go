@@ -1,6 +1,6 @@
-// Package extension declares the methods that Fairlead's own types add to the interfaces of api/server. A released
-// interface cannot gain a method, so the API finds these by type assertion. Assert each implementation at compile time,
-// because a changed signature would otherwise only disable a feature.
+// Package extension declares the methods that Fairlead's own types add to released interfaces. Such an interface cannot
+// gain a method, so callers find these by type assertion. Assert each implementation at compile time, because a changed
+// signature would otherwise only disable a feature.
 package extension
 
 import (
@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"sync"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
@@ -38,11 +39,31 @@ type ImageLister interface {
 	Images(ctx context.Context, addon string) ([]api.Image, error)
 }
 
-// Of returns dependency as a T. If it is not one, Of returns nil and logs the consequence, unless dependency is nil.
-func Of[T any](dependency any, log *slog.Logger, consequence string) T {
+// ClusterBound extends object.Providers.
+type ClusterBound interface {
+	// Serves reports whether the providers were built for this cluster ID.
+	Serves(clusterID string) bool
+}
+
+// RolloutLimits extends object.Providers.
+type RolloutLimits interface {
+	// MaxUnavailable returns how many of a provider's `total` proxies may be replaced at once.
+	MaxUnavailable(provider string, total int) int
+}
+
+// reported holds the warnings that Of has logged.
+var reported sync.Map
+
+// Of returns dependency as a T, or nil if it is not one. The dependency is then a program's own implementation, which
+// must keep working, so Of only logs the consequence, once, to the default logger. A nil dependency is not logged.
+func Of[T any](dependency any, consequence string) T {
 	extended, ok := dependency.(T)
-	if !ok && dependency != nil {
-		log.Warn(fmt.Sprintf("%T does not implement %v, so %s", dependency, reflect.TypeFor[T](), consequence))
+	if ok || dependency == nil {
+		return extended
+	}
+	warning := fmt.Sprintf("%T does not provide %v, so %s", dependency, reflect.TypeFor[T](), consequence)
+	if _, again := reported.LoadOrStore(warning, true); !again {
+		slog.Warn(warning)
 	}
 	return extended
 }

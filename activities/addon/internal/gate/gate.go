@@ -93,6 +93,9 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	if onlyInputsChanged(a, change) {
 		return Hold{}, ""
 	}
+	if g.Sources == nil {
+		return Hold{Reason: addons.HoldFollow, Message: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}, ""
+	}
 	repos := newRepositories(g, a, sync, change)
 	var waits, notes []string
 	var ends []time.Time

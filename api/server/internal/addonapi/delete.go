@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"net/url"
 
 	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -25,11 +24,9 @@ type removals struct {
 }
 
 func (h removals) deleteAddon(w http.ResponseWriter, r *http.Request) error {
-	if err := httpapi.OperatorOnly(r, "delete add-ons"); err != nil {
-		return err
-	}
-	uninstall, err := wantsUninstall(r.URL.Query())
-	if err != nil {
+	query := httpapi.ParametersOf(r, "uninstall")
+	uninstall := *cmp.Or(query.Boolean("uninstall"), new(false))
+	if err := cmp.Or(httpapi.OperatorOnly(r, "delete add-ons"), query.Err); err != nil {
 		return err
 	}
 	name, err := addonName(r)
@@ -111,18 +108,4 @@ func describeDeletion(a *addons.Addon) string {
 		return "its objects are being uninstalled; to retain the rest, remove the annotation " + addons.AnnotationUninstall
 	}
 	return "its objects are retained: delete them by label " + addons.LabelAddon + "=" + a.Name
-}
-
-func wantsUninstall(query url.Values) (bool, error) {
-	for k, values := range query {
-		switch {
-		case k != "uninstall":
-			return false, httpapi.BadRequest("invalid_query", "unknown parameter %q: use uninstall=true or uninstall=false", k)
-		case len(values) > 1:
-			return false, httpapi.BadRequest("invalid_query", "uninstall is given %d times", len(values))
-		case values[0] != "true" && values[0] != "false":
-			return false, httpapi.BadRequest("invalid_query", "uninstall must be true or false")
-		}
-	}
-	return query.Get("uninstall") == "true", nil
 }

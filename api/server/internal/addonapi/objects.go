@@ -130,11 +130,9 @@ func (h inspection) listImages(w http.ResponseWriter, r *http.Request) error {
 
 // selected returns the Addon that the query parameter addon names, or else all of them.
 func (h inspection) selected(r *http.Request) ([]addons.Addon, error) {
-	query := r.URL.Query()
-	for key, values := range query {
-		if key != "addon" || len(values) > 1 {
-			return nil, httpapi.BadRequest("invalid_query", "unknown or repeated parameter %q: use addon, once", key)
-		}
+	query := httpapi.ParametersOf(r, "addon")
+	if query.Err != nil {
+		return nil, query.Err
 	}
 	all, err := h.store.list(r.Context())
 	if err != nil || !query.Has("addon") {

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
+	"slices"
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -35,9 +35,13 @@ type plans struct {
 }
 
 func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
-	text, err := wantsText(r.URL.Query())
-	if err != nil {
-		return err
+	query := httpapi.ParametersOf(r, "format")
+	format := query.Get("format")
+	if query.Has("format") && !slices.Contains([]string{"text", "json"}, format) {
+		query.Reject("format must be text or json")
+	}
+	if query.Err != nil {
+		return query.Err
 	}
 	addon, err := h.store.cachedAddon(r)
 	if err != nil {
@@ -61,26 +65,12 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	httpapi.ExtendDeadline(w, planWriteTimeout)
-	if text {
+	if format == "text" {
 		httpapi.WriteAs(w, "text/plain; charset=utf-8", func(out *bufio.Writer) error { return writePlanText(out, &p, addon) })
 	} else {
 		httpapi.WriteAs(w, "application/json", func(out *bufio.Writer) error { return writePlanJSON(out, &p) })
 	}
 	return nil
-}
-
-func wantsText(query url.Values) (bool, error) {
-	for k, values := range query {
-		switch {
-		case k != "format":
-			return false, httpapi.BadRequest("invalid_query", "unknown parameter %q: use format=text or format=json", k)
-		case len(values) > 1:
-			return false, httpapi.BadRequest("invalid_query", "format is given %d times", len(values))
-		case values[0] != "text" && values[0] != "json":
-			return false, httpapi.BadRequest("invalid_query", "format must be text or json")
-		}
-	}
-	return query.Get("format") == "text", nil
 }
 
 // describePhase returns the add-on's phase followed by its status message, if any.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strings"
 	"sync"
@@ -38,6 +39,7 @@ type Usage struct {
 	// Record adds an entry to the timeline.
 	Record func(apiclient.Activity)
 	Clock  clock.PassiveClock
+	Log    *slog.Logger
 
 	mu     sync.Mutex
 	engine *lease.Engine
@@ -76,6 +78,9 @@ func (u *Usage) ledgerOf(ctx context.Context, e *lease.Engine) (*ledger.Ledger, 
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.engine != e {
+		if e.UsageJournal() == nil {
+			u.Log.WarnContext(ctx, "the lease journal is not a lease.UsageJournal, so usage totals and byte limits start again with each leader")
+		}
 		l, err := ledger.Open(ctx, e.UsageJournal(), u.Clock.Now())
 		if err != nil {
 			return nil, fmt.Errorf("load the stored usage: %w", err)
