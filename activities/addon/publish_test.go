@@ -36,6 +36,17 @@ func fullStatus(sequence int64) wire.AddonStatus {
 	}
 }
 
+func TestRecordedReasonIsStoredAndClaimed(t *testing.T) {
+	o := newAddonFixture(t)
+	ref := o.create("waiting")
+	in := wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 1, Phase: "Pending", WaitingFor: "Other"}}
+	o.publish(in)
+	o.publish(in) // as after a lost reply
+	if stored, claimed := o.read(ref).Status.Summary.WaitingFor, o.claim(ref).Stored.WaitingFor; stored != "Other" || claimed != "Other" {
+		t.Errorf("waitingFor = %q, claimed as %q, want Other", stored, claimed)
+	}
+}
+
 func TestPublish(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("published")

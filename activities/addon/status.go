@@ -37,6 +37,9 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 	if t := w.Tests; t.Result != "" {
 		s.Tests = &addons.TestStatus{Result: addons.TestResult(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
+	if w.WaitingFor != "" {
+		s.Summary = &addons.Summary{WaitingFor: w.WaitingFor}
+	}
 	if w.Version != "" || w.Digest != "" {
 		s.Resolved = &addons.Resolved{Version: w.Version, Digest: w.Digest, Commit: w.Commit}
 	}
@@ -100,6 +103,9 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 	if t := s.Tests; t != nil {
 		w.Tests = wire.AddonTests{Result: string(t.Result), Message: t.Message, Run: t.Run, RollsBack: t.RollsBack}
 	}
+	if s.Summary != nil {
+		w.WaitingFor = s.Summary.WaitingFor
+	}
 	if s.Resolved != nil {
 		w.Version, w.Digest, w.Commit = s.Resolved.Version, s.Resolved.Digest, s.Resolved.Commit
 	}
@@ -150,6 +156,7 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	was, is := toStatus(fromStatus(stored)), toStatus(w)
 	is.Fit()
 	is.LastSynced = was.LastSynced // a workflow task that runs again has a later clock
+	is.Summary = was.Summary       // Summarize has completed the stored one
 	return equality.Semantic.DeepEqual(was, is)
 }
 

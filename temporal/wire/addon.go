@@ -130,6 +130,8 @@ type AddonStatus struct {
 	Warning string `json:"warning,omitempty"`
 	// NextTry is the time of the next retry, in whole seconds, or zero if none is scheduled.
 	NextTry time.Time `json:"nextTry,omitzero"`
+	// WaitingFor names what stops the plan or an uninstall, for the Addon's status.summary.
+	WaitingFor string `json:"waitingFor,omitempty"`
 	// Hold is set while the plan or an uninstall is held.
 	Hold AddonHold `json:"hold,omitzero"`
 

@@ -1,41 +1,15 @@
 package addon
 
 import (
-	"cmp"
-	"time"
-
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
 )
 
-// waitsForFollowed reports whether the plan must wait for the followed clusters. Once a sync of the content has
-// passed the gates, it does not wait for them again.
-func (s *State) waitsForFollowed(c wire.AddonClaim) bool {
-	return s.Work.Preview.Holds.Follow.Reason != "" && s.stage() == stageNone && !s.approvedByUser(c)
-}
-
 // waitsForSchedule reports whether a freeze or a closed window stops the next step. A window that closes lets a
 // running sync or uninstall finish, because stopping halfway is worse. It does delay the retry of a failed one.
 func waitsForSchedule(holds wire.AddonHolds, running bool) bool {
 	return holds.Schedule.Reason == wire.HoldFreeze || holds.Schedule.Reason != "" && !running
-}
-
-// nextOfHeldPlan publishes that the plan is held, and then waits for the holds to change.
-func nextOfHeldPlan(s State, c wire.AddonClaim, hold wire.AddonHold, now time.Time) Step {
-	p := s.Work.Preview
-	status := s.waiting(c, wire.AddonPending, asRollback(p, hold.Message+"; then: "+cmp.Or(p.Summary, "finish the sync")))
-	return s.held(status, p.Holds, hold, now)
-}
-
-// held adds hold to status, and returns the step that publishes it or else polls the holds.
-func (s *State) held(status wire.AddonStatus, holds wire.AddonHolds, hold wire.AddonHold, now time.Time) Step {
-	status.Hold = hold
-	status.Hold.Message, status.Hold.Since = clip(hold.Message), now.Unix()
-	if s.Stored.Hold.Reason == hold.Reason {
-		status.Hold.Since = s.Stored.Hold.Since
-	}
-	return publishOr(*s, status, Step{Kind: Park, Holds: &holds})
 }
 
 // withHoldNote prefixes the text of a finished sync with what the followed clusters did not vouch for.

@@ -1,8 +1,6 @@
 package addon
 
 import (
-	"cmp"
-	"fmt"
 	"time"
 
 	"example.com/fairlead/temporal/wire"
@@ -11,25 +9,23 @@ import (
 // Next returns the next step for the add-on, given the workflow's state and the claim (a snapshot of the Addon's
 // desired state and status). It is a pure function.
 func Next(s State, c wire.AddonClaim, now time.Time) Step {
-	switch {
+	switch stop := stopOf(&s, c, now); {
 	case c.Gone:
 		return Step{Kind: End}
 	case c.Deleting:
-		return nextOfDeletion(s, c, now)
-	case c.Suspended:
-		return publishOr(s, s.suspended(c), Step{Kind: Park})
-	case c.Problem != "":
-		return publishOr(s, s.status(c, wire.AddonError, c.Problem), Step{Kind: Park})
-	case c.Waits != "" && !s.Stored.Adopted:
-		return publishOr(s, s.status(c, wire.AddonPending, c.Waits), Step{Kind: Park})
-	case s.failing(now):
-		return nextOfFailure(s, c, now)
+		return nextOfDeletion(s, c, stop, now)
+	case stop != nil && stop.reason == reasonRetry:
+		return nextOfFailure(s, c, stop, now)
+	case stop != nil:
+		return nextOfStop(s, c, stop, now)
 	case s.Work.Done:
 		return Step{Kind: Park}
 	case s.Work.Preview == nil:
 		return Step{Kind: Preview}
+	case !s.pending(c):
+		return nextOfNoChanges(s, c, now)
 	}
-	return nextOfPreview(s, c, now)
+	return nextOfSync(s, c, now)
 }
 
 // failing reports whether the add-on is backing off after a failure.
@@ -37,58 +33,11 @@ func (s *State) failing(now time.Time) bool {
 	return s.Failure != nil && now.Before(s.Failure.Until)
 }
 
-// parkUntilRetry returns the step that publishes the failure. Once that is published, it returns the step that
-// waits for the next retry.
-func (s *State) parkUntilRetry(c wire.AddonClaim) Step {
-	message := s.Failure.Message
-	switch r := s.Stored.Rollback; {
-	case r.Revision == 0:
-	case s.Sync == nil:
-		message = rolledBack(r) + "; " + message
-	case s.Sync.RollbackTo > 0:
-		message = fmt.Sprintf("rollback to revision %d: %s", r.Revision, message)
-	}
-	message = s.withOpenRequest(c, message)
-	status := s.status(c, wire.AddonError, message)
+// retrying returns the status of an add-on that is backing off.
+func (s *State) retrying(c wire.AddonClaim, phase, message string) wire.AddonStatus {
+	status := s.status(c, phase, message)
 	status.NextTry = wholeSeconds(s.Failure.Until)
-	return publishOr(*s, status, Step{Kind: Park, Until: s.Failure.Until})
-}
-
-// nextOfPreview decides whether the previewed plan may be synced. The plan must pass these checks, called gates:
-//   - The plan is not blocked.
-//   - If adopting existing objects would change them, the user has allowed that.
-//   - The add-on's dependencies are ready.
-//   - The followed clusters have run the change, or the plan is approved.
-//   - The plan is approved, or needs no approval.
-//   - A window is open, and there is no freeze.
-func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
-	p := s.Work.Preview
-	switch {
-	case p.Blocked != "":
-		return publishOr(s, s.planned(c, wire.AddonBlocked, asRollback(p, p.Blocked)), Step{Kind: Park})
-	case p.Adopts != "" && !c.AllowAdoptChanges && s.stage() != stageApproved:
-		return publishOr(s, s.planned(c, wire.AddonBlocked, p.Adopts), Step{Kind: Park})
-	case !s.pending(c):
-		return nextOfNoChanges(s, c, now)
-	}
-	return nextOfGates(s, c, now)
-}
-
-// nextOfGates decides whether a plan that has work to do must wait.
-func nextOfGates(s State, c wire.AddonClaim, now time.Time) Step {
-	p := s.Work.Preview
-	waits := cmp.Or(c.Waits, p.Waits)
-	switch {
-	case waits != "" && s.waitsForDependencies():
-		return publishOr(s, s.waiting(c, wire.AddonPending, waits+", then: "+p.Summary), Step{Kind: Park})
-	case s.waitsForFollowed(c):
-		return nextOfHeldPlan(s, c, p.Holds.Follow, now)
-	case !s.approved(c):
-		return nextOfApproval(s, c)
-	case waitsForSchedule(p.Holds, s.stage() != stageNone && s.Stored.Phase == wire.AddonSyncing):
-		return nextOfHeldPlan(s, c, p.Holds.Schedule, now)
-	}
-	return nextOfSync(s, c, now)
+	return status
 }
 
 // waiting returns the status of a plan that is not executed yet.
@@ -126,11 +75,6 @@ func (s *State) pending(c wire.AddonClaim) bool {
 	return s.Sync.Pre < len(pre) || s.Sync.Post < len(post) || len(p.Hooks) > 0 && s.Sync.Tidied != p.Hooks[len(p.Hooks)-1].Event
 }
 
-// approved reports whether the plan may be executed.
-func (s *State) approved(c wire.AddonClaim) bool {
-	return !needsApproval(c, s.Work.Preview) || s.stage() == stageApproved || s.approvedByUser(c)
-}
-
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
 	// An automatic rollback or a prune only completes an earlier sync, so that sync's approval covers it. The
 	// rollback undoes a failed upgrade, and the prune performs postponed deletions.
@@ -160,19 +104,6 @@ func nextOfNoChanges(s State, c wire.AddonClaim, now time.Time) Step {
 	// Nothing has to be written, but the status must still record a completed sync. This happens, for example, if
 	// the cluster already matches a new add-on or a new render.
 	return s.finished(status, now)
-}
-
-// nextOfApproval publishes that the plan is waiting for approval, and then waits for a signal (the Park step).
-func nextOfApproval(s State, c wire.AddonClaim) Step {
-	p := s.Work.Preview
-	message := fmt.Sprintf("waiting for approval of plan %s: %s", p.PlanHash, p.Summary)
-	if why := risks(p); why != "" {
-		message = why + "; " + message
-	}
-	if p.Held {
-		message = s.heldMessage() + "; " + message
-	}
-	return publishOr(s, s.waiting(c, wire.AddonOutOfSync, asRollback(p, message)), Step{Kind: Park})
 }
 
 // publishOr returns a Publish step if status differs from the stored one, or if hook or sync results are

@@ -8,18 +8,14 @@ import (
 
 // nextOfDeletion returns the next step for an Addon that is being deleted. A requested uninstall or eject (a
 // hand-over to Helm) runs first. The last step is Release, which removes the finalizer.
-func nextOfDeletion(s State, c wire.AddonClaim, now time.Time) Step {
+func nextOfDeletion(s State, c wire.AddonClaim, stop *stop, now time.Time) Step {
 	switch {
 	case !c.Uninstall && (!c.Eject || s.Work.Ejected):
 		return Step{Kind: Release}
-	case c.Problem != "":
-		return publishOr(s, s.status(c, wire.AddonError, c.Problem), Step{Kind: Park})
-	case s.failing(now):
-		return s.parkUntilRetry(c)
+	case stop != nil:
+		return nextOfStop(s, c, stop, now)
 	case c.Eject:
 		return Step{Kind: Eject}
-	case waitsForSchedule(c.Holds, s.Stored.Phase == wire.AddonUninstalling):
-		return s.held(s.status(c, wire.AddonPending, c.Holds.Schedule.Message+"; then: uninstall"), c.Holds, c.Holds.Schedule, now)
 	}
 	return nextOfUninstall(s, c)
 }

@@ -15,7 +15,7 @@ func remediates(c wire.AddonClaim, lifecycle string) bool {
 
 // nextOfFailure returns the step that follows a failure: start an automatic rollback, end a requested one, or wait
 // for the next retry.
-func nextOfFailure(s State, c wire.AddonClaim, now time.Time) Step {
+func nextOfFailure(s State, c wire.AddonClaim, retry *stop, now time.Time) Step {
 	switch p := s.Work.Preview; {
 	case p == nil || s.stage() < stageRunning:
 	case remediates(c, s.Sync.Lifecycle):
@@ -23,7 +23,7 @@ func nextOfFailure(s State, c wire.AddonClaim, now time.Time) Step {
 	case s.Version >= 5 && s.Work.HookFailed != "" && p.Rollback.Revision > 0 && !p.Rollback.Automatic:
 		return s.endRequestedRollback(c, now)
 	}
-	return s.parkUntilRetry(c)
+	return nextOfStop(s, c, retry, now)
 }
 
 // startRollback returns the step that writes the decision for an automatic rollback to the status. If this workflow

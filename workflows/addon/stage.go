@@ -9,7 +9,7 @@ import (
 // stage is how far the sync of the previewed content has advanced. Stages are ordered.
 //
 // The content is the rendered source. The plan is the list of changes that make the cluster match the content, so
-// the plan can change while the content stays the same. The gates are the checks in nextOfPreview that a plan must
+// the plan can change while the content stays the same. The gates are the checks in stopsOfPlan that a plan must
 // pass before it is applied.
 type stage int
 

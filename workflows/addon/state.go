@@ -152,10 +152,12 @@ func (s *State) merge(c wire.AddonClaim) {
 	}
 }
 
-// equal compares statuses by value.
+// equal compares statuses by value. It ignores WaitingFor, which released histories lack, and which changes only
+// together with the message.
 func equal(a, b wire.AddonStatus) bool {
 	as, bs := a.Sync, b.Sync
 	a.Sync, b.Sync = nil, nil
+	a.WaitingFor = b.WaitingFor
 	same := a.LastSynced.Equal(b.LastSynced) && a.NextTry.Equal(b.NextTry)
 	a.LastSynced, b.LastSynced = time.Time{}, time.Time{}
 	a.NextTry, b.NextTry = time.Time{}, time.Time{}

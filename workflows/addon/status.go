@@ -17,7 +17,7 @@ const maxMessage = 1000
 func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	status := s.Stored
 	status.Phase, status.Message, status.NextTry = phase, clip(message), time.Time{}
-	status.Hold = wire.AddonHold{}
+	status.Hold, status.WaitingFor = wire.AddonHold{}, ""
 	status.ObservedGeneration, status.ObservedInputs = c.Generation, c.Inputs
 	status.Sync = cloneSync(s.Sync)
 	if a := s.Work.Applied; a != nil && a.Inventory != "" { // record what was applied, even if a later step fails
@@ -99,11 +99,11 @@ func (s *State) syncedMessage(objects int32) string {
 }
 
 // suspended returns the status of a suspended add-on. It has no health, because nothing checks the objects.
-func (s *State) suspended(c wire.AddonClaim) wire.AddonStatus {
+func (s *State) suspended(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	if s.Version < 3 {
-		return s.status(c, wire.AddonSuspended, "suspended: nothing but a deletion is acted on")
+		message = "suspended: nothing but a deletion is acted on"
 	}
-	status := s.status(c, wire.AddonSuspended, "suspended: syncing and drift correction are paused")
+	status := s.status(c, phase, message)
 	if s.Version >= 5 {
 		status.Health = wire.AddonHealth{}
 	}

@@ -35,7 +35,7 @@ type Summary struct {
 	Until *metav1.Time `json:"until,omitempty"`
 }
 
-// Summarize derives status.summary from the other fields.
+// Summarize derives status.summary from the other fields, and from the reason that the workflow recorded in it.
 func (s *AddonStatus) Summarize() Summary {
 	out := Summary{Running: s.runningRevision()}
 	applied := s.Sync != nil && s.Sync.Applied && out.Running == s.Revision
@@ -70,14 +70,19 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 		return string(s.Hold.Reason), s.Hold.Until
 	case s.NextTry != nil:
 		return WaitingForRetry, s.NextTry
-	case s.Phase == PhasePending:
-		return WaitingForDependencies, nil
 	case s.Phase == PhaseSyncing && s.Sync != nil && s.Sync.HealthyBy != nil:
 		return WaitingForHealth, s.Sync.HealthyBy
-	case s.Phase == PhaseOutOfSync && pending:
-		return WaitingForApproval, nil
-	case s.Phase == PhaseSuspended && pending:
-		return WaitingForResume, nil
+	case s.Summary != nil && s.Summary.WaitingFor != "":
+		what = s.Summary.WaitingFor
+	default:
+		what = unrecordedReasons[s.Phase]
 	}
-	return "", nil
+	if !pending && (what == WaitingForApproval || what == WaitingForResume) {
+		return "", nil
+	}
+	return what, nil
 }
+
+// unrecordedReasons is for the statuses of releases up to 0.4.0, whose workflows recorded no reason. Each of these
+// phases then had only one, apart from a hold.
+var unrecordedReasons = map[Phase]string{PhasePending: WaitingForDependencies, PhaseOutOfSync: WaitingForApproval, PhaseSuspended: WaitingForResume}

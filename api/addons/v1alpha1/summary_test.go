@@ -24,15 +24,17 @@ func TestSummarySeparatesRunningFromPending(t *testing.T) {
 		status string
 		want   addons.Summary
 	}{
-		"new":              {"", addons.Summary{}},
-		"synced":           {"phase: Synced, revision: v1, plan: {}", addons.Summary{Running: "v1"}},
-		"first install":    {planned + "phase: Syncing, sets: {render: r2}, sync: {}", addons.Summary{Pending: "v2"}},
-		"unapproved":       {installed + "phase: OutOfSync", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Approval"}},
-		"dependency":       {installed + "phase: Pending", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Dependencies"}},
-		"suspended":        {installed + "phase: Suspended", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Resume"}},
-		"held":             {installed + "phase: OutOfSync, hold: {reason: Window, until: " + at + "}", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Window", Until: until}},
-		"pre hook failed":  {failed + "sets: {render: r1}, sync: {}, nextTry: " + at, addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Retry", Until: until}},
-		"post hook failed": {failed + "sets: {render: r2}, sync: {applied: true}", addons.Summary{Running: "v2"}},
+		"new":               {"", addons.Summary{}},
+		"synced":            {"phase: Synced, revision: v1, plan: {}", addons.Summary{Running: "v1"}},
+		"first install":     {planned + "phase: Syncing, sets: {render: r2}, sync: {}", addons.Summary{Pending: "v2"}},
+		"unapproved":        {installed + "phase: OutOfSync", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Approval"}},
+		"dependency":        {installed + "phase: Pending", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Dependencies"}},
+		"recorded reason":   {installed + "phase: Pending, summary: {waitingFor: Other}", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Other"}},
+		"nothing to resume": {"phase: Suspended, summary: {waitingFor: Resume}", addons.Summary{}},
+		"suspended":         {installed + "phase: Suspended", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Resume"}},
+		"held":              {installed + "phase: OutOfSync, hold: {reason: Window, until: " + at + "}", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Window", Until: until}},
+		"pre hook failed":   {failed + "sets: {render: r1}, sync: {}, nextTry: " + at, addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Retry", Until: until}},
+		"post hook failed":  {failed + "sets: {render: r2}, sync: {applied: true}", addons.Summary{Running: "v2"}},
 		"verifying": {
 			planned + "adopted: true, phase: Syncing, sets: {render: r2}, releases: [" + first + "], sync: {applied: true, healthyBy: " + at + "}",
 			addons.Summary{Running: "v2", WaitingFor: "Health", Until: until},
