@@ -72,6 +72,7 @@ type release struct {
 
 func newRelease(t *testing.T) *release {
 	cluster := localtest.Node(t)
+	disableBridgeNetfilter(t, cluster)
 	services := strings.TrimSuffix(cluster.Node.ServiceCIDR(), "0/24")
 	r := &release{t: t, kubeconfig: localtest.Kubeconfig(t, cluster.Config), vars: map[string]string{
 		"API": services + "11", "GATEWAY": services + "12", "TEMPORAL": services + "13", "WORKER": services + "14",
@@ -96,6 +97,13 @@ func newRelease(t *testing.T) *release {
 		}
 	})
 	return r
+}
+
+// disableBridgeNetfilter makes the node behave as on a kernel without br_netfilter, such as that of GitHub's runners.
+// The setting belongs to the node's network namespace.
+func disableBridgeNetfilter(t *testing.T, cluster *local.Cluster) {
+	command := append(cluster.Node.Prefix(), "sh", "-c", `[ ! -e "$0" ] || echo 0 > "$0"`, "/proc/sys/net/bridge/bridge-nf-call-iptables")
+	run(t, command[0], command[1:]...)
 }
 
 // temporalImage builds a substitute for Temporal's official image, with the Temporal CLI as its entrypoint too.

@@ -21,7 +21,7 @@ var requirements = []struct{ program, pkg string }{
 	{"containerd-shim-runc-v2", "containerd"},
 	{"ctr", "containerd"},
 	{"runc", "runc"},
-	{filepath.Join(cniDir, "bridge"), "containernetworking-plugins"},
+	{filepath.Join(cniDir, "ptp"), "containernetworking-plugins"},
 	{filepath.Join(cniDir, "host-local"), "containernetworking-plugins"},
 	{filepath.Join(cniDir, "loopback"), "containernetworking-plugins"},
 	{filepath.Join(cniDir, "portmap"), "containernetworking-plugins"},
