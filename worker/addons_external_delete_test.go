@@ -2,9 +2,7 @@ package worker_test
 
 import (
 	"errors"
-	"net/http"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -78,33 +76,6 @@ func TestAddonRecoversFromNamespaceDeletion(t *testing.T) {
 	w.awaitDeleted(o)
 }
 
-func TestNamespaceDeletedDuringSync(t *testing.T) {
-	t.Parallel()
-	w := newAddonWorld(t)
-	o := w.createSuspended(namespaceManifest + configMapManifest("other", "red") + configMapManifest("shop", "red"))
-	var once sync.Once
-	w.before = func(r *http.Request) {
-		if r.Method == http.MethodPatch && r.URL.Query().Get("dryRun") == "" && strings.Contains(r.URL.Path, "/"+o.Name+"/configmaps/") {
-			once.Do(func() {
-				if err := w.deleteNamespace(o.Name); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-	}
-	w.run()
-	w.resume(o)
-	now := w.await(o, "the error is reported", failing(""))
-	if h := now.Status.History; len(h) != 1 || h[0].Outcome != addons.OutcomeFailed || !strings.Contains(now.Status.Message, "because it is being terminated") {
-		t.Errorf("message %q, history %+v", now.Status.Message, h)
-	}
-	w.finalize(o.Name)
-	w.editAndAwait(o, "synced", synced)
-	if diff := cmp.Diff(map[string]string{"other": "red", "shop": "red"}, w.colors(o)); diff != "" {
-		t.Errorf("ConfigMaps (-want +got):\n%s", diff)
-	}
-}
-
 const (
 	gadgets = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -150,32 +121,4 @@ func (w *addonWorld) hasGadget(o *addons.Addon) bool {
 	err := w.live.Get(w.t.Context(), client.ObjectKey{Namespace: o.Name, Name: "one"}, g)
 	w.must(client.IgnoreNotFound(err))
 	return err == nil
-}
-
-func TestAddonRecoversFromCRDDeletion(t *testing.T) {
-	t.Parallel()
-	w := newAddonWorld(t)
-	w.run()
-	o := w.create(gadgets + configMapManifest("shop", "red") + gadget)
-	w.await(o, "synced", synced)
-	user := w.create(gadget)
-	w.await(user, "synced", synced)
-	w.awaitIdle(o) // applying a CRD triggers a second reconcile, which would recreate it
-	w.deleteKind("loss.example.com")
-	w.wake(user)
-	now := w.await(user, "the error is reported", failing(""))
-	if m := now.Status.Message; !strings.HasPrefix(m, "1 object cannot be planned: Gadget.loss.example.com "+user.Name+"/one: the cluster does not serve its kind") {
-		t.Errorf("the add-on without the CRD reports %q", m)
-	}
-	w.editAndAwait(o, "synced", func(o *addons.Addon) bool { return synced(o) && len(o.Status.History) == 2 })
-	w.editAndAwait(user, "synced", synced)
-	if !w.hasGadget(o) || !w.hasGadget(user) {
-		t.Error("the Gadgets were not recreated")
-	}
-	w.awaitIdle(o)
-	w.deleteKind("loss.example.com")
-	for _, each := range []*addons.Addon{user, o} {
-		w.uninstall(each)
-		w.awaitDeleted(each)
-	}
 }

@@ -164,27 +164,6 @@ func TestObjectWithoutNewOwnerIsPruned(t *testing.T) {
 	}
 }
 
-func TestObjectsOfDeletedAddonAreAdopted(t *testing.T) {
-	t.Parallel()
-	for name, uninstall := range map[string]bool{"deleted without an uninstall": false, "uninstalled while another add-on renders the object": true} {
-		t.Run(name, func(t *testing.T) {
-			m := newHandover(t)
-			m.source.set(m.to.Name, m.edits()[m.to.Name])
-			m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`)
-			m.await(m.to, "it is blocked by the other add-on", blocked)
-			if uninstall {
-				m.patch(m.from, `{"metadata":{"annotations":{"`+addons.AnnotationUninstall+`":"true"}}}`)
-			}
-			m.must(m.live.Delete(t.Context(), m.from))
-			m.wake(m.from)
-			m.awaitTakeover()
-			if live := m.configMap(m.from, "own"); (live.Name == "") != uninstall {
-				t.Errorf("the unclaimed ConfigMap has name %q, want it deleted only by an uninstall", live.Name)
-			}
-		})
-	}
-}
-
 // TestUninstallRetainsObjectMovedToAnotherAddon reconciles the new owner only after the uninstall.
 func TestUninstallRetainsObjectMovedToAnotherAddon(t *testing.T) {
 	t.Parallel()

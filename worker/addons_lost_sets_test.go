@@ -118,22 +118,6 @@ func TestLostInventoryBlocksPruneAndUninstall(t *testing.T) {
 	}
 }
 
-func TestUninstallWaitsForMissingInventoryDigest(t *testing.T) {
-	w := newAddonWorld(t)
-	w.run()
-	o := w.create(configMapManifest("shop", "blue"))
-	stored := w.await(o, "it is Synced", synced).Status.Sets.Inventory
-	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = "" })
-	w.uninstall(o)
-	w.await(o, "it reports the missing inventory", failing("restore status.sets.inventory"))
-	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = stored })
-	w.wake(o)
-	w.awaitDeleted(o)
-	if left := w.configMap(o, "shop"); left.Name != "" {
-		t.Errorf("%v is left", left)
-	}
-}
-
 // TestLostSetStoreKey checks that the first worker to start without the key reports the loss, and that restoring
 // the key repairs the add-on.
 func TestLostSetStoreKey(t *testing.T) {

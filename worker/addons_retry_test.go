@@ -3,7 +3,6 @@ package worker_test
 import (
 	"testing"
 
-	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -29,33 +28,6 @@ func TestFailedSyncIsRetriedWhenSourceChanges(t *testing.T) {
 		if at, next := o.Status.LastSynced, before.Status.NextTry; !at.Before(next) || o.Status.NextTry != nil {
 			t.Errorf("%s: synced at %s, when a try was due at %s; now one is due at %v", o.Name, at, next, o.Status.NextTry)
 		}
-	}
-}
-
-// TestFailedSyncIsRetriedWhenApprovedAgain also checks the status during each attempt.
-func TestFailedSyncIsRetriedWhenApprovedAgain(t *testing.T) {
-	w := newAddonWorld(t)
-	w.run()
-	o := w.create(job("first", "pre-install")+configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-	w.await(o, "a plan is pending", awaitingApproval)
-	want := "hook 1 of 1, pre-install Job first; then create ConfigMap " + o.Name + "/shop"
-	for try := range 2 {
-		_, err := approve.Ask(t.Context(), w.live, o.Name, "", approve.Request{Who: "ann"})
-		w.must(err)
-		w.wake(o)
-		st := w.await(o, "it is being synced", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSyncing }).Status
-		if st.Message != want || st.NextTry != nil {
-			t.Errorf("try %d: %q, next at %v; want %q", try, st.Message, st.NextTry, want)
-		}
-		if try == 0 {
-			w.failJob(o, "first")
-			w.await(o, "its hook has failed", failed)
-		}
-	}
-	w.completeJob(o, "first")
-	w.await(o, "it is synced", synced)
-	if got := w.configMap(o, "shop").Data["color"]; got != "blue" {
-		t.Errorf("the color after the approval is %q, want blue", got)
 	}
 }
 

@@ -92,45 +92,6 @@ func TestAWebhookRefusesAnObject(t *testing.T) {
 	}
 }
 
-func TestAWebhookRefusesDeletions(t *testing.T) {
-	t.Parallel()
-	w := newAddonWorld(t)
-	w.run()
-	o := w.createSuspended(configMapManifest("shop", "red") + login)
-	refuses := func(r *admissionv1.AdmissionRequest) admissionResult {
-		if r.Operation == admissionv1.Delete {
-			return denyAndEcho(r)
-		}
-		return admissionResult{}
-	}
-	h := w.newWebhook(o.Name, refuses)
-	w.resume(o)
-	w.await(o, "synced", synced)
-	secret := &corev1.Secret{}
-	key := client.ObjectKey{Namespace: o.Name, Name: "login"}
-	w.source.set(o.Name, configMapManifest("shop", "green"))
-	w.wake(o)
-	pruning := w.await(o, "not pruned", failing(""))
-	w.checkNoPassword(pruning)
-	want := "Secret " + o.Name + "/login: delete the object: " + echoed
-	if last := pruning.Status.History[len(pruning.Status.History)-1]; last.Outcome != addons.OutcomeFailed || last.Message != want || pruning.Status.Message != want {
-		t.Errorf("message %q, last history entry %+v; want %q", pruning.Status.Message, last, want)
-	}
-	if w.must(w.live.Get(t.Context(), key, secret)); w.configMap(o, "shop").Data["color"] != "green" {
-		t.Error("the admitted ConfigMap was not updated")
-	}
-	w.uninstall(o)
-	leaving := w.await(o, "not uninstalled", func(o *addons.Addon) bool { return strings.HasPrefix(o.Status.Message, "uninstalling: "+want) })
-	w.checkNoPassword(leaving)
-	w.must(w.live.Get(t.Context(), key, secret))
-	h.setPolicy(admitAll)
-	w.patch(o, `{"spec":{"description":"try again"}}`)
-	w.awaitDeleted(o)
-	if err := w.live.Get(t.Context(), key, secret); client.IgnoreNotFound(err) != nil || err == nil {
-		t.Errorf("the Secret is still there: %v", err)
-	}
-}
-
 // TestLiveSecretValueIsMaskedInWebhookError checks that a value found only in the live Secret is masked. The webhook
 // admits dry runs, so it first quotes the value during the apply.
 func TestLiveSecretValueIsMaskedInWebhookError(t *testing.T) {

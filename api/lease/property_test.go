@@ -12,15 +12,17 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 16, "number of simulations that TestRandomLives runs")
+	seeds = flag.Int("seeds", 4, "number of simulations that TestRandomLives runs")
 	seed  = flag.Uint64("seed", 0, "first seed; a failing subtest is named after its seed")
 )
 
 // The test runs random client, operator, proxy and crash events, and checks the engine's invariants after each
 // step.
-func TestRandomLives(t *testing.T) {
-	for n := range uint64(*seeds) {
-		if !t.Run(fmt.Sprint("seed ", *seed+n), func(t *testing.T) { newSimulation(t, *seed+n).run(400) }) {
+func TestRandomLives(t *testing.T) { simulateSeeds(t, *seed, uint64(*seeds)) }
+
+func simulateSeeds(t *testing.T, first, count uint64) {
+	for n := range count {
+		if !t.Run(fmt.Sprint("seed ", first+n), func(t *testing.T) { newSimulation(t, first+n).run(400) }) {
 			return
 		}
 	}

@@ -17,40 +17,37 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// runCases runs the scenarios whose input is the folder of the same name in testdata/cases.
-func runCases(t *testing.T, e env) {
-	for name, scenario := range map[string]func(env){
-		"added-by-hand":                      warnsOfAdditions,
-		"downgrade-strips-cr-fields":         holdsNarrowedCRD,
-		"env-edited-to-value":                healsSwappedUnionMembers,
-		"grown-volume-stops-healing":         skipsRefusedObject,
-		"hotfix-outlives-its-removal":        removesDroppedHotfix,
-		"ignore-rule-matches-nothing":        warnsOfUnmatchedRule,
-		"ignored-field-lands-on-other-entry": ignoresEntriesByKey,
-		"nodeport-rename":                    deletesBlockerFirst,
-		"replace-deletes-then-refused":       dryRunsReplacement,
-		"unread-file-is-pruned":              holdsPruneBesideUnreadFiles,
-		"webhook-reopened":                   leavesInstallOnlyField,
-	} {
-		t.Run(name, func(t *testing.T) {
+// runAlone runs scenarios one at a time, because they break their add-on's source. The uninstalls of concurrent
+// scenarios would wait until that add-on renders again.
+func (e env) runAlone(scenarios map[string]func(env)) {
+	for name, scenario := range scenarios {
+		e.Run(name, func(t *testing.T) { scenario(e.subtest(t, "s-"+name)) })
+	}
+}
+
+func (e env) runInParallel(scenarios map[string]func(env)) {
+	for name, scenario := range scenarios {
+		e.Run(name, func(t *testing.T) {
+			t.Parallel()
+			scenario(e.subtest(t, "s-"+name))
+		})
+	}
+}
+
+// runCases runs, in parallel, scenarios whose input is the folder of the same name in testdata/cases.
+func (e env) runCases(cases map[string]func(env)) {
+	for name, scenario := range cases {
+		e.Run(name, func(t *testing.T) {
 			t.Parallel()
 			scenario(e.subtest(t, name))
 		})
 	}
 }
 
-// runDisruptiveCases runs, one at a time, the cases that would disturb other add-ons or be disturbed by them.
-func runDisruptiveCases(t *testing.T, e env) {
-	for name, scenario := range map[string]func(env){
-		"broken-api-blocks-its-own-removal": prunesBrokenAPI,
-		"go-back-repo-down":                 returnsToCachedVersion,
-		"rotated-password-reverted":         followsRotatedPassword,
-		"helm-4-chart":                      statesHelmVersion,
-		"lookup-beside-random-stale":        holdsUncertainRandomValue, // another case's CRD would change its pending plan
-		"lfs-pointer-applied":               rejectsLFSPointer,
-		"sops-ciphertext-applied":           rejectsSOPSCiphertext,
-	} {
-		t.Run(name, func(t *testing.T) {
+// runDisruptiveCases runs, one at a time, cases that would disturb other add-ons or be disturbed by them.
+func (e env) runDisruptiveCases(cases map[string]func(env)) {
+	for name, scenario := range cases {
+		e.Run(name, func(t *testing.T) {
 			e := e.subtest(t, name)
 			scenario(e)
 			e.remove(false)

@@ -38,32 +38,35 @@ const timeout = 3 * time.Minute
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// TestAddons runs every scenario against one worker and starter.
+// TestAddons runs its scenarios against one worker and starter. TestSoakAddonVariants has further variants of them.
 func TestAddons(t *testing.T) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
-	// These scenarios run one at a time because they break their add-on's source. The uninstalls of concurrent
-	// scenarios would wait until that add-on renders again.
-	for name, scenario := range map[string]func(env){
+	e.runAlone(map[string]func(env){
 		"drift": healsDrift, "argo-flux-keep": retainsAnnotatedObjects, "chart-in-git": rendersChartInGit, "postponed-prune": resumesPostponedPrunes,
-		"teams": confinesTeamFolders, "confined": confinesEveryStep, "helm-role": needsOnlyHelmsPermissions, "team-deleted": uninstallsAfterTheTeamsNamespace,
-	} {
-		t.Run(name, func(t *testing.T) { scenario(e.subtest(t, "s-"+name)) })
-	}
-	runDisruptiveCases(t, e)
-	runCases(t, e)
-	scenarios := map[string]func(env){
-		"merge-keys": healsMergeKeys, "conflict": backsOffFromConflict, "manual-drift": reportsDriftWhenManual,
+		"teams": confinesTeamFolders, "confined": confinesEveryStep,
+	})
+	e.runDisruptiveCases(map[string]func(env){
+		"broken-api-blocks-its-own-removal": prunesBrokenAPI,
+		"rotated-password-reverted":         followsRotatedPassword,
+		"helm-4-chart":                      statesHelmVersion,
+		"sops-ciphertext-applied":           rejectsSOPSCiphertext,
+	})
+	e.runCases(map[string]func(env){
+		"added-by-hand":                warnsOfAdditions,
+		"downgrade-strips-cr-fields":   holdsNarrowedCRD,
+		"grown-volume-stops-healing":   skipsRefusedObject,
+		"ignore-rule-matches-nothing":  warnsOfUnmatchedRule,
+		"nodeport-rename":              deletesBlockerFirst,
+		"replace-deletes-then-refused": dryRunsReplacement,
+		"unread-file-is-pruned":        holdsPruneBesideUnreadFiles,
+	})
+	e.runInParallel(map[string]func(env){
+		"conflict": backsOffFromConflict, "manual-drift": reportsDriftWhenManual,
 		"argo-hooks": mapsArgoHooks, "adoption": summarizesCleanAdoption, "shared-crd": sharesCRDs,
-		"warnings": warnsOfSloppyCharts, "regenerated": warnsOfRegeneratedSecrets, "recreated": keepsPasswordsOfRecreatedAddon,
+		"warnings": warnsOfSloppyCharts, "regenerated": warnsOfRegeneratedSecrets,
 		"flux-layout": rendersFluxLayout, "health-checks": appliesHealthChecks,
-	}
-	for name, scenario := range scenarios {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			scenario(e.subtest(t, "s-"+name))
-		})
-	}
+	})
 	t.Run("sequences", func(t *testing.T) {
 		t.Parallel()
 		e.subtest(t, "sequences").runSequences("testdata/charts/shop", gateSeeds)

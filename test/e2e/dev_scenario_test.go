@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +12,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/eventually"
 )
+
+const victim = `{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: victim, namespace: default},
+  spec: {provider: process, healthCheck: {interval: 2s}}}`
 
 // TestTour follows the tutorial and the examples that `fairlead dev` prints, and then kills the stack.
 func TestTour(t *testing.T) {
@@ -23,7 +25,7 @@ func TestTour(t *testing.T) {
 	s.followTutorial()
 	checkExamples(t, s)
 	s.kubectl("delete", "proxies,addons", "--all", "--timeout=3m")
-	s.killAtAnyMoment()
+	s.killWithLeases()
 	s.watchProxies() // an open watch must not block or fail the shutdown
 	s.stop()
 }
@@ -71,26 +73,13 @@ func checkExampleProxy(t *testing.T, s *stack) {
 	}
 }
 
-// killAtAnyMoment kills the whole stack while it creates an instance, and again while a
-// lease is held. TestSoakKillDuringReplacementAndDeletion covers the other moments.
-func (s *stack) killAtAnyMoment() {
-	s.killDuringCreation()
-
+// killWithLeases kills the whole stack while a lease is held. TestSoakKillDuringReplacementAndDeletion covers the
+// other moments.
+func (s *stack) killWithLeases() {
+	s.createObject(victim)
 	before := s.createLeaseState("victim")
 	s.killAndRecover()
 	s.checkLeaseState(before)
-}
-
-// killDuringCreation creates the Proxy "victim", and kills and restarts the stack while its instance is being
-// created.
-func (s *stack) killDuringCreation() {
-	w := s.watchProxies()
-	s.createObject(`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: victim, namespace: default},
-  spec: {provider: process, healthCheck: {interval: 2s}}}`)
-	await(s.t, w, "an attempt to create the instance", func(p *crawl.Proxy) bool {
-		return slices.ContainsFunc(p.Status.Instances, func(r crawl.InstanceRecord) bool { return r.AttemptUntil != nil })
-	})
-	s.killAndRecover()
 }
 
 // killAndRecover kills and restarts the stack, and checks that the Proxy "victim" then has exactly one working

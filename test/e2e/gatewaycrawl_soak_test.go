@@ -18,7 +18,7 @@ import (
 )
 
 func TestSoakRealCrawlsFinish(t *testing.T) {
-	checkRealCrawls(t, crawlSize{proxies: 20, pages: 1000, pagesPerAddress: 60})
+	checkRealCrawls(t, crawlSize{proxies: 20, pages: 1000, pagesPerAddress: 60, variants: true})
 }
 
 // Scrapy leaves a tunnel open to every host, and five proxies have capacity for only 50.

@@ -11,7 +11,11 @@ import (
 )
 
 // crawlSize scales the crawls. One proxy may be banned, so (proxies-1)*pagesPerAddress must be at least pages.
-type crawlSize struct{ proxies, pages, pagesPerAddress int }
+type crawlSize struct {
+	proxies, pages, pagesPerAddress int
+	// variants repeats the limit and the rotating endpoint in the other mode, and the ban with a block page.
+	variants bool
+}
 
 func TestRealCrawlsFinish(t *testing.T) {
 	t.Parallel()
@@ -44,10 +48,12 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 		return host
 	}
 	check("limit per address", "any", opaque, &shop{})
-	check("limit per address, intercepted", "any,intercept", "", &shop{})
 	banning := &shop{banned: banned}
 	host := check("banned address, intercepted", "any,intercept", "", banning)
-	check("block page, intercepted", "any,intercept", "", &shop{banned: banned, blockPage: true})
+	if size.variants {
+		check("limit per address, intercepted", "any,intercept", "", &shop{})
+		check("block page, intercepted", "any,intercept", "", &shop{banned: banned, blockPage: true})
+	}
 	t.Run("browser", func(t *testing.T) {
 		if got := s.loadImages(t, w.gallery(t, 30)); got != "30" {
 			t.Errorf("%s of 30 images loaded", got)
@@ -59,7 +65,9 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	s.fairlead("pool", "import", "vendor", filepath.Join(dir, "list.txt"), "--rotating", "--kubeconfig", s.kubeconfig)
 	lease, _ := s.acquire(`{"selector": {"pool": "vendor"}}`)
 	s.release(lease)
-	check("rotating endpoint", "pool=vendor", opaque, &shop{})
+	if size.variants {
+		check("rotating endpoint", "pool=vendor", opaque, &shop{})
+	}
 	check("rotating endpoint, intercepted", "pool=vendor,intercept", "", &shop{})
 
 	b := newBrowser(t)

@@ -142,9 +142,10 @@ func newWorldObject(w *world, text string) *unstructured.Unstructured {
 	return o
 }
 
-// TestRaces modifies objects between planning and applying.
-func TestRaces(t *testing.T) {
-	const races = 100
+func TestRaces(t *testing.T) { checkRaces(t, 12) }
+
+// checkRaces modifies the given number of objects between planning and applying.
+func checkRaces(t *testing.T, races int) {
 	text := func(i int, color string) string {
 		return fmt.Sprintf(`
 apiVersion: apps/v1

@@ -91,6 +91,12 @@ func (c templateCall) withRender(path string, hooks bool) (string, error) {
 }
 
 func TestSameBytesAsHelm(t *testing.T) {
+	compareCharts(t, func(_ *testing.T, chart string) string { return chartDir(chart) })
+	t.Run("packaged", func(t *testing.T) { templateCall{}.compare(t, packaged(t, "parent")) })
+}
+
+// compareCharts compares every case with Helm. path returns the folder or archive of a chart.
+func compareCharts(t *testing.T, path func(t *testing.T, chart string) string) {
 	cases := map[string]templateCall{
 		"defaults, built-in objects, functions, order": {chart: "plain"},
 		"values over defaults, null drops a default":   {chart: "plain", values: []string{"plain"}},
@@ -118,12 +124,7 @@ func TestSameBytesAsHelm(t *testing.T) {
 		"a required value":                        {chart: "fails", values: []string{"name"}},
 	}
 	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
-			c.compare(t, chartDir(c.chart))
-		})
-		t.Run(name+", packaged", func(t *testing.T) {
-			c.compare(t, packaged(t, c.chart))
-		})
+		t.Run(name, func(t *testing.T) { c.compare(t, path(t, c.chart)) })
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build verify
+
 package temporal_test
 
 import (

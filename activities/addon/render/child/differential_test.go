@@ -59,6 +59,11 @@ func renderInProcess(ctx context.Context, archive []byte, req render.Request) (m
 }
 
 func TestChildMatchesInProcessRender(t *testing.T) {
+	compareWithInProcess(t, []string{"plain", "parent", "numbers"})
+}
+
+// compareWithInProcess renders every chart with its defaults, and the charts in withValues with every values file.
+func compareWithInProcess(t *testing.T, withValues []string) {
 	r := newRenderer(t, nil)
 	compare := func(t *testing.T, archive []byte, req render.Request) {
 		t.Helper()
@@ -77,6 +82,9 @@ func TestChildMatchesInProcessRender(t *testing.T) {
 				compare(t, archive, request(t, func(req *render.Request) { req.OwnAPIs = own }))
 			}
 		})
+		if !slices.Contains(withValues, chart) {
+			continue
+		}
 		for how, parse := range parsers {
 			for _, file := range valuesFiles(t) {
 				t.Run(chart+" with "+filepath.Base(file)+" "+how, func(t *testing.T) {

@@ -59,3 +59,5 @@ func TestSoakRunawayChartFailsOnlyItsRender(t *testing.T) {
 		})
 	}
 }
+
+func TestSoakChildMatchesInProcessRender(t *testing.T) { compareWithInProcess(t, charts(t)) }

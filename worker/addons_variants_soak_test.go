@@ -1,0 +1,176 @@
+//go:build soak
+
+package worker_test
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	admissionv1 "k8s.io/api/admission/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/api/addons/approve"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+func TestSoakNamespaceDeletedDuringSync(t *testing.T) {
+	t.Parallel()
+	w := newAddonWorld(t)
+	o := w.createSuspended(namespaceManifest + configMapManifest("other", "red") + configMapManifest("shop", "red"))
+	var once sync.Once
+	w.before = func(r *http.Request) {
+		if r.Method == http.MethodPatch && r.URL.Query().Get("dryRun") == "" && strings.Contains(r.URL.Path, "/"+o.Name+"/configmaps/") {
+			once.Do(func() {
+				if err := w.deleteNamespace(o.Name); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	}
+	w.run()
+	w.resume(o)
+	now := w.await(o, "the error is reported", failing(""))
+	if h := now.Status.History; len(h) != 1 || h[0].Outcome != addons.OutcomeFailed || !strings.Contains(now.Status.Message, "because it is being terminated") {
+		t.Errorf("message %q, history %+v", now.Status.Message, h)
+	}
+	w.finalize(o.Name)
+	w.editAndAwait(o, "synced", synced)
+	if diff := cmp.Diff(map[string]string{"other": "red", "shop": "red"}, w.colors(o)); diff != "" {
+		t.Errorf("ConfigMaps (-want +got):\n%s", diff)
+	}
+}
+
+func TestSoakAddonRecoversFromCRDDeletion(t *testing.T) {
+	t.Parallel()
+	w := newAddonWorld(t)
+	w.run()
+	o := w.create(gadgets + configMapManifest("shop", "red") + gadget)
+	w.await(o, "synced", synced)
+	user := w.create(gadget)
+	w.await(user, "synced", synced)
+	w.awaitIdle(o) // applying a CRD triggers a second reconcile, which would recreate it
+	w.deleteKind("loss.example.com")
+	w.wake(user)
+	now := w.await(user, "the error is reported", failing(""))
+	if m := now.Status.Message; !strings.HasPrefix(m, "1 object cannot be planned: Gadget.loss.example.com "+user.Name+"/one: the cluster does not serve its kind") {
+		t.Errorf("the add-on without the CRD reports %q", m)
+	}
+	w.editAndAwait(o, "synced", func(o *addons.Addon) bool { return synced(o) && len(o.Status.History) == 2 })
+	w.editAndAwait(user, "synced", synced)
+	if !w.hasGadget(o) || !w.hasGadget(user) {
+		t.Error("the Gadgets were not recreated")
+	}
+	w.awaitIdle(o)
+	w.deleteKind("loss.example.com")
+	for _, each := range []*addons.Addon{user, o} {
+		w.uninstall(each)
+		w.awaitDeleted(each)
+	}
+}
+
+func TestSoakAWebhookRefusesDeletions(t *testing.T) {
+	t.Parallel()
+	w := newAddonWorld(t)
+	w.run()
+	o := w.createSuspended(configMapManifest("shop", "red") + login)
+	refuses := func(r *admissionv1.AdmissionRequest) admissionResult {
+		if r.Operation == admissionv1.Delete {
+			return denyAndEcho(r)
+		}
+		return admissionResult{}
+	}
+	h := w.newWebhook(o.Name, refuses)
+	w.resume(o)
+	w.await(o, "synced", synced)
+	secret := &corev1.Secret{}
+	key := client.ObjectKey{Namespace: o.Name, Name: "login"}
+	w.source.set(o.Name, configMapManifest("shop", "green"))
+	w.wake(o)
+	pruning := w.await(o, "not pruned", failing(""))
+	w.checkNoPassword(pruning)
+	want := "Secret " + o.Name + "/login: delete the object: " + echoed
+	if last := pruning.Status.History[len(pruning.Status.History)-1]; last.Outcome != addons.OutcomeFailed || last.Message != want || pruning.Status.Message != want {
+		t.Errorf("message %q, last history entry %+v; want %q", pruning.Status.Message, last, want)
+	}
+	if w.must(w.live.Get(t.Context(), key, secret)); w.configMap(o, "shop").Data["color"] != "green" {
+		t.Error("the admitted ConfigMap was not updated")
+	}
+	w.uninstall(o)
+	leaving := w.await(o, "not uninstalled", func(o *addons.Addon) bool { return strings.HasPrefix(o.Status.Message, "uninstalling: "+want) })
+	w.checkNoPassword(leaving)
+	w.must(w.live.Get(t.Context(), key, secret))
+	h.setPolicy(admitAll)
+	w.patch(o, `{"spec":{"description":"try again"}}`)
+	w.awaitDeleted(o)
+	if err := w.live.Get(t.Context(), key, secret); client.IgnoreNotFound(err) != nil || err == nil {
+		t.Errorf("the Secret is still there: %v", err)
+	}
+}
+
+func TestSoakUninstallWaitsForMissingInventoryDigest(t *testing.T) {
+	w := newAddonWorld(t)
+	w.run()
+	o := w.create(configMapManifest("shop", "blue"))
+	stored := w.await(o, "it is Synced", synced).Status.Sets.Inventory
+	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = "" })
+	w.uninstall(o)
+	w.await(o, "it reports the missing inventory", failing("restore status.sets.inventory"))
+	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = stored })
+	w.wake(o)
+	w.awaitDeleted(o)
+	if left := w.configMap(o, "shop"); left.Name != "" {
+		t.Errorf("%v is left", left)
+	}
+}
+
+// TestSoakFailedSyncIsRetriedWhenApprovedAgain also checks the status during each attempt.
+func TestSoakFailedSyncIsRetriedWhenApprovedAgain(t *testing.T) {
+	w := newAddonWorld(t)
+	w.run()
+	o := w.create(job("first", "pre-install")+configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
+	w.await(o, "a plan is pending", awaitingApproval)
+	want := "hook 1 of 1, pre-install Job first; then create ConfigMap " + o.Name + "/shop"
+	for try := range 2 {
+		_, err := approve.Ask(t.Context(), w.live, o.Name, "", approve.Request{Who: "ann"})
+		w.must(err)
+		w.wake(o)
+		st := w.await(o, "it is being synced", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSyncing }).Status
+		if st.Message != want || st.NextTry != nil {
+			t.Errorf("try %d: %q, next at %v; want %q", try, st.Message, st.NextTry, want)
+		}
+		if try == 0 {
+			w.failJob(o, "first")
+			w.await(o, "its hook has failed", failed)
+		}
+	}
+	w.completeJob(o, "first")
+	w.await(o, "it is synced", synced)
+	if got := w.configMap(o, "shop").Data["color"]; got != "blue" {
+		t.Errorf("the color after the approval is %q, want blue", got)
+	}
+}
+
+func TestSoakObjectsOfDeletedAddonAreAdopted(t *testing.T) {
+	t.Parallel()
+	for name, uninstall := range map[string]bool{"deleted without an uninstall": false, "uninstalled while another add-on renders the object": true} {
+		t.Run(name, func(t *testing.T) {
+			m := newHandover(t)
+			m.source.set(m.to.Name, m.edits()[m.to.Name])
+			m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`)
+			m.await(m.to, "it is blocked by the other add-on", blocked)
+			if uninstall {
+				m.patch(m.from, `{"metadata":{"annotations":{"`+addons.AnnotationUninstall+`":"true"}}}`)
+			}
+			m.must(m.live.Delete(t.Context(), m.from))
+			m.wake(m.from)
+			m.awaitTakeover()
+			if live := m.configMap(m.from, "own"); (live.Name == "") != uninstall {
+				t.Errorf("the unclaimed ConfigMap has name %q, want it deleted only by an uninstall", live.Name)
+			}
+		})
+	}
+}
