@@ -2,7 +2,7 @@
 # cachelink.sh DIR TOOL ARG...: a -toolexec wrapper that caches the linker's output in DIR.
 # go test caches compiled packages, but links every test binary again, which takes a sixth of the gate.
 # The binaries of one run fit within the limit only if they are compressed, so without zstd nothing is cached.
-limit_kb=$((2 * 1000 * 1000 * 1000 / 1024))
+limit_kb=$((3 * 1000 * 1000 * 1000 / 1024))
 dir=$1
 shift
 [ "${1##*/}" = link ] || exec "$@"

@@ -70,8 +70,8 @@ stage_verify() { tags=verify test_packages; }
 test_packages() {
   local code=0 elsewhere=$sharing_packages flags=(-p "${JOBS:-$((cores + 1))}" -exec "'$here/isolate.sh'")
   [[ " ${stages[*]} " != *' race '* ]] || elsewhere+=$'\n'$race_packages
-  # Every test of this package runs Helm or Flux.
-  [ "$stage" = verify ] || elsewhere+=$'\n'test/addons
+  # Every test in test/addons runs Helm or Flux, and those in bench test only the harnesses.
+  [ "$stage" = verify ] || elsewhere+=$'\n'$(list_packages | grep -E '^(test/addons|bench)(/|$)')
   # The sharing packages mostly wait, so they run beside the others, one at a time.
   test_sharing &> "$reports/sharing.log" | test_on_fewer_threads "${flags[@]}" <<< "$(slowest_first | grep -vxF "$elsewhere")" || code=1
   cat "$reports/sharing.log"
