@@ -55,7 +55,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
 	}
 	return console.New(console.Options{
-		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
+		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log, GatewayAddress: *r.checkedGateway,
 		TemporalUI: s.TemporalUI, TemporalNamespace: r.temporalOptions.Namespace,
 		LastRun:   func(ctx context.Context, id string) string { return lastrun.Find(ctx, r.temporal, id) },
 		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,

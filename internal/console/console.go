@@ -42,6 +42,8 @@ type Options struct {
 	Namespaces []string
 	// TemporalUI is the base URL of workflow links. Empty hides them.
 	TemporalUI, TemporalNamespace string
+	// GatewayAddress is the gateway's host and port, if they are known.
+	GatewayAddress string
 	// LastRun returns the run that a workflow's link opens, or "" for the current one. It is required with TemporalUI.
 	LastRun func(ctx context.Context, workflowID string) string
 	// LoginCode, if set, enables a single-use link, /login?code=LoginCode, that signs a browser in with

@@ -34,6 +34,15 @@ providers:
 // without addresses of its own would let crawlers reach the services on this machine's loopback interface.
 const serverProviders = `# The providers that create proxies; vendor lists need none. This file is reloaded
 # when it changes; docs/proxies/providers.md describes it.
+#
+# To crawl from this machine's own addresses (docs/proxies/own-addresses.md), write:
+#
+# providers:
+#   - name: own
+#     type: process
+#     process:
+#       stateDir: /var/lib/fairlead/own
+#       exits: [203.0.113.10-203.0.113.14]
 providers: []
 `
 

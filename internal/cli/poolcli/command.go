@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/internal/pkg/localserver"
 	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/proxylist"
+	"example.com/fairlead/internal/pkg/proxyurl"
 )
 
 type importer struct {
@@ -110,7 +111,9 @@ func (i *importer) run(ctx context.Context, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret); i.timeout == 0 {
+	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
+	i.printf("proxy URL (replace TOKEN, and the address if your gateway has another): %s", proxyurl.ForPool(i.Namespace, i.Name, "", ""))
+	if i.timeout == 0 {
 		return nil
 	}
 	return i.wait(ctx, stored.Revision)
