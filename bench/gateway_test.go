@@ -46,6 +46,7 @@ func BenchmarkGateway(b *testing.B) {
 		b.Run(fmt.Sprint("tunnels/hosts=", hosts), func(b *testing.B) {
 			rig.in(b).compareWithProxies(b, load{"tunnel", frontClients, nil, func(f front, _ *frontConn) error { return f.getThroughTunnel(next()) }})
 		})
+		b.Run(fmt.Sprint("limit/hosts=", hosts), func(b *testing.B) { rig.in(b).measureLimit(b, hosts) })
 	}
 	b.Run("throughput", func(b *testing.B) {
 		open := func(f front) (*frontConn, error) { return f.tunnel(benchHost(0), bulkPort) }
@@ -56,19 +57,28 @@ func BenchmarkGateway(b *testing.B) {
 		get := func(_ front, c *frontConn) error { return c.request("GET /", benchHost(0)) }
 		r.compare(b, load{"req", frontClients, front.tunnelTLS, get}, r.startInterceptingGateway(), r.startMitmproxy())
 	})
-	b.Run("limit", func(b *testing.B) { rig.in(b).measureLimit(b) })
 	b.Run("statistics", func(b *testing.B) { rig.measureStatistics(b) })
 	b.Run("memory/tunnels", func(b *testing.B) { rig.in(b).holdTunnels(b) })
 	b.Run("memory/hosts", func(b *testing.B) { rig.in(b).visitHosts(b) })
 }
 
-// measureLimit compares the gateway's rate for a target with a high perMinute, whose every request the API grants,
-// with its rate for a target without a limit.
-func (r gatewayRig) measureLimit(b *testing.B) {
+// measureLimit compares the gateway's rate for hosts with a perMinute that is not reached, and for as many hosts without
+// a limit.
+func (r gatewayRig) measureLimit(b *testing.B, hosts int) {
 	limited, unlimited := r.startGateway(), r.startGateway()
 	unlimited.name = "unlimited"
-	hosts := map[string]string{limited.name: limitedHost, unlimited.name: benchHost(0)}
-	r.compare(b, load{"req", frontClients, front.dial, func(f front, c *frontConn) error { return c.get(hosts[f.name]) }}, limited, unlimited)
+	var turn atomic.Int64
+	get := func(f front, c *frontConn) error {
+		switch host := benchHost(int(turn.Add(1)) % hosts); {
+		case f.name == unlimited.name:
+			return c.get(host)
+		case hosts == 1:
+			return c.get(limitedHost)
+		default:
+			return c.get(host + ".limited")
+		}
+	}
+	r.compare(b, load{"req", frontClients, front.dial, get}, limited, unlimited)
 }
 
 // measureStatistics compares the gateway's rate with traffic statistics on and off. Their ratio, x-off, varies

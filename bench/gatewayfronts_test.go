@@ -24,10 +24,10 @@ import (
 // roleGateway makes the test binary run `fairlead gateway` under the CPU profiler.
 const roleGateway = "bench-gateway"
 
-// limitedHost is the only target with a limit. The limit is far above any rate that the benchmark reaches.
+// benchTargets limits limitedHost, and each host outside the domain of benchHost. The benchmark reaches neither limit.
 const (
-	limitedHost   = "limited.test"
-	highPerMinute = 60_000_000
+	limitedHost  = "limited.test"
+	benchTargets = `targets: [{target: limited.test, perMinute: 60000000}, {target: "*", perMinute: 1200}, {target: "*.test", slowDown: true}]`
 )
 
 // gatewayRig holds what the sub-benchmarks of BenchmarkGateway share: a pool of upstream proxies and the API.
@@ -49,7 +49,7 @@ func newGatewayRig(w *world) gatewayRig {
 	for range 3 {
 		r.upstreams = append(r.upstreams, w.startUpstream(site))
 	}
-	targets := r.writeFile("targets.yaml", fmt.Sprintf("targets: [{target: %s, perMinute: %d}]\n", limitedHost, highPerMinute))
+	targets := r.writeFile("targets.yaml", benchTargets)
 	r.api = w.startComponents(r.upstreams[0], "--targets", targets)
 	w.importPool("vendor", r.upstreams)
 	return r

@@ -23,6 +23,9 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	}
 	w := newWaiter(&req, now)
 	e.try(w, now)
+	if !w.done && w.site != nil {
+		w.site.demand(now)
+	}
 	if !w.done && e.mayWait(w) && !e.waitIsTooShort(w, now) {
 		e.enqueue(w, now)
 	}
@@ -79,7 +82,7 @@ func (e *Engine) try(w *waiter, now instant) {
 		return
 	}
 	w.count = min(w.count, remaining)
-	w.joinSite(e.siteOf(req.Target))
+	w.joinSite(e.siteFor(req))
 	if w.site != nil {
 		w.count = min(w.count, w.site.limits.maxBatch())
 	}

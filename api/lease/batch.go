@@ -121,7 +121,7 @@ func (e *Engine) hasCapacity(w *waiter) bool {
 	if t := e.targets[w.req.Target]; t != nil && len(t.cooling) > maxSkips {
 		c = e.class(c.selector, true, t.name)
 	}
-	if w.site != nil && !w.site.open(n-1) {
+	if w.site != nil && !w.site.open(w, n-1) {
 		return false
 	}
 	c.free.Scan(func(s slot) bool {

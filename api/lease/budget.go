@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 const (
@@ -37,7 +39,7 @@ func (s *site) perProxy() int {
 	if s.limits.perProxy <= 0 {
 		return 0
 	}
-	return int(min(max(1, s.limits.perProxy), math.MaxInt32))
+	return int(min(max(1, s.available(s.limits.perProxy, true)), math.MaxInt32))
 }
 
 // remaining returns how many more grants the limit per proxy allows on p.
@@ -158,7 +160,13 @@ func (u *usage) change() Change {
 }
 
 func (e *Engine) readUsage(d *decoder) {
-	e.site(d.text(), noLimits()).addUsage(d.text(), d.instant(), d.counter())
+	name := d.text()
+	if name == shareRecord {
+		g := e.addGateway(d.text())
+		g.grace, g.share = d.instant(), reservation.Share(d.counter())
+		return
+	}
+	e.site(name, noLimits()).addUsage(d.text(), d.instant(), d.counter())
 }
 
 // readLegacyBudget loads a kindBudget record, in which releases up to 0.3.0 counted a target's grants without their

@@ -113,6 +113,11 @@ type Engine struct {
 	// has no entry.
 	gatewayLeases map[*proxy]int
 	feed          feed
+	// gateways holds the gateways that have a share of the site limits, by ID. recalled holds the sites whose shares
+	// the engine has asked back, and recalls counts all such requests.
+	gateways map[string]*gateway
+	recalled map[*site]struct{}
+	recalls  int
 }
 
 // Open restores an Engine from a journal. The engine grants nothing until the first Sync. Open takes ownership of
@@ -123,7 +128,7 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		stopped: make(chan struct{}), wake: make(chan struct{}, 1), commitSignal: make(chan struct{}, 1),
 		open: newGroup(), fleet: newFleet(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
-		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{},
+		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{}, gateways: map[string]*gateway{}, recalled: map[*site]struct{}{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, gatewayLeases: map[*proxy]int{},
 	}
 	e.savedCooldowns.Limit = maxSavedCooldowns

@@ -159,6 +159,7 @@ func (e *Engine) update(since reservation.Cursor) reservation.Update {
 }
 
 func (e *Engine) addSnapshot(u *reservation.Update) {
+	u.Limits = e.limitsForGateways()
 	for _, p := range e.fleet.proxies {
 		u.Proxies = append(u.Proxies, p.state())
 	}
@@ -179,6 +180,9 @@ func (e *Engine) paceOf(host, namespace string) reservation.TargetPace {
 	for _, s := range e.slowdowns[host] {
 		if s.namespace == namespace {
 			current.Pace = s.pace
+		}
+		if s.namespace == namespace && s.pace == reservation.Recovering {
+			current.PerMinute = min(s.perMinute, reservation.Unlimited)
 		}
 	}
 	return current

@@ -103,6 +103,10 @@ type Request struct {
 	// Reservation marks a lease for a gateway. The gateway reuses the lease for any target, and releases it
 	// when other requests are waiting for the proxy.
 	Reservation bool
+	// Gateway is the ID of the gateway that orders a reservation, if it has one. Prepaid means that the gateway counts
+	// its requests against its own share of the target's limits.
+	Gateway string
+	Prepaid bool
 	// From, if set, is the Candidate.Key of the proxy to try first. The other proxies are then tried in name
 	// order, wrapping around.
 	From string

@@ -120,6 +120,7 @@ func (l *loader) link() {
 		e.saveCooldowns(p)
 	}
 	l.linkKeys()
+	e.linkGateways()
 }
 
 func (e *Engine) linkCooldown(c *cooldown) {

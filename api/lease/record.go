@@ -27,6 +27,8 @@ type record struct {
 	// session's exit address on a rotating proxy (see Lease.Exit). Neither field is journaled.
 	reservation bool
 	exit        int
+	// gateway is Request.Gateway. It is not journaled.
+	gateway string
 	// proxy is the proxy as it was at the time of the grant.
 	proxy     *proxySnapshot
 	ttl       time.Duration
@@ -76,7 +78,7 @@ func (r *record) lease(ttl time.Duration, expiresAt time.Time) Lease {
 func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 	r := &record{
 		id: e.NewID(), client: req.Client, target: req.Target, session: e.bindingName(req.Client, req.Session, req.Target, p), exclusive: req.Exclusive,
-		proxy: p.currentSnapshot(), ttl: req.TTL, granted: now, grantedAt: e.Clock.Now(), expires: now + req.TTL, key: req.Key,
+		proxy: p.currentSnapshot(), ttl: req.TTL, granted: now, grantedAt: e.Clock.Now(), expires: now + req.TTL, key: req.Key, gateway: req.Gateway,
 	}
 	r.alarm.handler = r
 	e.updateProxy(p, func() {
@@ -87,6 +89,10 @@ func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 	})
 	if req.Reservation {
 		e.markReservation(r)
+	}
+	// Without a target, the lease counts against no site's limits after a restart either.
+	if req.Prepaid && !r.trial && r.session == "" {
+		r.target = ""
 	}
 	e.leases[r.id] = r
 	e.active++

@@ -31,7 +31,9 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 		if _, err := e.renew(id, own, 0, now); err != nil {
 			lost = append(lost, id)
 		} else {
-			e.markReservation(e.leases[id]) // record.reservation is not journaled, so a restart may have cleared it
+			// Neither the mark nor the gateway is journaled, so a restart may have cleared them.
+			e.markReservation(e.leases[id])
+			e.leases[id].setGateway(sync.Gateway, now)
 		}
 	}
 	if sync.Move != nil {
@@ -69,6 +71,16 @@ func (e *Engine) markReservation(r *record) {
 	}
 }
 
+func (r *record) setGateway(id string, now instant) {
+	if s := r.site; r.gateway == "" && id != "" {
+		r.gateway = id
+		if s != nil {
+			s.ordered[id]++
+			s.wake(now)
+		}
+	}
+}
+
 func (e *Engine) unmarkReservation(p *proxy) {
 	if e.gatewayLeases[p]--; e.gatewayLeases[p] <= 0 {
 		delete(e.gatewayLeases, p)
@@ -84,10 +96,10 @@ func (e *Engine) demandChanged() {
 }
 
 // mayWait reports whether w may be queued, which normally requires Request.Wait. A request without a wait is
-// also queued if a gateway could release a reservation for it. For such a request, mayWait sets Wait to
+// also queued if a gateway could release a reservation or its share of the site for it. For such a request, mayWait sets Wait to
 // reclaimWait and lifts the Quota.Waiting limit. A gateway's own requests do not get this exception.
 func (e *Engine) mayWait(w *waiter) bool {
-	if req := w.req; req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
+	if req := w.req; req.Wait == 0 && !req.Reservation && (e.reclaimable(w) || w.site != nil && w.site.awaitsGateways()) {
 		req.Wait, req.Quota.Waiting = reclaimWait, 0
 	}
 	return w.req.Wait > 0

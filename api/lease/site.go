@@ -30,6 +30,7 @@ type site struct {
 	// lastGrant holds the number of each client's latest grant, out of the site's count of grants.
 	lastGrant map[*client]uint64
 	grants    uint64
+	recall
 }
 
 // limits is a Budget in which a missing limit is infinite.
@@ -74,6 +75,7 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 		}
 	}
 	e.assignSites(now)
+	e.recallAll(now)
 }
 
 // Budgeted reports whether grants for target count against a budget.
@@ -136,11 +138,19 @@ func (e *Engine) siteOf(host string) *site {
 	return e.site(name, l)
 }
 
+// siteFor is like siteOf, but returns nil for a request that a gateway pays for.
+func (e *Engine) siteFor(req *Request) *site {
+	if req.Prepaid {
+		return nil
+	}
+	return e.siteOf(req.Target)
+}
+
 func (e *Engine) site(name string, l limits) *site {
 	s := e.sites[name]
 	if s == nil {
 		s = &site{
-			engine: e, name: name, limits: l, turn: turn{next: never},
+			engine: e, name: name, limits: l, turn: turn{next: never}, recall: recall{lastTurn: never, ordered: map[string]int{}},
 			usage: map[string]*proxyUsage{}, requests: map[*waiter]struct{}{}, lastGrant: map[*client]uint64{},
 		}
 		s.turn.alarm.handler = s
@@ -170,7 +180,7 @@ func (e *Engine) assignSites(now instant) {
 			continue
 		}
 		w.leaveSite()
-		w.joinSite(e.siteOf(w.req.Target))
+		w.joinSite(e.siteFor(w.req))
 		if w.site != nil {
 			w.site.wake(now)
 		} else {
@@ -197,6 +207,7 @@ func (r *record) joinSite(s *site) {
 	if s != nil {
 		r.site = s
 		s.active++
+		s.ordered[r.gateway]++
 	}
 }
 
@@ -204,6 +215,7 @@ func (r *record) leaveSite(now instant) {
 	if s := r.site; s != nil {
 		r.site = nil
 		s.active--
+		s.ordered[r.gateway]--
 		if len(s.requests) > 0 {
 			s.wake(now)
 		}
@@ -212,7 +224,7 @@ func (r *record) leaveSite(now instant) {
 }
 
 func (s *site) dropIfUnused() {
-	if s.active+len(s.requests)+len(s.usage) == 0 && !s.turn.pending() {
+	if s.active+len(s.requests)+len(s.usage)+s.number == 0 && !s.turn.pending() {
 		delete(s.engine.sites, s.name)
 	}
 }
@@ -222,7 +234,9 @@ func (s *site) spend(r *record, p *proxy, c *client, now instant) {
 	r.joinSite(s)
 	s.grants++
 	s.lastGrant[c] = s.grants
-	s.turn.take(s.engine, interval(s.limits.perMinute), now)
+	pause := interval(s.available(s.limits.perMinute, false))
+	s.turn.take(s.engine, pause, now)
+	s.lastTurn = s.turn.next - pause
 	r.undo.usage = s.countUsage(p, now)
 	if slow := s.engine.slowdownOf(r.target, p); slow != nil {
 		slow.spend(s.engine, now)

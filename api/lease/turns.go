@@ -10,7 +10,7 @@ import (
 
 // fire grants leases to the queued requests until a limit is reached, or none of them finds a proxy.
 func (s *site) fire(e *Engine, now instant) {
-	for s.open(0) && len(s.requests) > 0 {
+	for !s.turn.pending() && float64(s.active) < s.limits.concurrent && len(s.requests) > 0 {
 		if !s.serveNext(now) {
 			// The requests may now lack only capacity, which a gateway can release.
 			e.demandChanged()
@@ -20,21 +20,21 @@ func (s *site) fire(e *Engine, now instant) {
 	s.dropIfUnused()
 }
 
-// open reports whether the site allows another grant, in addition to n that are reserved.
-func (s *site) open(n int) bool {
-	return !s.turn.pending() && float64(s.active+n) < s.limits.concurrent
+// open reports whether the site allows another grant for w, in addition to n that are reserved.
+func (s *site) open(w *waiter, n int) bool {
+	return !s.turn.pending() && s.concurrentLoad(w.req.Gateway)+float64(n) < s.limits.concurrent
 }
 
 // serveNext finishes the first request, in fair order, for which there is a proxy.
 func (s *site) serveNext(now instant) (served bool) {
 	type kind struct {
-		lane   laneKey
-		class  *class
-		target string
+		lane            laneKey
+		class           *class
+		target, gateway string
 	}
 	failed := map[kind]bool{}
 	for _, w := range slices.SortedFunc(maps.Keys(s.requests), s.fairOrder) {
-		k := kind{w.laneKey(), w.class, w.req.Target}
+		k := kind{w.laneKey(), w.class, w.req.Target, w.req.Gateway}
 		interchangeable := w.req.Session == "" && w.count == 1
 		if w.queue == nil || interchangeable && failed[k] {
 			continue
@@ -80,7 +80,7 @@ func (e *Engine) serveQueued(w *waiter, now instant) {
 }
 
 // paused reports whether the limits of w's target allow no grant now, on any proxy.
-func (w *waiter) paused() bool { return w.site != nil && !w.site.open(len(w.reserved)) }
+func (w *waiter) paused() bool { return w.site != nil && !w.site.open(w, len(w.reserved)) }
 
 // throttled reports whether the pace of w's target holds w back, rather than a limit of one proxy. w.site must be set.
 func (w *waiter) throttled() bool { return w.paused() || w.site.engine.slowdowns[w.req.Target] != nil }
@@ -116,7 +116,7 @@ func (e *Engine) limitError(w *waiter, now instant) *BudgetError {
 		err.RetryAfter = delays[n-1]
 	case s.turn.next > now:
 		err.Limit, err.RetryAfter = limitPerMinute, s.turn.next-now
-	case !s.open(w.minCount - 1):
+	case !s.open(w, w.minCount-1):
 		err.Limit, err.RetryAfter = limitConcurrent, 0
 	default:
 		return nil
@@ -146,7 +146,7 @@ func (e *Engine) proxyDelays(w *waiter, now instant) (delays []time.Duration, sl
 // waitIsTooShort reports whether the limits of w's target are known to outlast its wait. A gateway's request is
 // always queued, because the gateway repeats it for as long as its client waits.
 func (e *Engine) waitIsTooShort(w *waiter, now instant) bool {
-	if w.req.Reservation {
+	if w.req.Reservation || w.site != nil && w.site.awaitsGateways() {
 		return false
 	}
 	err := e.limitError(w, now)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
@@ -39,6 +41,7 @@ func (s *server) gatewayRoutes(r chi.Router) {
 	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
 	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
 	r.Post(reservation.PathFeed, s.onLeader(s.feed))
+	r.Put(reservation.PathHeartbeat, s.onLeader(s.heartbeat))
 	r.Post("/v1/sessions/{name}/report", s.onLeader(s.reportSession))
 }
 
@@ -70,16 +73,19 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 	s.metrics.observe(g.Waited, time.Since(start))
 	s.logLease(r, "acquire", g.Leases[0], "")
-	httpapi.Respond(w, http.StatusCreated, s.grantOf(r.Context(), g))
+	grant := s.grantOf(r.Context(), g)
+	grant.GraceSeconds = int64(req.TTL/time.Second) - order.TTLSeconds
+	httpapi.Respond(w, http.StatusCreated, grant)
 }
 
 // reserveWithinLimits acquires a lease for an order, from a pool that has not reached its byte limit.
 func (s *server) reserveWithinLimits(r *http.Request, e *lease.Engine, order reservation.Order, req lease.Request) (granted, error) {
 	namespaces := httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)
-	tokenLimit, poolLimits, err := s.usage.ReachedLimits(r.Context(), e, httpapi.CallerOf(r))
-	if err != nil {
+	var limits reservation.Synced
+	if err := s.usage.AddByteLimits(r.Context(), e, httpapi.CallerOf(r), &limits); err != nil {
 		return granted{}, err
 	}
+	tokenLimit, poolLimits := limits.TokenLimit, limits.PoolLimits
 	if tokenLimit != "" {
 		return granted{}, httpapi.NewError(http.StatusTooManyRequests, "byte_limit", tokenLimit)
 	}
@@ -111,10 +117,14 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
 		Waited: time.Duration(order.WaitedMillis) * time.Millisecond,
 	}
+	req.Gateway, req.Prepaid = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderPrepaid) != ""
+	if grace, err := strconv.ParseUint(r.Header.Get(reservation.HeaderGrace), 10, 16); err == nil {
+		req.TTL = min(ttl+time.Duration(grace)*time.Second, s.MaxLeaseTTL.Truncate(time.Second))
+	}
 	if order.Wait {
 		req.Wait = orderWait
 	}
-	return order, req, cmp.Or(targetErr, ttlErr, checkTerms(order.Terms), httpapi.CheckName("session", order.Session))
+	return order, req, cmp.Or(targetErr, ttlErr, checkTerms(order.Terms), httpapi.CheckName("session", order.Session), httpapi.CheckName("gateway", req.Gateway))
 }
 
 // refuseOrder writes the error response for a reservation request. It marks the error as final, which tells the
@@ -161,7 +171,7 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 	who := httpapi.CallerOf(r)
 	synced := reservation.Synced{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(team.ScopeCrawler)}
 	if err == nil {
-		synced.TokenLimit, synced.PoolLimits, err = s.usage.ReachedLimits(r.Context(), e, who)
+		err = s.usage.AddByteLimits(r.Context(), e, who, &synced)
 	}
 	if err == nil {
 		synced.Lost, err = s.syncLogged(r, e, sync)
@@ -177,7 +187,8 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 }
 
 func readSync(r *http.Request) (sync reservation.Sync, err error) {
-	err = httpapi.Decode(r, &sync)
+	sync.Gateway = r.Header.Get(reservation.HeaderGateway)
+	err = cmp.Or(httpapi.Decode(r, &sync), httpapi.CheckName("gateway", sync.Gateway))
 	if m := sync.Move; err == nil && m != nil {
 		m.Target, err = targetOf(m.Target)
 		err = cmp.Or(err, httpapi.CheckName("session", m.Session))
@@ -192,6 +203,32 @@ func readSync(r *http.Request) (sync reservation.Sync, err error) {
 		}
 	}
 	return sync, err
+}
+
+func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	var h reservation.Heartbeat
+	var allowance reservation.Allowance
+	err := httpapi.Decode(r, &h)
+	if err = cmp.Or(err, checkHeartbeat(h)); err == nil {
+		allowance, err = e.Heartbeat(r.Context(), h)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	httpapi.Respond(w, http.StatusOK, allowance)
+}
+
+func checkHeartbeat(h reservation.Heartbeat) error {
+	if longest := int64(reservation.MaxGrace / time.Second); h.Gateway == "" || h.GraceSeconds < 0 || h.GraceSeconds > longest {
+		return httpapi.BadRequest("invalid_body", "a heartbeat requires a gateway, and graceSeconds between 0 and %d", longest)
+	}
+	for _, use := range h.Sites {
+		if _, err := hostname.NormalizePattern(use.Site); err != nil {
+			return httpapi.BadRequest("invalid_body", "site %v", err)
+		}
+	}
+	return httpapi.CheckName("gateway", h.Gateway)
 }
 
 func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {

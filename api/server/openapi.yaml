@@ -352,6 +352,14 @@ paths:
       responses:
         "200": {description: The changes since the cursor in the request., content: {application/json: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/heartbeat:
+    put:
+      operationId: gatewayHeartbeat
+      summary: Renew a gateway's share of the site limits
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: The share and the sites to which it does not apply., content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/gateway/traffic/{batch}:
     parameters:
       - {name: batch, in: path, required: true, description: A random ID. Repeating it has no effect., schema: {type: string}}

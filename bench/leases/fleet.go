@@ -53,7 +53,7 @@ func capacities() map[string]int {
 //
 // The run is divided into eras, and a new era starts after every eraFaults injected faults. Each era has its own
 // "recorded" proxies, whose lease operations are recorded and checked for linearizability.
-func createFleet(ctx context.Context, config *rest.Config, eras int) error {
+func createFleet(ctx context.Context, config *rest.Config, eras int, gatewayPorts []int) error {
 	scheme, err := kube.Scheme()
 	if err != nil {
 		return err
@@ -75,7 +75,15 @@ func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 		}
 	}
 	for i, p := range fleet {
-		if err := createProxy(ctx, c, p, i); err != nil {
+		p.Spec.Endpoint.Port = int32(3000 + i) // #nosec G115 -- a small number
+	}
+	for i, port := range gatewayPorts {
+		p := newProxy(gatewayProxy(i), gatewayCapacity, map[string]string{attrPool: poolGateway})
+		p.Spec.Endpoint = &crawl.Endpoint{Host: "127.0.0.1", Port: int32(port)} // #nosec G115 -- a port
+		fleet = append(fleet, p)
+	}
+	for _, p := range fleet {
+		if err := createProxy(ctx, c, p); err != nil {
 			return fmt.Errorf("create Proxy %s: %w", p.Name, err)
 		}
 	}
@@ -90,19 +98,19 @@ func newProxy(name string, capacity int, attributes map[string]string) *crawl.Pr
 	return &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: kubeNamespace, Name: name},
 		Spec: crawl.ProxySpec{
-			Mode: crawl.ModeExternal, Endpoint: &crawl.Endpoint{Host: "192.0.2.1", Port: 3128},
+			Mode: crawl.ModeExternal, Endpoint: &crawl.Endpoint{Host: "192.0.2.1"},
 			Attributes: all, MaxLeases: int32(capacity), // #nosec G115 -- a small constant
 		},
 	}
 }
 
-func createProxy(ctx context.Context, c client.Client, p *crawl.Proxy, i int) error {
+func createProxy(ctx context.Context, c client.Client, p *crawl.Proxy) error {
 	if err := c.Create(ctx, p); err != nil {
 		return err
 	}
 	p.Status = crawl.ProxyStatus{
 		Phase: crawl.PhaseReady, Sequence: 1, ObservedGeneration: p.Generation,
-		IP: p.Spec.Endpoint.Host, Port: int32(3000 + i), LatencyMillis: 5, // #nosec G115 -- a small number
+		IP: p.Spec.Endpoint.Host, Port: p.Spec.Endpoint.Port, LatencyMillis: 5,
 	}
 	for _, kind := range []string{crawl.ConditionProvisioned, crawl.ConditionHealthy, crawl.ConditionReady} {
 		p.Status.Conditions = append(p.Status.Conditions, metav1.Condition{

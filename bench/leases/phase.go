@@ -66,7 +66,8 @@ func (p *phase) execute(ctx context.Context, faults int, inject func(context.Con
 			return err
 		}
 	}
-	if err := p.underLoad(ctx, faults, inject); err != nil {
+	err := p.withGateways(ctx, func(all []*gateway) error { return p.underLoad(ctx, all, faults, inject) })
+	if err != nil {
 		return err
 	}
 	operations, undecided, v := p.history.check(p.dir, checkTimeout)
@@ -84,7 +85,7 @@ func (p *phase) execute(ctx context.Context, faults int, inject func(context.Con
 	return nil
 }
 
-func (p *phase) underLoad(ctx context.Context, faults int, inject func(context.Context, int) error) error {
+func (p *phase) underLoad(ctx context.Context, all []*gateway, faults int, inject func(context.Context, int) error) error {
 	working, end := context.WithCancel(ctx)
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -96,6 +97,7 @@ func (p *phase) underLoad(ctx context.Context, faults int, inject func(context.C
 			}
 		})
 	}
+	work(func(ctx context.Context) *violation { return p.strainGateways(ctx, all) })
 	for _, c := range p.crawlers {
 		work(c.work)
 	}

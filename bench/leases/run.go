@@ -148,7 +148,7 @@ type replica struct {
 func (r *run) newReplica(name, host string, port int, leases ...string) *replica {
 	address := fmt.Sprintf("%s:%d", host, port)
 	command := []string{
-		filepath.Join(r.binDir, "fairlead"), "api", "--kubeconfig", r.stack.kubeconfig, "--tokens", r.stack.tokens,
+		filepath.Join(r.binDir, "fairlead"), "api", "--kubeconfig", r.stack.kubeconfig, "--tokens", r.stack.tokens, "--targets", r.stack.targets,
 		"--http-address", address, "--temporal-address", "127.0.0.1:1", "--max-lease-ttl", "2h", "--cooldown", firstBan.String(),
 	}
 	program := &supervisor.Program{Name: name, Command: append(command, leases...), Log: filepath.Join(r.dir, name+".log"), OnExit: r.stop}

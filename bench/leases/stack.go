@@ -22,12 +22,13 @@ const stopTimeout = time.Minute
 // the Proxy objects. The test phase that uses PostgreSQL also needs a virtual network and the database. No faults
 // are injected into these servers.
 type stack struct {
-	dir                string
-	kubeconfig, tokens string
-	// ports are for the Kubernetes API server, etcd, the replicas and the database, in that order.
+	dir                         string
+	kubeconfig, tokens, targets string
+	// ports are for the Kubernetes API server, etcd, the replicas, the database and the gateways, in that order.
 	ports   *ports.Reservation
 	group   *child.Group
 	network *network
+	web     *web
 }
 
 func startStack(ctx context.Context, o options) (*stack, error) {
@@ -35,9 +36,9 @@ func startStack(ctx context.Context, o options) (*stack, error) {
 	if err := controlplane.CheckPrograms(o.binDir, programs...); err != nil {
 		return nil, err
 	}
-	s := &stack{dir: o.dir, kubeconfig: filepath.Join(o.dir, "kubeconfig"), tokens: filepath.Join(o.dir, "tokens.yaml")}
+	s := &stack{dir: o.dir, kubeconfig: filepath.Join(o.dir, "kubeconfig"), tokens: filepath.Join(o.dir, "tokens.yaml"), targets: filepath.Join(o.dir, "targets.yaml")}
 	var err error
-	if s.ports, err = ports.Reserve(4); err != nil {
+	if s.ports, err = ports.Reserve(4 + gateways); err != nil {
 		return nil, err
 	}
 	if err := s.start(ctx, o); err != nil {
@@ -66,10 +67,13 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	if err := controlplane.Apply(ctx, kube.Config, deploy.Files, "crds/*.yaml"); err != nil {
 		return err
 	}
-	if err := createFleet(ctx, kube.Config, eras(o)); err != nil {
+	if s.web, err = startWeb(); err != nil {
 		return err
 	}
-	return errors.Join(kube.WriteKubeconfig(s.kubeconfig, controlplane.Admin), writeTokens(s.tokens, crawlers))
+	if err := createFleet(ctx, kube.Config, eras(o), s.web.ports); err != nil {
+		return err
+	}
+	return errors.Join(kube.WriteKubeconfig(s.kubeconfig, controlplane.Admin), writeTokens(s.tokens, crawlers), os.WriteFile(s.targets, []byte(targetsFile), 0o600))
 }
 
 // eras returns the number of eras to create proxies for. An era is a stretch of the test with eraFaults faults,
@@ -108,6 +112,9 @@ func (s *stack) stop() error {
 	var errs []error
 	if s.group != nil {
 		errs = append(errs, s.group.Stop(ctx))
+	}
+	if s.web != nil {
+		errs = append(errs, s.web.stop())
 	}
 	if s.network != nil {
 		errs = append(errs, s.network.remove(ctx))

@@ -12,6 +12,7 @@ const (
 	nameOperator = "operator"
 	nameRecorder = "recorder"
 	nameProber   = "prober"
+	nameVisitor  = "visitor" // the gateways' client
 )
 
 func crawlerName(i int) string { return fmt.Sprintf("crawler-%02d", i) }
@@ -27,7 +28,7 @@ func writeTokens(path string, crawlers int) error {
 		fmt.Fprintf(&b, "  - {name: %s, sha256: %x, scopes: [%s]}\n", name, sha256.Sum256([]byte(tokenOf(name))), scope)
 	}
 	add(nameOperator, "operator")
-	for _, name := range []string{nameRecorder, nameProber} {
+	for _, name := range []string{nameRecorder, nameProber, nameVisitor} {
 		add(name, "crawler")
 	}
 	for i := range crawlers {

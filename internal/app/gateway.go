@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/gateway"
 	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 const (
@@ -50,7 +51,7 @@ func NewGateway(f *pflag.FlagSet) *Gateway {
 	g.addFlags(f)
 	g.serving.addServingFlags(f)
 	f.StringVar(&g.options.APIURL, "api-url", cmp.Or(os.Getenv(cli.EnvURL), cli.DefaultURL), "`URL` of the HTTP API; also $"+cli.EnvURL)
-	f.DurationVar(&g.options.LeaseTTL, "gateway-lease-ttl", defaultGatewayTTL, "`time` for which a crashed gateway holds capacity; at most the API's --max-lease-ttl")
+	f.DurationVar(&g.options.LeaseTTL, "gateway-lease-ttl", defaultGatewayTTL, "`time` beyond --gateway-grace for which a crashed gateway holds capacity; at most the API's --max-lease-ttl")
 	g.options.ShutdownGrace = 20 * time.Second
 	return g
 }
@@ -131,6 +132,7 @@ func (s *gatewaySettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.address, flagGatewayAddress, "127.0.0.1"+defaultGatewayPort, "`host:port` of the gateway, the forward proxy that crawlers use")
 	f.DurationVar(&o.Wait, "gateway-wait", 10*time.Second, "`time` that a request waits for a free proxy before it gets a 503")
 	f.DurationVar(&o.IdleTimeout, "gateway-idle-timeout", 90*time.Second, "`time` without traffic after which the gateway closes a connection or tunnel")
+	f.DurationVar(&o.Grace, "gateway-grace", 2*time.Minute, "`time` for which the gateway continues to serve while the API is unavailable")
 	f.IntVar(&o.MaxConnections, "gateway-max-connections", 10000, "maximum `number` of client connections to the gateway")
 	f.BoolVar(&o.Statistics, "gateway-statistics", true, "send traffic counts to the API, for charts, usage totals and byte limits")
 	addAccessLogFlag(f, &s.accessLog)
@@ -145,6 +147,8 @@ func (s *gatewaySettings) check() error {
 		return errors.New("--gateway-wait and --gateway-idle-timeout must be at least 1s")
 	case o.MaxConnections < 1:
 		return errors.New("--gateway-max-connections must be at least 1")
+	case o.Grace < 0 || o.Grace > reservation.MaxGrace:
+		return fmt.Errorf("--gateway-grace must be between 0s and %s", reservation.MaxGrace)
 	case o.LeaseTTL < 0:
 		return errors.New("--gateway-lease-ttl must not be negative")
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // brokenProxies lists the ways in which a proxy fails to carry a tunnel.
@@ -85,7 +86,7 @@ func TestDeadTunnelThatCannotBeRepeatedSteersLaterOnes(t *testing.T) {
 		_, err := http.ReadResponse(bufio.NewReader(conn), nil)
 		answered = append(answered, err == nil)
 		check(conn.Close())
-		w.awaitLeases(0)
+		eventually.Until(t, "the tunnel ends", func() bool { return w.gauge("fairlead_gateway_connections") == 0 })
 	}
 	equal(t, "answered", answered, []bool{false, true, true})
 	equal(t, "tunnels through the broken proxy", tried.Load(), 1)

@@ -99,7 +99,7 @@ func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *
 	}).URL
 	w.api = must(client.New(client.Options{URL: apiURL, Token: "crawler-token"}))
 	o := Options{
-		APIURL: apiURL, Wait: 30 * time.Second, IdleTimeout: time.Minute, HedgeAfter: time.Minute, LeaseTTL: time.Hour, MaxConnections: 100,
+		APIURL: apiURL, Wait: 30 * time.Second, IdleTimeout: time.Minute, HedgeAfter: time.Minute, LeaseTTL: 30 * time.Minute, Grace: 2 * time.Minute, MaxConnections: 100,
 		Clock: w.clock, Metrics: w.metrics, Log: log,
 	}
 	for _, edit := range edits {

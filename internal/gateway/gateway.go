@@ -47,6 +47,8 @@ type Options struct {
 	HedgeAfter time.Duration
 	// LeaseTTL is how long the leases of a crashed gateway hold capacity.
 	LeaseTTL time.Duration
+	// Grace is how long the gateway serves without the API. It adds to LeaseTTL.
+	Grace time.Duration
 	// ShutdownGrace is how long requests and tunnels may continue during shutdown.
 	ShutdownGrace  time.Duration
 	MaxConnections int
@@ -95,7 +97,7 @@ func New(o Options) (*Gateway, error) {
 	if o.Statistics {
 		meter = &traffic.Meter{}
 	}
-	broker, err := slots.New(slots.Options{APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Log: o.Log})
+	broker, err := slots.New(slots.Options{APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Log: o.Log})
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +111,7 @@ func New(o Options) (*Gateway, error) {
 // Serve serves the TCP listener l until ctx is canceled, then drains connections and releases all
 // leases. It closes l and may be called once.
 func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
-	defer g.slots.Start(ctx)()
+	defer g.slots.Start(ctx, l.Addr())()
 	work, abort := context.WithCancel(context.WithoutCancel(ctx))
 	var background sync.WaitGroup
 	defer background.Wait()

@@ -72,7 +72,9 @@ func (f *failover) wireMeter(s *slots.Slot) upstream.Meter {
 	}
 	// An idle connection retains its meter, so the meter must not refer to the request.
 	meter, key, token := f.meter, traffic.Key{Host: f.target.host, Proxy: s.Proxy.Name}, s.Token()
+	bytes := s.Bytes()
 	return func(sent, received int64) {
+		bytes.Add(sent + received)
 		meter.Add(&traffic.Event{Key: key, Token: token, WireSent: sent, WireReceived: received})
 	}
 }

@@ -17,7 +17,7 @@ const (
 	// forgetAfter is how long the state of a token (its account) is retained after its last request, if it holds
 	// no leases.
 	forgetAfter = 30 * time.Second
-	// maxOutage is how long a tunnel stays open while its lease cannot be renewed, unless Options.TTL is longer.
+	// maxOutage is how long a tunnel stays open while a lease without grace cannot be renewed, unless its TTL is longer.
 	// The lease may still be valid after its TTL, because the API does not count its own downtime.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
@@ -33,6 +33,7 @@ type account struct {
 	selections recent.Map[string, *Selection]
 	// exhaustedPools lists the pools that have reached their byte limit, as namespace/name.
 	exhaustedPools []string
+	bytes          byteCounts
 	// ordering counts the orders (API calls that acquire a slot) in flight. The queued map counts, by target host,
 	// the orders that are waiting at the API for capacity.
 	ordering int
@@ -78,14 +79,17 @@ func (b *Broker) login(ctx context.Context, token string) (*account, error) {
 func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
 	for b.accounts[token] == nil {
 		b.mu.Unlock()
-		synced, err := post[reservation.Synced](ctx, b.api, token, reservation.PathSync, reservation.Sync{})
+		synced, err := b.checkToken(ctx, token)
 		_, refused := errors.AsType[*Refusal](err)
 		again := err != nil && !refused && sleep(ctx, retryPause)
 		b.mu.Lock()
 		switch {
 		case again:
+		case refused:
+			return nil, err
 		case err != nil:
-			return nil, b.refusal(err)
+			b.options.Log.DebugContext(ctx, "cannot verify a token", "error", err)
+			return nil, errUnverified
 		case b.accounts[token] == nil:
 			a := &account{
 				token: token, name: synced.Client, quota: synced.Quota, used: b.options.Clock.Now(),
@@ -95,9 +99,22 @@ func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
 			b.setNamespaces(a, synced.Namespaces)
 			b.applyByteLimits(a, &synced)
 			b.tasks.Go(func() { b.maintain(a) })
+			notify(b.loggedIn)
 		}
 	}
 	return b.accounts[token], nil
+}
+
+func (b *Broker) checkToken(ctx context.Context, token string) (reservation.Synced, error) {
+	select {
+	case b.verifying <- struct{}{}:
+		defer func() { <-b.verifying }()
+	case <-ctx.Done():
+		return reservation.Synced{}, ctx.Err()
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	return post[reservation.Synced](ctx, b.api, token, reservation.PathSync, reservation.Sync{})
 }
 
 func (a *account) atQuota() bool { return a.quota > 0 && len(a.slots)+a.ordering >= a.quota }
@@ -146,7 +163,7 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.options.Clock.Now()
-	if len(a.slots)+a.ordering+len(a.released) == 0 && now.Sub(a.used) > forgetAfter && b.accounts[a.token] == a {
+	if len(a.slots)+a.ordering+len(a.released) == 0 && now.Sub(a.used) > forgetAfter && b.accounts[a.token] == a && !b.down {
 		// A parked tunnel must still be closed if its token is revoked.
 		a.used = now
 		if len(b.parkedOf(a)) == 0 {
@@ -159,6 +176,10 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 		}
 	}
 	b.freeForAPIWaiters(now)
+	if b.down {
+		b.checkByteLimits(a)
+		b.endOwnCooldowns(now)
+	}
 	return renew, b.accounts[a.token] == a
 }
 
@@ -166,14 +187,20 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 // renewal. Otherwise it reports whether s is due for renewal.
 func (b *Broker) sweepSlot(s *Slot, now time.Time) (due bool) {
 	switch {
-	case !s.busy && (!b.reusable(s, now) || now.Sub(s.idleSince) > keepIdle && !b.outage()):
+	case !s.busy && (!b.valid(s, now) || b.dispensable(s, now)):
 		b.release(s)
-	case now.Sub(s.renewed) > max(maxOutage, b.options.TTL):
+	case now.Sub(s.renewed) > b.options.TTL+s.grace() && (s.GraceSeconds > 0 || now.Sub(s.renewed) > maxOutage):
 		b.lose(s)
 	default:
 		return s.doubtful || now.Sub(s.renewed) > b.options.TTL/3
 	}
 	return false
+}
+
+// dispensable reports whether the idle slot s is unused or too old, and the API has responded since its last use.
+func (b *Broker) dispensable(s *Slot, now time.Time) bool {
+	unwanted := !b.reusable(s, now) || now.Sub(s.idleSince) > keepIdle
+	return unwanted && !b.outage(now) && !b.share.received.Before(s.idleSince) && !s.spare(now)
 }
 
 // sync sends the account's renewals and pending releases to the API, if there are any or force is true.

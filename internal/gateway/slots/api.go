@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/traffic"
 )
 
-// apiTimeout limits each API call. It must exceed the time for which the API holds a long poll open.
+// apiTimeout limits each API call but an order. It must exceed the time for which the API holds a long poll open.
 const apiTimeout = 10 * time.Second
 
 // Refusal is an error that the gateway reports to its client.
@@ -54,8 +54,12 @@ var (
 	// ErrNoOther means that a failed request cannot be retried on another proxy, because none is available.
 	ErrNoOther = errors.New("no other proxy is available")
 
+	errNotFound    = errors.New("the API returned HTTP 404")
 	errUnavailable = &Refusal{Status: http.StatusServiceUnavailable, Code: "api_unavailable", Message: "the lease API is unavailable"}
-	errBusy        = &Refusal{
+	errUnverified  = &Refusal{
+		Status: errUnavailable.Status, Code: errUnavailable.Code, Message: "the lease API is unavailable, and this gateway does not know the token",
+	}
+	errBusy = &Refusal{
 		Status: http.StatusServiceUnavailable, Code: codeNoMatch, Cause: reservation.CauseAtCapacity,
 		Message: "no proxy is available: all that match are at capacity",
 	}
@@ -68,26 +72,34 @@ type api struct {
 	// sendsTraffic is true if the gateway sends its own traffic statistics to the API. Each call then carries
 	// traffic.HeaderCounted, so that the API does not count the same requests again from lease reports.
 	sendsTraffic bool
+	// gateway and grace are the values of reservation.HeaderGateway and reservation.HeaderGrace.
+	gateway, grace string
 }
 
-func newAPI(base string, sendsTraffic bool) (*api, error) {
+func newAPI(o Options) (*api, error) {
+	base := o.APIURL
 	if u, err := url.Parse(base); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("invalid API URL %q; use a URL such as http://127.0.0.1:8090", base)
 	}
-	return &api{strings.TrimRight(base, "/"), &http.Client{
+	return &api{base: strings.TrimRight(base, "/"), sendsTraffic: o.Traffic != nil, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
 		Transport: &http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second},
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Timeout:       apiTimeout,
-	}, sendsTraffic}, nil
+	}}, nil
 }
 
 func post[Out, In any](ctx context.Context, a *api, token, path string, in In) (Out, error) {
 	return send[Out](ctx, a, http.MethodPost, token, path, in)
 }
 
-// send sends a request and decodes the response. The error is a *Refusal if the API refused.
+// send sends a request and decodes the response. The error is a *Refusal if the API refused. Without a deadline in
+// ctx, it waits for apiTimeout.
 func send[Out, In any](ctx context.Context, a *api, method, token, path string, in In) (out Out, err error) {
+	if _, limited := ctx.Deadline(); !limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, apiTimeout)
+		defer cancel()
+	}
 	body, err := json.Marshal(in)
 	if err != nil {
 		return out, err
@@ -96,9 +108,9 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	if err != nil {
 		return out, err
 	}
-	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
-	if a.sendsTraffic {
-		req.Header.Set(traffic.HeaderCounted, "true")
+	req.Header = a.header(token)
+	if order, ok := any(in).(reservation.Order); ok && order.Prepaid {
+		req.Header.Set(reservation.HeaderPrepaid, "true")
 	}
 	resp, err := a.client.Do(req)
 	if err != nil {
@@ -114,6 +126,17 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	return out, json.Unmarshal(body, &out)
 }
 
+func (a *api) header(token string) http.Header {
+	h := http.Header{
+		"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"},
+		reservation.HeaderGateway: {a.gateway}, reservation.HeaderGrace: {a.grace},
+	}
+	if a.sendsTraffic {
+		h.Set(traffic.HeaderCounted, "true")
+	}
+	return h
+}
+
 func refusalOf(status int, body []byte) error {
 	var r reservation.Refusal
 	switch _ = json.Unmarshal(body, &r); { // r stays empty if the body is not from the API, such as a load balancer's page
@@ -123,6 +146,8 @@ func refusalOf(status int, body []byte) error {
 		return &Refusal{Status: status, Code: r.Error, Message: r.Message, Final: true}
 	case r.Error != "" && status == http.StatusBadRequest:
 		return &Refusal{Status: status, Code: r.Error, Message: r.Message, Final: true}
+	case r.Error != "" && status == http.StatusNotFound:
+		return fmt.Errorf("%w: %s", errNotFound, r.Message)
 	case r.Error == CodeByteLimit:
 		return byteLimit(r.Message)
 	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":

@@ -5,14 +5,21 @@
 // locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
 // a request for a new slot.
 //
-// Two kinds of request never reuse a slot, and always need their own order. One is a request to a host that has
-// a budget or is slowed down (see limits.go). The other is a trial, which tests a proxy after a ban.
+// The broker also holds a share of every site limit, which it spends without an order (see allowance.go). A request
+// needs its own order if that share is too small or recalled, or if the request is a trial, which tests a proxy after
+// a ban. While the API is unavailable, the broker continues with the slots and the share that it has (see outage.go).
 package slots
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"log/slog"
+	"net"
+	"os"
 	"sync"
 	"time"
 
@@ -25,9 +32,8 @@ import (
 const (
 	// maxRemembered bounds each table that has an entry per host or session.
 	maxRemembered = 1 << 13
-	// outagePause is how long the broker considers the API unavailable after a failed call. During that time, it
-	// reuses its existing slots where it can, instead of ordering new ones.
-	outagePause = time.Second
+	// maxVerifying limits the concurrent calls that verify unknown tokens.
+	maxVerifying = 16
 )
 
 // Options configure a Broker.
@@ -35,8 +41,9 @@ type Options struct {
 	APIURL string
 	// Wait is how long a request may wait for a slot.
 	Wait time.Duration
-	// TTL is how long the slots of a crashed gateway hold capacity.
-	TTL time.Duration
+	// TTL is how long a slot is valid without a renewal. Grace extends that, so that the broker can serve for that
+	// long without the API. The slots of a crashed gateway hold capacity for both together.
+	TTL, Grace time.Duration
 	// Clock measures the age of slots.
 	Clock clock.PassiveClock
 	// Waiting counts the requests that wait for a slot.
@@ -54,6 +61,8 @@ type Broker struct {
 	// b.orders, and all others in b.tasks.
 	ctx           context.Context
 	tasks, orders sync.WaitGroup
+	// verifying is a semaphore, and loggedIn triggers a heartbeat.
+	verifying, loggedIn chan struct{}
 
 	// mu also guards the mutable fields of every account, proxy, slot and waiter.
 	mu       sync.Mutex
@@ -79,16 +88,23 @@ type Broker struct {
 	// slotsToFree is how many slots the broker should release, so that the lease requests that are queued at the
 	// API can be granted.
 	slotsToFree int
-	outageUntil time.Time
+	// allowances is indexed by site name.
+	share      share
+	allowances map[string]*allowance
+	// down is true during an API outage. unansweredSince is when the oldest call since the latest response was sent.
+	down            bool
+	unansweredSince time.Time
+	deferred        []deferredReport
 	// poolTurn rotates the pools that test a refusing target.
 	poolTurn int
 }
 
 // New returns a Broker. It does not contact the API.
 func New(o Options) (*Broker, error) {
-	a, err := newAPI(o.APIURL, o.Traffic != nil)
+	a, err := newAPI(o)
 	return &Broker{
 		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
+		allowances: map[string]*allowance{}, verifying: make(chan struct{}, maxVerifying), loggedIn: make(chan struct{}, 1),
 		parked:   map[string]map[*Hold]struct{}{},
 		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
 		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
@@ -98,10 +114,12 @@ func New(o Options) (*Broker, error) {
 }
 
 // Start starts the broker's background tasks. The returned function stops them and releases every slot. Call it
-// after all requests have returned their slots with Put.
-func (b *Broker) Start(ctx context.Context) (stop func()) {
+// after all requests have returned their slots with Put. listener is the address that the gateway has bound.
+func (b *Broker) Start(ctx context.Context, listener net.Addr) (stop func()) {
+	b.api.gateway = placeOf(listener) + "/" + rand.Text()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.ctx = ctx
+	b.tasks.Go(b.sendHeartbeats)
 	if b.options.Traffic != nil {
 		b.tasks.Go(b.sendTraffic)
 	}
@@ -120,20 +138,19 @@ func (b *Broker) Start(ctx context.Context) (stop func()) {
 	}
 }
 
-// refusal converts the error of an API call to a Refusal. If err is not already a Refusal, the API is
-// considered to be in an outage for the next outagePause. The caller must hold b.mu.
-func (b *Broker) refusal(err error) *Refusal {
-	if r, ok := errors.AsType[*Refusal](err); ok {
-		return r
+// placeOf identifies a listener among all machines and network namespaces, so that the API can tell that a restarted
+// gateway's predecessor is gone. Without Linux's /proc, the result is random.
+func placeOf(listener net.Addr) string {
+	boot, bootErr := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	namespace, namespaceErr := os.Readlink("/proc/self/ns/net")
+	// The kernel reuses the numbers of namespaces, and clones of a virtual machine can share a boot ID.
+	host, hostErr := os.Hostname()
+	if cmp.Or(bootErr, namespaceErr, hostErr) != nil {
+		return rand.Text()
 	}
-	if !b.outage() && !b.stopping {
-		b.options.Log.Warn("the lease API is unavailable", "error", err)
-	}
-	b.outageUntil = time.Now().Add(outagePause)
-	return errUnavailable
+	sum := sha256.Sum256(fmt.Appendln(boot, namespace, host, listener))
+	return hex.EncodeToString(sum[:12])
 }
-
-func (b *Broker) outage() bool { return !b.outageUntil.IsZero() && time.Now().Before(b.outageUntil) }
 
 // sleep reports whether d elapsed before ctx was canceled.
 func sleep(ctx context.Context, d time.Duration) bool {

@@ -28,9 +28,12 @@ const (
 // freeForAPIWaiters frees capacity for the requests that are queued at the API. On the proxies that those requests
 // are waiting for, it releases idle slots and evicts idle tunnels.
 func (b *Broker) freeForAPIWaiters(now time.Time) {
+	if b.outage(now) {
+		return
+	}
 	for _, p := range b.fleet.wanted {
-		for len(p.idle) > 0 {
-			b.release(p.idle[0])
+		for s := p.surplus(now); s != nil; s = p.surplus(now) {
+			b.release(s)
 			b.slotsToFree--
 		}
 	}
@@ -47,14 +50,16 @@ func (b *Broker) freeForAPIWaiters(now time.Time) {
 // account is at its quota, evictFor picks one of that account's tunnels. Otherwise it picks a tunnel on a proxy
 // that w could use. It does nothing while w is queued at the API, because freeForAPIWaiters handles that case.
 func (b *Broker) evictFor(w *waiter, now time.Time) bool {
-	if len(b.tunnels) == 0 || w.order == queued || time.Now().Before(w.evictAfter) {
+	if len(b.tunnels) == 0 || w.order == queued && !b.down || time.Now().Before(w.evictAfter) {
 		return false
 	}
 	needs := func(s *Slot) bool { return w.Session == "" && b.suits(w, s.proxy, now) && w.selects(s.proxy) }
 	switch {
+	case b.down:
+		needs = func(s *Slot) bool { return !s.retired && b.accepts(w, s, now) }
 	case w.account.atQuota():
 		needs = func(s *Slot) bool { return s.account == w.account }
-	case !w.needsCapacity() || b.outage():
+	case !w.needsCapacity() || b.outage(now):
 		return false
 	}
 	victim := b.evictionCandidate(needs, now)

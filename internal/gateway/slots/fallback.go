@@ -54,7 +54,7 @@ func (b *Broker) canFallBack(r Request, s *Slot) bool {
 
 func (f *fleet) refuses(host string, namespaces team.Namespaces) bool {
 	for namespace, pace := range f.paces[host] {
-		if pace == reservation.Refusing && namespaces.Has(namespace) {
+		if pace.Pace == reservation.Refusing && namespaces.Has(namespace) {
 			return true
 		}
 	}
@@ -70,7 +70,9 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 		return
 	}
 	overflow := w.waited() > b.options.Wait/2
-	serves := func(p *proxy) bool { return b.suits(w, p, now) && (!overflow || p.hasCapacity() || len(p.idle) > 0) }
+	serves := func(p *proxy) bool {
+		return b.suits(w, p, now) && (!b.down || p.slotOf(w.account, nil)) && (!overflow || p.hasCapacity() && !b.down || len(p.idle) > 0)
+	}
 	for i, pool := range w.Selection.pools {
 		pool = w.account.confine(pool)
 		if !slices.ContainsFunc(b.fleet.ring(pool), serves) {

@@ -19,8 +19,10 @@ const maxRings = 128
 type fleet struct {
 	proxies map[string]*proxy
 	rules   map[string]reservation.Rules
+	// limits is nil if the API grants no shares.
+	limits map[string]reservation.Limit
 	// paces holds the hosts that are slowed down, by host and namespace.
-	paces  map[string]map[string]reservation.Pace
+	paces  map[string]map[string]reservation.TargetPace
 	wanted []*proxy
 	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
 	sorted []*proxy
@@ -53,7 +55,8 @@ type proxy struct {
 	// ordering counts the orders (API calls that acquire a slot) in flight that prefer this proxy.
 	ordering int
 	// wanted is true while lease requests wait at the API for capacity that gateways hold on this proxy.
-	wanted bool
+	wanted      bool
+	wantedSince time.Time
 	// fullUntil is the time until which the proxy is assumed to be full, because other clients hold its
 	// remaining capacity.
 	fullUntil time.Time
@@ -68,7 +71,7 @@ type proxy struct {
 
 func newFleet() fleet {
 	return fleet{
-		proxies: map[string]*proxy{}, paces: map[string]map[string]reservation.Pace{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
+		proxies: map[string]*proxy{}, paces: map[string]map[string]reservation.TargetPace{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
 		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, time.Time]{Limit: maxRemembered},
 		unroutable: recent.Map[string, missingVersion]{Limit: maxRemembered},
 	}
@@ -108,7 +111,7 @@ func (f *fleet) remove(uid string) *proxy {
 // setTargets stores the target policies of snapshot u. It returns the UIDs of the known proxies that are
 // missing from the snapshot.
 func (f *fleet) setTargets(u reservation.Update) (missing []string) {
-	f.rules = u.AllRules()
+	f.rules, f.limits = u.AllRules(), u.Limits
 	absent := maps.Clone(f.proxies)
 	for _, state := range u.Proxies {
 		delete(absent, state.UID)
@@ -126,11 +129,14 @@ func (f *fleet) rulesOf(host string) reservation.Rules {
 // which is a lower bound on the number of requests.
 func (f *fleet) setWanted(waiting map[string]int) (requests int) {
 	for _, p := range f.wanted {
-		p.wanted = false
+		_, p.wanted = waiting[p.UID]
 	}
 	f.wanted = f.wanted[:0]
 	for uid, n := range waiting {
 		if p := f.proxies[uid]; p != nil {
+			if !p.wanted {
+				p.wantedSince = time.Now()
+			}
 			p.wanted, f.wanted, requests = true, append(f.wanted, p), max(requests, n)
 		}
 	}

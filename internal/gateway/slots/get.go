@@ -1,8 +1,10 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -72,6 +74,8 @@ type Use struct {
 	Moved string
 	// Bans are the ban rules of the target.
 	Bans []reservation.BanRule
+	// Exit identifies the session's exit address on a rotating proxy. In an outage, it can differ from the slot's.
+	Exit int
 }
 
 type waiter struct {
@@ -92,6 +96,12 @@ type waiter struct {
 	refused     *Refusal
 	pausedUntil time.Time
 	evictAfter  time.Time
+	// throttledBy is set once the request has waited for the gateway's share of a site. exceeded names the limit that it
+	// waits for now, if any.
+	throttledBy *allowance
+	exceeded    string
+	// lastResort lets the request use the proxies that recently failed.
+	lastResort bool
 
 	// done is closed once the result (w.use or w.err) is set. It is nil until the request has to wait.
 	done     chan struct{}
@@ -162,10 +172,14 @@ func (b *Broker) await(ctx context.Context, w *waiter) {
 }
 
 func (b *Broker) timedOut(w *waiter) *Refusal {
-	switch {
-	case w.refused != nil:
+	switch now := b.options.Clock.Now(); {
+	case b.down:
+		return b.offlineRefusal(w, now)
+	case w.refused != nil && w.refused != errUnavailable:
 		return w.refused
-	case w.order == ordered || b.outage():
+	case w.exceeded != "":
+		return &Refusal{Status: http.StatusServiceUnavailable, Code: codeBudget, Message: "target " + w.Host + " is at its " + w.exceeded + " limit"}
+	case w.refused != nil || w.order == ordered || b.outage(now):
 		return errUnavailable
 	}
 	return errBusy
@@ -175,18 +189,7 @@ func (b *Broker) timedOut(w *waiter) *Refusal {
 func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 	w.finished, w.err = true, err
 	if s != nil {
-		w.use = Use{Slot: s, Bans: b.fleet.rulesOf(w.Host).Bans}
-		if s.uses == 0 {
-			w.use.Moved = s.SessionMoved
-		}
-		if key := (bindingKey{account: w.account, session: w.Session, host: w.Host}); w.Session != "" {
-			if reason, _ := b.moves.Get(key); reason != "" {
-				w.use.Moved = reason
-				b.moves.Set(key, "")
-			}
-		}
-		s.busy = true
-		s.uses++
+		b.beginUse(w, s)
 	}
 	if w.done == nil {
 		return
@@ -199,24 +202,56 @@ func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 	close(w.done)
 }
 
+func (b *Broker) beginUse(w *waiter, s *Slot) {
+	rules := b.fleet.rulesOf(w.Host)
+	w.use = Use{Slot: s, Bans: rules.Bans, Exit: s.Exit}
+	if w.Session != "" {
+		b.describeSession(w, s)
+	}
+	if rules.Budgeted || b.fleet.paces[w.Host] != nil {
+		b.spend(w, s, b.options.Clock.Now())
+	}
+	s.busy = true
+	s.uses++
+}
+
+// describeSession sets the fields of w.use that concern its session.
+func (b *Broker) describeSession(w *waiter, s *Slot) {
+	key := w.bindingKey()
+	if s.binding == nil || s.binding.key != key {
+		if bound, _ := b.bindings.Get(key); bound != nil {
+			w.use.Exit = bound.exit
+		}
+	} else if s.uses == 0 {
+		w.use.Moved = s.SessionMoved
+	}
+	if reason, _ := b.moves.Get(key.forMoves()); reason != "" {
+		w.use.Moved = cmp.Or(w.use.Moved, reason)
+		b.moves.Set(key.forMoves(), "")
+	}
+}
+
 // advance serves w from an idle slot, or takes the next step toward a slot.
 func (b *Broker) advance(w *waiter, now time.Time) {
 	if w.finished || !w.acceptsAnySlot(now) {
 		return
 	}
+	w.lastResort, w.exceeded = false, ""
+	if b.down {
+		b.prepareOffline(w, now)
+	}
 	b.choosePool(w, now)
-	if b.fleet.limited(w.Host) {
-		b.awaitTurn(w, now)
+	if w.finished || b.fleet.limited(w.Host) && !b.checkLimits(w, now) {
 		return
 	}
-	mayOrder := w.mayOrder()
-	s, p, usable := b.pick(w, mayOrder && !b.outage() && (!w.account.atQuota() || w.account.idleSlot() != nil), now)
+	mayOrder := w.mayOrder() && !b.down
+	s, p, usable := b.pick(w, mayOrder && !b.outage(now) && (!w.account.atQuota() || w.account.idleSlot() != nil), now)
 	switch {
 	case s != nil:
 		b.deliver(w, s, nil)
 	case p != nil:
-		b.freeCapacity(w.account, p)
-		b.order(w, p, false)
+		b.freeCapacity(w.account, p, now)
+		b.order(w, p, false, true)
 	default:
 		b.handleNoSlot(w, usable, mayOrder, now)
 	}
@@ -236,8 +271,8 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	// If usable proxies are merely busy, wait for firstPoll before ordering: one of the gateway's own slots
 	// often becomes free before the API could respond.
 	if expects := usable || w.refused != nil; mayOrder && (w.polled || w.refused != nil || !usable) {
-		b.freeCapacity(w.account, nil)
-		b.order(w, nil, expects && len(w.Exclude) == 0)
+		b.freeCapacity(w.account, nil, now)
+		b.order(w, nil, expects && len(w.Exclude) == 0, true)
 	}
 }
 

@@ -68,7 +68,7 @@ func (h *Hold) Release() {
 	defer b.mu.Unlock()
 	h.unpark()
 	if s := h.detach(); s != nil {
-		b.offer(s, b.options.Clock.Now())
+		b.endUse(s, b.options.Clock.Now())
 	}
 }
 
@@ -110,7 +110,7 @@ func (h *Hold) park(now time.Time) {
 	}
 	b.parked[uid][h] = struct{}{}
 	h.parked.Store(true)
-	b.offer(h.detach(), now)
+	b.endUse(h.detach(), now)
 }
 
 func (h *Hold) unpark() {

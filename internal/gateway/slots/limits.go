@@ -7,11 +7,18 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// A host is limited if it has a budget or is slowed down. The API then decides when each request may be sent, and
-// through which proxy, so that the limit holds for all gateways and lease clients together. The methods in this file
-// require b.mu.
+// A host is limited if it has a budget or is slowed down. Each request to it is paid from the gateway's share, or else
+// granted by the API, which then also chooses the proxy. The methods in this file require b.mu.
 
 func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted || f.paces[host] != nil }
+
+// pacedRate lowers a host's limit per minute to that of its slowdowns, and reports whether it has any.
+func (f *fleet) pacedRate(host string, perMinute float64) (rate float64, slowed bool) {
+	for _, t := range f.paces[host] {
+		perMinute, slowed = min(perMinute, t.PerMinute), true
+	}
+	return perMinute, slowed
+}
 
 // setPaces applies the paces of an update. A snapshot replaces those of its namespaces.
 func (f *fleet) setPaces(u reservation.Update) {
@@ -31,9 +38,9 @@ func (f *fleet) setPaces(u reservation.Update) {
 
 func (f *fleet) setPace(t reservation.TargetPace) {
 	if f.paces[t.Host] == nil {
-		f.paces[t.Host] = map[string]reservation.Pace{}
+		f.paces[t.Host] = map[string]reservation.TargetPace{}
 	}
-	f.paces[t.Host][t.Namespace] = t.Pace
+	f.paces[t.Host][t.Namespace] = t
 	if t.Pace == reservation.FullSpeed {
 		delete(f.paces[t.Host], t.Namespace)
 	}
@@ -42,7 +49,41 @@ func (f *fleet) setPace(t reservation.TargetPace) {
 	}
 }
 
-// awaitTurn takes the next step for a request to a limited host. The request keeps an order queued at the API
+// checkLimits reports whether the gateway's share allows a request to a limited host now. If not, it makes w wait for
+// the share, or orders the request from the API.
+func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
+	t, local := b.termsFor(w.Host, now)
+	if local {
+		w.exceeded = t.exceeded(now)
+		if w.exceeded == "" && len(t.byProxy) > 0 && b.exhaustsProxies(w, t) {
+			w.exceeded = "perProxyPerMinute"
+		}
+		if w.exceeded == "" {
+			return true
+		}
+		b.throttle(w, t, now)
+	}
+	if w.exceeded == "maxConcurrent" {
+		b.evictTunnelTo(w.Host, now)
+	}
+	switch {
+	case !b.down && (!local || w.Hurry || time.Since(t.shortSince) > spillAfter):
+		b.awaitTurn(w, now)
+	case w.Hurry:
+		b.deliver(w, nil, ErrNoOther)
+	}
+	return false
+}
+
+// exhaustsProxies reports whether the share of the limit per proxy is spent on every proxy that w could use.
+func (b *Broker) exhaustsProxies(w *waiter, t terms) bool {
+	if p := b.boundProxy(w); p != nil {
+		return !t.allowsOn(p)
+	}
+	return !slices.ContainsFunc(b.fleet.ring(w.pool), func(p *proxy) bool { return w.allows(p) && t.allowsOn(p) })
+}
+
+// awaitTurn takes the next step for a request that the API must grant. The request keeps an order queued at the API
 // until it is granted or its wait ends.
 func (b *Broker) awaitTurn(w *waiter, now time.Time) {
 	if w.order == notOrdered && b.isOutOfProxies(w) {
@@ -53,9 +94,9 @@ func (b *Broker) awaitTurn(w *waiter, now time.Time) {
 		b.evictTunnelTo(w.Host, now)
 	}
 	if w.mayOrder() {
-		b.freeCapacity(w.account, nil)
+		b.freeCapacity(w.account, nil, now)
 		// Options that match no proxy are refused at once, so the first order for those does not queue.
-		b.order(w, nil, !w.Hurry && (w.refused != nil || len(b.fleet.ring(w.Selection)) > 0))
+		b.order(w, nil, !w.Hurry && (w.refused != nil || len(b.fleet.ring(w.Selection)) > 0), false)
 	}
 }
 
@@ -95,7 +136,7 @@ const maxExcluded = 64
 // stand for a turn at a limited host, which would be lost otherwise.
 func (b *Broker) passOn(s *Slot, host string, now time.Time) {
 	for _, w := range b.waiters[:min(len(b.waiters), maxOffers)] {
-		if w.Host == host && b.fleet.limited(host) && w.owns(s) && w.allows(s.proxy) && w.selects(s.proxy) {
+		if w.Host == host && s.counted && b.owns(w, s) && w.allows(s.proxy) && w.selects(s.proxy) {
 			b.deliver(w, s, nil)
 			return
 		}

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"context"
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
@@ -8,6 +9,9 @@ import (
 
 // maxQueued limits how many orders (API calls that acquire a slot) may wait at the API for one token and host.
 const maxQueued = 32
+
+// overdueOrder is how long a request waits for the response to its order.
+const overdueOrder = 5 * time.Second
 
 type orderState int
 
@@ -23,9 +27,11 @@ const (
 // tunnel at a time. If p is not nil, it is the preferred proxy. If `wait` is true, the order queues at the API
 // until there is capacity, but it is not sent at all if maxQueued orders are already queued.
 //
+// If the host is limited, useShare says whether the gateway's share pays for the request, or the API must count it.
+//
 // The order continues even if w finishes first. Canceling it could leave a lease that the API has granted and the
 // broker does not know about. If w no longer needs the slot, it is offered to other requests.
-func (b *Broker) order(w *waiter, p *proxy, wait bool) {
+func (b *Broker) order(w *waiter, p *proxy, wait, useShare bool) {
 	a := w.account
 	if b.stopping || wait && a.queued[w.Host] >= maxQueued {
 		return
@@ -35,7 +41,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
 	}
 	sent := b.options.Clock.Now()
-	order.SkipBusy = w.skipBusy
+	order.SkipBusy, order.Prepaid = w.skipBusy, useShare && b.fleet.limited(w.Host)
 	if b.fleet.limited(w.Host) {
 		order.WaitedMillis = w.waited().Milliseconds()
 	}
@@ -49,27 +55,60 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 	}
 	if wait {
 		w.order = queued
+	} else {
+		b.expectResponse(sent)
 	}
 	b.countOrder(w, p, 1)
-	b.orders.Go(func() {
-		grant, err := post[reservation.Grant](b.ctx, b.api, a.token, reservation.PathReserve, order)
+	b.orders.Go(func() { b.awaitOrder(w, p, order, sent) })
+}
+
+// awaitOrder sends an order and applies the result. An overdue order no longer holds up its request, but the broker
+// still waits for the response: a lease that it did not release would hold capacity for the whole grace period.
+func (b *Broker) awaitOrder(w *waiter, p *proxy, order reservation.Order, sent time.Time) {
+	var settled bool
+	settle := func() (first bool) {
+		if !settled {
+			b.countOrder(w, p, -1)
+			w.order, settled, first = notOrdered, true, true
+		}
+		return first
+	}
+	defer time.AfterFunc(overdueOrder, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.countOrder(w, p, -1)
-		w.order = notOrdered
-		if err != nil {
-			b.handleRefusal(w, b.refusal(err), wait)
-			return
-		}
+		settle()
+	}).Stop()
+	ctx, cancel := context.WithTimeout(b.ctx, apiTimeout+b.options.Grace)
+	defer cancel()
+	grant, err := post[reservation.Grant](ctx, b.api, w.account.token, reservation.PathReserve, order)
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch inTime := settle(); {
+	case inTime && err != nil:
+		b.unansweredSince = time.Time{}
+		b.handleRefusal(w, b.refusal(err), order.Wait)
+	case inTime:
+		b.unansweredSince = time.Time{}
 		if p != nil && p.UID != grant.Proxy.UID {
 			p.fullUntil = time.Now().Add(retryPause)
 		}
-		if s := b.adopt(w, grant, sent); w.finished {
-			b.passOn(s, w.Host, b.options.Clock.Now())
-		} else {
-			b.deliver(w, s, nil)
-		}
-	})
+		b.handleGrant(w, b.adopt(w, grant, order.Prepaid, sent), order.Prepaid)
+	case err == nil:
+		w.account.release(grant.ID)
+	}
+}
+
+func (b *Broker) handleGrant(w *waiter, s *Slot, prepaid bool) {
+	switch now := b.options.Clock.Now(); {
+	case w.finished:
+		b.passOn(s, w.Host, now)
+	case prepaid && !b.admits(w, s.proxy, now): // other requests have spent the share meanwhile
+		b.offer(s, now)
+		b.advance(w, now)
+	default:
+		b.deliver(w, s, nil)
+	}
 }
 
 func (b *Broker) countOrder(w *waiter, p *proxy, n int) {

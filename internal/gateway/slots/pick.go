@@ -49,26 +49,31 @@ func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*S
 	if !b.suits(w, p, now) {
 		return nil, nil, false
 	}
-	if b.mayReuse(w, p) {
+	if !b.admits(w, p, now) {
+		return nil, nil, true
+	}
+	if p.Cooldowns[w.Host] == "" {
 		for i, s := range slices.Backward(p.idle) {
-			if w.owns(s) && b.reusable(s, now) {
+			if b.owns(w, s) && b.reusable(s, now) {
 				p.idle = slices.Delete(p.idle, i, i+1)
 				return s, p, true
 			}
 		}
 	}
-	if mayOrder && (p.hasCapacity() || len(p.idle) > 0) {
+	if mayOrder && (p.hasCapacity() || p.surplus(now) != nil) {
 		return nil, p, true
 	}
 	return nil, nil, true
 }
 
-// freeCapacity releases idle slots, so that the API can grant a new slot. If p is full, it releases an idle slot
-// on p; the caller must ensure that there is one. If the account is at its quota, it releases one of the account's
+// freeCapacity releases idle slots, so that the API can grant a new slot. If p is full, it releases a surplus slot
+// on p. If the account is at its quota, it releases one of the account's
 // idle slots. p may be nil.
-func (b *Broker) freeCapacity(a *account, p *proxy) {
+func (b *Broker) freeCapacity(a *account, p *proxy, now time.Time) {
 	if p != nil && !p.hasCapacity() {
-		b.release(p.idle[0])
+		if s := p.surplus(now); s != nil {
+			b.release(s)
+		}
 	}
 	if a.atQuota() {
 		if s := a.idleSlot(); s != nil {
@@ -79,7 +84,9 @@ func (b *Broker) freeCapacity(a *account, p *proxy) {
 
 // accepts reports whether w can take over a slot that has just become free.
 func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
-	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.acceptsAnySlot(now)
+	// A proxy with an entry in Cooldowns may be due for a trial, which the API must grant.
+	p := s.proxy
+	return b.owns(w, s) && b.suits(w, p, now) && p.Cooldowns[w.Host] == "" && w.selects(p) && w.acceptsAnySlot(now) && b.admits(w, p, now)
 }
 
 // isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could
@@ -89,14 +96,7 @@ func (b *Broker) isOutOfProxies(w *waiter) bool {
 }
 
 func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
-	return w.allows(p) && !b.fleet.avoids(p, w.Host, now)
-}
-
-// mayReuse reports whether w may reuse a slot on p. It is false if the API must grant each request, which is the
-// case if the target is limited, or if p has an entry in Cooldowns for the target.
-// Such an entry means that p is cooling down, or is due for a trial request after a ban.
-func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
-	return !b.fleet.limited(w.Host) && p.Cooldowns[w.Host] == ""
+	return w.allows(p) && (w.lastResort || !b.fleet.avoids(p, w.Host, now))
 }
 
 func (w *waiter) allows(p *proxy) bool {
@@ -109,11 +109,15 @@ func (w *waiter) selects(p *proxy) bool {
 	return w.pool.matches(p)
 }
 
-// owns reports whether s belongs to w's token and session. A session's slot must also have w's selector and
-// host.
-func (w *waiter) owns(s *Slot) bool {
-	if s.binding == nil {
+// owns reports whether s belongs to w's token and session. A session's slot must also have w's selector and host.
+// In an outage, only the token and the session's proxy matter.
+func (b *Broker) owns(w *waiter, s *Slot) bool {
+	switch {
+	case b.down:
+		return s.account == w.account && (w.Session == "" || b.boundProxy(w) == s.proxy)
+	case s.binding == nil:
 		return s.account == w.account && w.Session == ""
 	}
-	return s.binding.key == w.bindingKey()
+	current, _ := b.bindings.Get(s.binding.key)
+	return current == s.binding && current.key == w.bindingKey()
 }

@@ -87,8 +87,9 @@ type site struct {
 func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) reservation.Pace {
 	b.mu.Lock()
 	pace, observation := b.observe(r, s, o, b.options.Clock.Now())
+	down := b.down
 	b.mu.Unlock()
-	if observation == nil {
+	if observation == nil || down {
 		return pace
 	}
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -103,7 +104,7 @@ func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) res
 
 func (b *Broker) observe(r Request, s *Slot, o Outcome, now time.Time) (reservation.Pace, *reservation.Observation) {
 	key, page := siteKey{r.Host, team.NamespaceOf(s.Proxy.Name)}, maphash.String(pageSeed, o.Path)
-	t, pace := b.siteOf(key), b.fleet.paces[key.host][key.namespace]
+	t, pace := b.siteOf(key), b.fleet.paces[key.host][key.namespace].Pace
 	if !o.Refused() && !o.Banned && o.Status < http.StatusInternalServerError {
 		b.countServed(t, page, now)
 		b.servedBy.Set(addressKey{t, s.proxy}, true)

@@ -1,7 +1,10 @@
 package slots
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"maps"
 	"net/url"
 	"slices"
 	"time"
@@ -23,6 +26,8 @@ const (
 	// withholds the proxy from the reporting client for the same time.
 	unreachableFor = 15 * time.Second
 	maxRetryAfter  = 24 * time.Hour
+	// defaultCooldown is what the API applies to a rate limit without Retry-After.
+	defaultCooldown = 30 * time.Second
 	// reportTimeout is short, because a client is waiting.
 	reportTimeout = 3 * time.Second
 )
@@ -39,13 +44,76 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	if !b.applyLocally(s, r) {
 		return
 	}
+	if !b.isDown() && b.sendReport(ctx, s, r) {
+		b.unbind(s.binding)
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.deferReport(s, r, b.options.Clock.Now())
+}
+
+// sendReport reports whether the API has responded.
+func (b *Broker) sendReport(ctx context.Context, s *Slot, r client.Report) bool {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	body := reportBody{r.Result, r.Target, seconds(r.RetryAfter)}
-	if _, err := post[struct{}](ctx, b.api, s.account.token, "/v1/leases/"+url.PathEscape(s.ID)+"/report", body); err != nil {
-		b.options.Log.WarnContext(ctx, "cannot report on a lease", "proxy", s.Proxy.Name, "error", err)
+	_, err := post[struct{}](ctx, b.api, s.account.token, "/v1/leases/"+url.PathEscape(s.ID)+"/report", body)
+	if err == nil {
+		return true
 	}
-	b.unbind(s.binding)
+	b.options.Log.WarnContext(ctx, "cannot report on a lease", "proxy", s.Proxy.Name, "error", err)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return errors.Is(err, errNotFound) || b.refusal(err) != errUnavailable
+}
+
+// deferredReport is a ban or rate limit that the gateway applies by itself until the API can be told.
+type deferredReport struct {
+	slot   *Slot
+	report client.Report
+	// until is the end of a rate limit.
+	until time.Time
+}
+
+// deferReport starts the gateway's own cooldown. It requires b.mu, as do the next two methods.
+func (b *Broker) deferReport(s *Slot, r client.Report, now time.Time) {
+	p := s.proxy
+	if r.Result != client.Banned && r.Result != client.RateLimited || p.Rotating || p.Cooldowns[r.Target] != "" || len(b.deferred) >= maxRemembered {
+		return
+	}
+	cooldown := reservation.Cooling
+	if r.Result == client.Banned {
+		cooldown = reservation.Banned
+	}
+	// The map may be shared with a slot's Grant, which is read without the lock.
+	p.Cooldowns = with(maps.Clone(p.Cooldowns), r.Target, cooldown)
+	b.deferred = append(b.deferred, deferredReport{s, r, now.Add(cmp.Or(r.RetryAfter, defaultCooldown))})
+	b.closeTunnels(p)
+}
+
+func (b *Broker) endOwnCooldowns(now time.Time) {
+	b.deferred = slices.DeleteFunc(b.deferred, func(d deferredReport) bool {
+		over := d.report.Result == client.RateLimited && now.After(d.until)
+		if over {
+			delete(d.slot.proxy.Cooldowns, d.report.Target)
+		}
+		return over
+	})
+}
+
+// sendDeferredReports hands the gateway's own cooldowns to the API, whose feed then replaces them.
+func (b *Broker) sendDeferredReports() {
+	now, deferred := b.options.Clock.Now(), b.deferred
+	b.deferred = nil
+	b.tasks.Go(func() {
+		for _, d := range deferred {
+			if d.report.Result == client.RateLimited {
+				d.report.RetryAfter = max(d.until.Sub(now), time.Second)
+			}
+			b.Report(b.ctx, d.slot, d.report)
+		}
+	})
 }
 
 // applyLocally applies a report to the broker's own state, and returns true if the report should also be sent to
@@ -128,12 +196,18 @@ func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	move := reservation.Sync{Move: &reservation.Move{ID: s.ID, Session: r.Session, Target: r.Host}}
-	if _, err := post[reservation.Synced](ctx, b.api, r.Token, reservation.PathSync, move); err != nil {
-		b.options.Log.WarnContext(ctx, "cannot move a session", "proxy", s.Proxy.Name, "error", err)
+	var err error = errUnavailable
+	if !b.isDown() {
+		_, err = post[reservation.Synced](ctx, b.api, r.Token, reservation.PathSync, move)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.bindings.Set(bindingKey{s.account, s.account.confine(r.Selection).key, r.Session, r.Host}, nil)
+	key := bindingKey{s.account, s.account.confine(r.Selection).key, r.Session, r.Host}
+	b.bindings.Set(key, nil)
+	if err != nil {
+		b.options.Log.WarnContext(ctx, "cannot move a session at the API; moving it at this gateway only", "proxy", s.Proxy.Name, "error", err)
+		b.bind(&binding{key: key, proxy: s.proxy, offline: true})
+	}
 }
 
 // AnnounceMove makes the next Get for r's session and host report that the session has moved to the proxy of s.

@@ -59,6 +59,9 @@ func (b *Broker) anyToken() string {
 func (b *Broker) sendTraffic() {
 	var unsent []batch
 	for sleep(b.ctx, trafficEvery) {
+		if b.isDown() {
+			continue
+		}
 		if len(unsent) == 0 {
 			unsent = b.takeBatches()
 		}
@@ -67,6 +70,12 @@ func (b *Broker) sendTraffic() {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.ctx), lastBatchTimeout)
 	defer cancel()
 	b.sendBatches(ctx, append(unsent, b.takeBatches()...))
+}
+
+func (b *Broker) isDown() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.down
 }
 
 func (b *Broker) takeBatches() (batches []batch) {

@@ -46,6 +46,8 @@ type Order struct {
 	WaitedMillis int64 `json:"waitedMillis,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`
+	// Prepaid is sent as HeaderPrepaid.
+	Prepaid bool `json:"-"`
 }
 
 // Grant is a reservation.
@@ -62,6 +64,8 @@ type Grant struct {
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Trial marks a reservation that tests whether a ban is over. It serves only one request.
 	Trial bool `json:"trial,omitempty"`
+	// GraceSeconds is what the API added to the TTL, for HeaderGrace.
+	GraceSeconds int64 `json:"graceSeconds,omitempty"`
 }
 
 // Endpoint is how to connect to a proxy.
@@ -115,6 +119,8 @@ type Sync struct {
 	Release     []string     `json:"release,omitempty"`
 	Move        *Move        `json:"move,omitempty"`
 	Observation *Observation `json:"observation,omitempty"`
+	// Gateway is the value of HeaderGateway.
+	Gateway string `json:"-"`
 }
 
 // Move rebinds a session for one target, after the session's own proxy has failed. ID is the reservation that
@@ -139,6 +145,15 @@ type Synced struct {
 	// pools that have reached theirs, by namespace/name.
 	TokenLimit string            `json:"tokenLimit,omitempty"`
 	PoolLimits map[string]string `json:"poolLimits,omitempty"`
+	// BytesLeft lists the byte limits that are not reached yet.
+	BytesLeft []BytesLeft `json:"bytesLeft,omitempty"`
+}
+
+// BytesLeft is what remains of one byte limit.
+type BytesLeft struct {
+	// Pool is namespace/name, or empty for a limit of the token.
+	Pool  string `json:"pool,omitempty"`
+	Bytes int64  `json:"bytes"`
 }
 
 // Cursor is a position in the feed. The zero value requests a snapshot.
@@ -168,7 +183,8 @@ type Update struct {
 	Proxies  []Proxy  `json:"proxies,omitempty"`
 	Removed  []string `json:"removed,omitempty"`
 	// Budgeted lists the targets that have a budget, which is a limit on leases per minute. Each request to such a
-	// target must count against the budget, so the gateway cannot reuse a reservation for it.
+	// target must count against the budget. Limits has the figures, for a gateway that holds a Share.
+	Limits   map[string]Limit     `json:"limits,omitzero"`
 	Budgeted []string             `json:"budgeted,omitempty"`
 	Bans     map[string][]BanRule `json:"bans,omitempty"`
 	Rules    map[string]Rules     `json:"rules,omitempty"`

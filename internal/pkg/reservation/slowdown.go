@@ -19,6 +19,8 @@ type TargetPace struct {
 	Host      string `json:"host"`
 	Namespace string `json:"namespace"`
 	Pace      Pace   `json:"pace,omitempty"`
+	// PerMinute is the rate at which a recovery began, or 0.
+	PerMinute float64 `json:"perMinute,omitempty"`
 }
 
 // Slowdown is a pace with its current rate, and the earliest time of the next request.

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/ledger"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -28,22 +29,23 @@ func (u *Usage) Limits(ctx context.Context, e *lease.Engine) ([]apiclient.ByteLi
 	return u.currentLimits(ctx, e, nil, func(string) bool { return true })
 }
 
-// ReachedLimits returns the message of the limit that who's token has reached, or "". It also returns the messages of
-// the pools in who's namespaces that have reached a limit, by namespace/name.
-func (u *Usage) ReachedLimits(ctx context.Context, e *lease.Engine, who *httpapi.Caller) (token string, pools map[string]string, err error) {
+// AddByteLimits sets the fields of synced that describe the byte limits of who's token, and of the pools in who's
+// namespaces.
+func (u *Usage) AddByteLimits(ctx context.Context, e *lease.Engine, who *httpapi.Caller, synced *reservation.Synced) error {
 	limits, err := u.currentLimits(ctx, e, who.Namespaces(team.ScopeCrawler), func(client string) bool { return client == who.Client })
-	pools = map[string]string{}
+	synced.PoolLimits = map[string]string{}
 	// A monthly limit overwrites the daily one, because it resets later.
 	for _, l := range limits {
 		switch {
 		case !l.Reached():
+			synced.BytesLeft = append(synced.BytesLeft, reservation.BytesLeft{Pool: l.Pool, Bytes: l.Limit - l.Used})
 		case l.Pool == "":
-			token = l.Message
+			synced.TokenLimit = l.Message
 		default:
-			pools[l.Pool] = l.Message
+			synced.PoolLimits[l.Pool] = l.Message
 		}
 	}
-	return token, pools, err
+	return err
 }
 
 func (u *Usage) currentLimits(ctx context.Context, e *lease.Engine, namespaces team.Namespaces, ofClient func(string) bool) ([]apiclient.ByteLimit, error) {
