@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,8 @@ const (
 
 // idempotent lists the methods that RFC 9110 allows a client to repeat.
 var idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete}
+
+var exchanges = sync.Pool{New: func() any { return new(exchange) }}
 
 // responseError means that a request was sent, and no valid response arrived.
 type responseError struct{ error }
@@ -61,11 +64,17 @@ type exchange struct {
 	// final is the response to send to the client. fallback is an earlier error response, such as a 429, which is
 	// sent instead if no retry succeeds.
 	final, fallback *response
+	// first and firstPending save the allocations of the only attempt that most requests need.
+	first        response
+	firstPending [1]*response
 }
 
 // forward serves a request other than CONNECT, and reports whether the connection can carry another.
 func (p *peer) forward(ctx context.Context, t target) bool {
-	x := &exchange{failover: failover{peer: p, target: t}, needsAttempt: true}
+	x, _ := exchanges.Get().(*exchange)
+	defer exchanges.Put(x)
+	*x = exchange{failover: failover{peer: p, target: t}, needsAttempt: true}
+	x.pending = x.firstPending[:0]
 	x.upgrade = p.wantsUpgrade()
 	x.findPin()
 	defer x.cleanUp()
@@ -143,7 +152,7 @@ func (x *exchange) run(ctx context.Context) error {
 		if x.needsAttempt && x.attempts < maxAttempts {
 			x.needsAttempt, noSlot = false, nil
 			if a, err := x.next(ctx, len(x.pending) > 0); err == nil {
-				x.send(ctx, &response{attempt: a}, true)
+				x.send(ctx, x.newResponse(a), true)
 			} else {
 				noSlot = err
 			}
@@ -157,6 +166,14 @@ func (x *exchange) run(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (x *exchange) newResponse(a attempt) *response {
+	if x.attempts > 1 {
+		return &response{attempt: a}
+	}
+	x.first.attempt = a
+	return &x.first
 }
 
 // await returns nil once an attempt has a response or has failed, or it is time to hedge. It returns an error

@@ -24,6 +24,7 @@ import (
 	"example.com/fairlead/internal/gateway/upstream"
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/pkg/warm"
 )
 
 const (
@@ -78,8 +79,9 @@ type Gateway struct {
 	pool    *upstream.Pool
 	metrics *metrics
 	// meter is nil without statistics.
-	meter *traffic.Meter
-	slow  slowHosts
+	meter      *traffic.Meter
+	goroutines *warm.Pool
+	slow       slowHosts
 
 	draining atomic.Bool
 	mu       sync.Mutex
@@ -103,7 +105,7 @@ func New(o Options) (*Gateway, error) {
 	}
 	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
 	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
-	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, peers: map[*peer]struct{}{}}
+	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
 	g.slow.slowest.Limit = maxSlowHosts
 	return g, nil
 }
@@ -144,7 +146,7 @@ func (g *Gateway) accept(ctx, work context.Context, l net.Listener) error {
 		conn, err := l.Accept()
 		if tcp, ok := conn.(*net.TCPConn); ok {
 			p := g.newPeer(tcp)
-			g.serving.Go(func() {
+			g.goroutines.Go(&g.serving, func() {
 				defer func() { <-open }()
 				g.serve(work, p)
 			})

@@ -53,13 +53,30 @@ type connected struct {
 // connectFirst connects the attempt `first`, and adds an attempt through another proxy whenever Options.HedgeAfter
 // passes. It returns the attempt that connected first, or nil, and finishes all others.
 func (f *failover) connectFirst(ctx context.Context, c connector, first *response) *response {
-	r := race{failover: f, connector: c, results: make(chan connected)}
+	r := &race{failover: f, connector: c, running: []*response{first}, results: make(chan connected)}
 	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	// Most attempts end within racePoll, and need no other goroutine.
+	winner := make(chan *response)
+	slow := time.AfterFunc(racePoll, func() { winner <- r.supervise(ctx, cancel) })
+	result := connected{first, c.connect(ctx, first)}
+	switch {
+	case !slow.Stop():
+		r.results <- result
+		return <-winner
+	case result.err != nil:
+		r.lose(ctx, result)
+		return nil
+	}
+	return r.win(first)
+}
+
+// supervise takes over a race whose first attempt has run for racePoll.
+func (r *race) supervise(ctx context.Context, cancel context.CancelFunc) *response {
 	defer r.stop(cancel)
-	r.start(ctx, first)
 	poll := time.NewTicker(racePoll)
 	defer poll.Stop()
-	for hedgeAt := time.Now().Add(f.options.HedgeAfter); len(r.running) > 0; {
+	for hedgeAt := time.Now().Add(r.options.HedgeAfter - racePoll); len(r.running) > 0; {
 		select {
 		case result := <-r.results:
 			if result.err == nil {
@@ -70,12 +87,12 @@ func (f *failover) connectFirst(ctx context.Context, c connector, first *respons
 			}
 			hedgeAt = time.Time{}
 		case now := <-poll.C:
-			if c.obsolete() {
+			if r.connector.obsolete() {
 				return nil
 			}
 			if now.After(hedgeAt) {
 				r.hedge(ctx)
-				hedgeAt = now.Add(f.options.HedgeAfter)
+				hedgeAt = now.Add(r.options.HedgeAfter)
 			}
 		}
 	}

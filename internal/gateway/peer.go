@@ -50,7 +50,7 @@ type peer struct {
 }
 
 func (g *Gateway) newPeer(tcp *net.TCPConn) *peer {
-	p := &peer{Gateway: g, tcp: tcp, conn: http1.NewConn(tcp, g.options.IdleTimeout)}
+	p := &peer{Gateway: g, tcp: tcp, conn: http1.NewConn(http1.Direct(tcp), g.options.IdleTimeout)}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.peers[p] = struct{}{}

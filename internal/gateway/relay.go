@@ -72,6 +72,7 @@ func (m *monitor) relay(r *response) {
 	early := r.conn.Detach()
 	t := tunnel.New(f.conn.Conn, r.conn.Conn.Conn, f.conn.Detach(), f.options.IdleTimeout)
 	t.Sent, t.Received, t.Monitor, t.Greeting = counters.sent, counters.received, m, early
+	t.Goroutines = f.goroutines
 	t.Run()
 
 	// A client that sent nothing, or left at once, proves nothing about the proxy.

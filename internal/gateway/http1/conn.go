@@ -22,6 +22,10 @@ type Conn struct {
 	idle   time.Duration
 	// until is a fixed deadline for reads. If it is zero, reads use the idle timeout instead.
 	until time.Time
+	// slack is by how much a read may outlast until.
+	slack time.Duration
+	// readBy and writeBy are the deadlines that are set on the connection.
+	readBy, writeBy time.Time
 }
 
 // NewConn wraps c. The parameter idle is the timeout of each read and write.
@@ -36,29 +40,45 @@ func NewConn(c net.Conn, idle time.Duration) *Conn {
 type source struct{ *Conn }
 
 func (s source) Read(p []byte) (int, error) {
-	deadline := s.until
+	deadline, slack := s.until, s.slack
 	if deadline.IsZero() {
-		deadline = time.Now().Add(s.idle)
+		deadline, slack = time.Now().Add(s.idle), slackOf(s.idle)
 	}
-	_ = s.SetReadDeadline(deadline) // if this fails, the connection is closed and the read fails too
+	if moved(&s.readBy, deadline, slack) {
+		_ = s.SetReadDeadline(s.readBy) // if this fails, the connection is closed and the read fails too
+	}
 	return s.Conn.Conn.Read(p)
 }
 
 func (c *Conn) Read(p []byte) (int, error) { return c.reader.Read(p) }
 
 func (c *Conn) Write(p []byte) (int, error) {
-	_ = c.SetWriteDeadline(time.Now().Add(c.idle)) // if this fails, the connection is closed and the write fails too
+	if moved(&c.writeBy, time.Now().Add(c.idle), slackOf(c.idle)) {
+		_ = c.SetWriteDeadline(c.writeBy) // if this fails, the connection is closed and the write fails too
+	}
 	return c.Conn.Write(p)
 }
 
+// slackOf returns by how much a timeout may be exceeded, so that a busy connection rarely has to reset its timers.
+func slackOf(timeout time.Duration) time.Duration { return min(timeout/16, time.Second) }
+
+// moved changes a deadline unless it is at most slack after the wanted one, and reports whether it did.
+func moved(deadline *time.Time, wanted time.Time, slack time.Duration) bool {
+	if late := deadline.Sub(wanted); late >= 0 && late <= slack {
+		return false
+	}
+	*deadline = wanted.Add(slack)
+	return true
+}
+
 // ReadUntil sets a fixed deadline for all further reads. The zero time restores the idle timeout.
-func (c *Conn) ReadUntil(deadline time.Time) { c.until = deadline }
+func (c *Conn) ReadUntil(deadline time.Time) { c.until, c.slack = deadline, 0 }
 
 // Await waits up to timeout for the next byte, and returns it without consuming it. The connection remains
 // usable after a timeout. Await may clear a deadline that ReadUntil has set.
 func (c *Conn) Await(timeout time.Duration) (byte, error) {
 	if c.reader.Buffered() == 0 {
-		c.until = time.Now().Add(timeout)
+		c.until, c.slack = time.Now().Add(timeout), slackOf(timeout)
 		defer c.ReadUntil(time.Time{})
 	}
 	next, err := c.reader.Peek(1)

@@ -81,6 +81,8 @@ type Broker struct {
 	badPages recent.Map[pageKey, bool]
 	servedBy recent.Map[addressKey, bool]
 	waiters  []*waiter
+	// unusedWaiter saves an allocation for each request that need not wait.
+	unusedWaiter *waiter
 	// tunnels holds the slots that carry a tunnel.
 	tunnels map[*Slot]struct{}
 	// parked holds the open tunnels that gave up their slot while idle (see Hold), by proxy UID.

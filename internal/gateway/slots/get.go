@@ -123,10 +123,18 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		r.Selection = b.remainingPools(a, r)
 	}
 	r.Selection = a.confine(r.Selection)
-	w, now := &waiter{Request: r, account: a}, b.options.Clock.Now()
-	a.used = now
-	if b.advance(w, now); w.finished {
-		b.mu.Unlock()
+	w, now := b.unusedWaiter, b.options.Clock.Now()
+	if w == nil {
+		w = new(waiter)
+	}
+	*w = waiter{Request: r, account: a}
+	a.used, b.unusedWaiter = now, nil
+	b.advance(w, now)
+	if w.finished {
+		defer b.mu.Unlock()
+		if w.order == notOrdered {
+			b.unusedWaiter = w
+		}
 		return w.use, w.err
 	}
 	w.done, w.waitingSince, b.waiters = make(chan struct{}), time.Now(), append(b.waiters, w)

@@ -89,7 +89,7 @@ func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route, mete
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{TCP: tcp, wire: wire{Conn: tcp, tcp: tcp, meter: meter}, uid: proxy.UID, route: r}
+	c := &Conn{TCP: tcp, wire: wire{Conn: http1.Direct(tcp), tcp: tcp, meter: meter}, uid: proxy.UID, route: r}
 	c.Conn = http1.NewConn(&c.wire, p.options.IdleTimeout)
 	p.mu.Lock()
 	if p.proxies[c.uid] == nil {

@@ -23,13 +23,13 @@ type wire struct {
 }
 
 func (w *wire) Read(p []byte) (int, error) {
-	n, err := w.tcp.Read(p)
+	n, err := w.Conn.Read(p)
 	w.received.Add(int64(n))
 	return n, err
 }
 
 func (w *wire) Write(p []byte) (int, error) {
-	n, err := w.tcp.Write(p)
+	n, err := w.Conn.Write(p)
 	w.sent.Add(int64(n))
 	return n, err
 }

@@ -65,6 +65,10 @@ func splitPort(text string) (name string, address netip.Addr, ok bool) {
 
 // parseAddress parses an IP address. It rejects IPv6 zones, which are meaningful only on one machine.
 func parseAddress(text string) (netip.Addr, bool) {
+	// Rule out most names first, because a parse error allocates.
+	if text == "" || text[0] > '9' && !strings.Contains(text, ":") {
+		return netip.Addr{}, false
+	}
 	address, err := netip.ParseAddr(text)
 	return address, err == nil && address.Zone() == ""
 }

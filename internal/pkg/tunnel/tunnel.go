@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"example.com/fairlead/internal/pkg/warm"
 )
 
 const (
@@ -25,7 +27,10 @@ const (
 	burstGap    = 20 * time.Millisecond
 )
 
-var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
+var (
+	smallBuffers = sync.Pool{New: func() any { return new([smallBuffer]byte) }}
+	largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
+)
 
 // Tunnel connects a client to a target.
 type Tunnel struct {
@@ -35,6 +40,8 @@ type Tunnel struct {
 	Monitor Monitor
 	// Greeting holds the bytes that were already read from the target.
 	Greeting []byte
+	// Goroutines, if set, runs the direction from the target.
+	Goroutines *warm.Pool
 
 	client, target net.Conn
 	early          []byte       // sent by the client right after its request
@@ -96,7 +103,7 @@ func (t *Tunnel) Run() {
 		return
 	}
 	var back sync.WaitGroup
-	back.Go(func() { t.relay(t.client, t.target, t.Received) })
+	t.Goroutines.Go(&back, func() { t.relay(t.client, t.target, t.Received) })
 	t.relay(t.target, t.client, t.Sent)
 	back.Wait()
 }
@@ -106,7 +113,9 @@ func (t *Tunnel) TargetEnded() bool { return t.targetEnded }
 
 // relay copies one direction. EOF is passed on as a half-close; an error closes the tunnel.
 func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
-	buffer := make([]byte, smallBuffer)
+	small, _ := smallBuffers.Get().(*[smallBuffer]byte)
+	defer smallBuffers.Put(small)
+	buffer := small[:]
 	var err error
 	// The read deadline may pass while the other direction is busy. The tunnel is not idle then, so continue.
 	for err == nil || errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(t.deadline()) {

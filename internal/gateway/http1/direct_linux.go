@@ -1,0 +1,82 @@
+//go:build linux && (amd64 || arm64)
+
+package http1
+
+import (
+	"io"
+	"net"
+	"os"
+	"syscall"
+	"unsafe"
+)
+
+// Direct returns c with faster Read and Write methods. One goroutine may read while another writes.
+//
+// A call on a non-blocking socket returns promptly, but often too late for the Go scheduler, which then hands the
+// processor to another thread. Raw system calls avoid those handoffs.
+func Direct(c *net.TCPConn) net.Conn {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return c
+	}
+	s := &socket{TCPConn: c, raw: raw, in: transfer{call: syscall.SYS_RECVFROM}, out: transfer{call: syscall.SYS_SENDTO}}
+	s.in.step, s.out.step = s.in.try, s.out.try
+	return s
+}
+
+type socket struct {
+	*net.TCPConn
+	raw     syscall.RawConn
+	in, out transfer
+}
+
+// transfer holds the arguments and results of one direction's current system call.
+type transfer struct {
+	call  uintptr
+	data  []byte
+	n     int
+	errno syscall.Errno
+	// step is the method try, bound once so that a call allocates nothing.
+	step func(fd uintptr) bool
+}
+
+func (s *socket) Read(p []byte) (int, error) {
+	if len(p) == 0 {
+		return 0, nil
+	}
+	s.in.data = p
+	err := s.raw.Read(s.in.step)
+	s.in.data = nil
+	switch {
+	case err != nil:
+		return 0, err
+	case s.in.errno != 0:
+		return 0, os.NewSyscallError("read", s.in.errno)
+	case s.in.n == 0:
+		return 0, io.EOF
+	}
+	return s.in.n, nil
+}
+
+func (s *socket) Write(p []byte) (n int, err error) {
+	for n < len(p) {
+		s.out.data = p[n:]
+		err := s.raw.Write(s.out.step)
+		s.out.data = nil
+		if err != nil {
+			return n, err
+		}
+		if s.out.errno != 0 {
+			return n, os.NewSyscallError("write", s.out.errno)
+		}
+		n += s.out.n
+	}
+	return n, nil
+}
+
+// try makes the system call, and reports false if the socket is not ready.
+func (t *transfer) try(fd uintptr) (done bool) {
+	n, _, errno := syscall.RawSyscall6(t.call, fd, uintptr(unsafe.Pointer(&t.data[0])), uintptr(len(t.data)), syscall.MSG_NOSIGNAL, 0, 0) // #nosec G103 G115 -- the buffer of the call
+	t.n, t.errno = int(n), errno                                                                                                          // #nosec G115 -- at most len(t.data)
+	return errno != syscall.EAGAIN
+}

@@ -1,0 +1,8 @@
+//go:build !linux || !(amd64 || arm64)
+
+package http1
+
+import "net"
+
+// Direct returns c. On Linux, it returns a faster connection.
+func Direct(c *net.TCPConn) net.Conn { return c }

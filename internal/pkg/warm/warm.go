@@ -1,0 +1,50 @@
+// Package warm runs functions on reused goroutines. A new goroutine copies its stack several times as it grows, which
+// costs a short tunnel more than parsing its request.
+package warm
+
+import (
+	"sync"
+	"time"
+)
+
+// linger is how long a goroutine waits for another function.
+const linger = time.Second
+
+// Pool holds the waiting goroutines. Its methods are safe for concurrent use.
+type Pool struct{ work chan job }
+
+type job struct {
+	run   func()
+	group *sync.WaitGroup
+}
+
+// NewPool returns an empty Pool. It needs no cleanup, because its goroutines exit by themselves.
+func NewPool() *Pool { return &Pool{work: make(chan job)} }
+
+// Go is like group.Go(f). A nil Pool starts a new goroutine.
+func (p *Pool) Go(group *sync.WaitGroup, f func()) {
+	if p == nil {
+		group.Go(f)
+		return
+	}
+	group.Add(1)
+	select {
+	case p.work <- job{f, group}:
+	default:
+		go p.serve(job{f, group})
+	}
+}
+
+func (p *Pool) serve(next job) {
+	idle := time.NewTimer(linger)
+	for {
+		next.run()
+		next.group.Done()
+		idle.Reset(linger)
+		select {
+		case next = <-p.work:
+		case <-idle.C:
+			return
+		}
+	}
+}
