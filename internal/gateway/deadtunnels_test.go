@@ -78,7 +78,7 @@ func TestSessionLearnsOfAMoveBehindItsReply(t *testing.T) {
 func TestDeadTunnelThatCannotBeRepeatedSteersLaterOnes(t *testing.T) {
 	w := newTestEnv(t)
 	tried := w.addBroken("broken", brokenProxies["closes after CONNECT"])
-	w.stub("b", 10)
+	w.add("b", serveRaw(t, always("HTTP/1.1 200 OK\r\n\r\n")), 10)
 	var answered []bool
 	for range 3 {
 		_, conn := w.send("pool=first>test:crawler-token", http.MethodConnect, "shop.example:80", "\r\n")
