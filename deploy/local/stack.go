@@ -157,7 +157,7 @@ func (s *Stack) startCluster(ctx context.Context) error {
 	}
 	options := ClusterOptions{ControlPlane: controlplane.Options{
 		Dir: o.StateDir, BinDir: o.BinDir, Port: o.Ports.Kubernetes, EtcdPort: o.Ports.Etcd, Fsync: true, Progress: o.Progress,
-		Renewable: o.Production,
+		Renewable: o.Production, LowMemory: o.Production,
 	}}
 	if o.Node {
 		options.Node = &node.Options{

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"syscall"
@@ -32,7 +33,9 @@ const (
 	defaultProbeURL = "https://checkip.amazonaws.com/"
 	// serverGCPercent is the default GOGC of the servers. It trades a little CPU time for the memory of a small
 	// machine. Unlike a memory limit, it does not slow down a large fleet.
-	serverGCPercent = "30"
+	serverGCPercent = "20"
+	// ownGCPercent is higher, because the gateway allocates for each request.
+	ownGCPercent = 50
 
 	flagPlaintext = "allow-plaintext"
 )
@@ -104,6 +107,7 @@ func (o *serverOptions) runServer(ctx context.Context, out io.Writer) error {
 	_ = os.Unsetenv("NOTIFY_SOCKET") // fails only for an invalid name
 	if os.Getenv("GOGC") == "" {
 		_ = os.Setenv("GOGC", serverGCPercent)
+		debug.SetGCPercent(ownGCPercent)
 	}
 
 	err = o.run(ctx, out, o.serve)
@@ -177,7 +181,10 @@ func (o *serverOptions) openState(ctx context.Context, finder servers.Finder) (s
 	if err != nil {
 		return "", err
 	}
-	return dir, upkeep.Upgrade(o.StateDir, versions, finder.Out)
+	if err := upkeep.Upgrade(o.StateDir, versions, finder.Out); err != nil || !finder.Kubernetes {
+		return dir, err
+	}
+	return dir, upkeep.ConvertEtcd(ctx, o.StateDir, dir, finder.Out)
 }
 
 // serve runs the components and the periodic maintenance until ctx is canceled.

@@ -24,11 +24,15 @@ func Programs() []string { return []string{programEtcd, programAPIServer} }
 func ControllerPrograms() []string { return []string{programControllerManager, programScheduler} }
 
 func (c *ControlPlane) etcd() child.Spec {
+	return child.Spec{Name: programEtcd, Command: c.command(programEtcd, c.etcdFlags(filepath.Join(c.options.Dir, "etcd"))...)}
+}
+
+func (c *ControlPlane) etcdFlags(dataDir string) []string {
 	client := "https://127.0.0.1:" + strconv.Itoa(c.options.EtcdPort)
 	// A single member has no peers, so any free port will do.
 	const peer = "https://127.0.0.1:0"
 	args := []string{
-		"--data-dir=" + filepath.Join(c.options.Dir, "etcd"),
+		"--data-dir=" + dataDir,
 		"--listen-client-urls=" + client,
 		"--advertise-client-urls=" + client,
 		"--listen-peer-urls=" + peer,
@@ -46,7 +50,7 @@ func (c *ControlPlane) etcd() child.Spec {
 	if !c.options.Fsync {
 		args = append(args, "--unsafe-no-fsync")
 	}
-	return child.Spec{Name: programEtcd, Command: c.command(programEtcd, args...)}
+	return args
 }
 
 func (c *ControlPlane) apiServer() child.Spec {
@@ -73,6 +77,10 @@ func (c *ControlPlane) apiServer() child.Spec {
 		"--enable-admission-plugins=NodeRestriction",
 		"--allow-privileged=true",
 		"--profiling=false",
+	}
+	if o.LowMemory {
+		args = append(args, "--watch-cache=false", "--enable-priority-and-fairness=false",
+			"--runtime-config=apps/v1=false,batch/v1=false,autoscaling/v1=false,autoscaling/v2=false,policy/v1=false")
 	}
 	if strings.HasPrefix(o.Address, "127.") {
 		// kube-apiserver would publish its address as the endpoint of the "kubernetes" Service, but endpoints must

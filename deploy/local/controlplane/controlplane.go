@@ -46,6 +46,9 @@ type Options struct {
 	// Renewable makes ControlPlane.Config refer to the certificate files instead of holding their contents, so that its
 	// clients follow RenewCertificates.
 	Renewable bool
+	// LowMemory turns off kube-apiserver's workload APIs, which need a node, and its watch cache and request
+	// queuing, which only pay off with many clients.
+	LowMemory bool
 }
 
 // ControlPlane is a running API server with its etcd.

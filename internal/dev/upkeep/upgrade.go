@@ -76,13 +76,16 @@ func ReadVersions(ctx context.Context, fairlead, binDir string, withKubernetes, 
 // those of the last start, it first copies the data. It refuses a downgrade to an earlier minor version.
 func Upgrade(stateDir string, next Versions, out io.Writer) error {
 	previous, err := readRecorded(stateDir)
-	if err != nil {
+	if err := errors.Join(err, finishConversion(stateDir)); err != nil {
 		return err
 	}
-	// The workflows of a cluster that was deleted must not act on the instances that a restore is about to adopt.
-	newCluster := next["etcd"] != "" && !exists(filepath.Join(stateDir, etcdDir))
-	used := exists(filepath.Join(stateDir, etcdDir)) || exists(filepath.Join(stateDir, leasesFile))
-	if used && !newCluster && !maps.Equal(previous, next) {
+	// With an external cluster, the leases are the only data.
+	data := filepath.Join(stateDir, leasesFile)
+	if next["etcd"] != "" {
+		data = filepath.Join(stateDir, etcdDir, "member")
+	}
+	empty := !exists(data)
+	if !empty && !maps.Equal(previous, next) {
 		if err := checkNoDowngrade(stateDir, previous, next); err != nil {
 			return err
 		}
@@ -92,8 +95,9 @@ func Upgrade(stateDir string, next Versions, out io.Writer) error {
 		}
 		_, _ = fmt.Fprintf(out, "upgrading to %s; the previous data is in %s\n", next, saved)
 	}
-	// Temporal cannot migrate a SQLite database, which holds only work in progress.
-	if newCluster || previous[programTemporal] != next[programTemporal] {
+	// Temporal cannot migrate a SQLite database, which holds only work in progress. And the workflows of a cluster
+	// that was deleted must not act on the instances that a restore is about to adopt.
+	if empty || previous[programTemporal] != next[programTemporal] {
 		if err := os.RemoveAll(filepath.Join(stateDir, temporalDir)); err != nil {
 			return err
 		}
@@ -176,8 +180,8 @@ func copyData(stateDir string, now time.Time) (string, error) {
 	}
 	for _, name := range []string{etcdDir, leasesFile, versionsFile} {
 		if from := filepath.Join(stateDir, name); exists(from) {
-			if out, err := exec.Command("cp", "-RpH", from, partial).CombinedOutput(); err != nil { // #nosec G204 -- paths of the state directory
-				return "", fmt.Errorf("copy %s: %w: %s", from, err, out)
+			if err := copyPath(from, partial); err != nil {
+				return "", err
 			}
 		}
 	}
@@ -187,6 +191,14 @@ func copyData(stateDir string, now time.Time) (string, error) {
 		return "", err
 	}
 	return saved, rotate(saved, copyPrefix+"*", keepCopies)
+}
+
+// copyPath copies a file or directory. If from is a symbolic link, it copies the target.
+func copyPath(from, to string) error {
+	if out, err := exec.Command("cp", "-RHf", from, to).CombinedOutput(); err != nil { // #nosec G204 -- a fixed program
+		return fmt.Errorf("copy %s: %w: %s", from, err, out)
+	}
+	return nil
 }
 
 func writeSynced(file string, data []byte) error {

@@ -136,3 +136,16 @@ func TestUpgrade(t *testing.T) {
 		})
 	}
 }
+
+func TestConversionThatWasInterruptedBetweenItsRenamesIsFinished(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, "etcd.old/member/snap/db", "old")
+	write(t, dir, "etcd.new/member/snap/db", "converted")
+	write(t, dir, "etcd.new/"+retainedProgram, "")
+	if err := Upgrade(dir, Versions{"etcd": "3.7.0"}, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	if data, err := os.ReadFile(filepath.Join(dir, "etcd/member/snap/db")); string(data) != "converted" {
+		t.Errorf("etcd's data = %q (%v), want the converted data", data, err)
+	}
+}
