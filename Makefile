@@ -36,7 +36,7 @@ install: build ## install fairlead in PREFIX/bin (default ~/.local/bin); SERVERS
 	$(if $(SERVERS),install -D -t "$(DESTDIR)$(PREFIX)/libexec/fairlead" $(SERVERS:%="$(BIN)/%"))
 
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
-dist: ## build release archives and checksums in dist/; PLATFORMS=linux/amd64 selects
+dist: ## build release archives, for Linux also with the servers, in dist/; PLATFORMS=linux/amd64 selects
 	@deploy/tools/dist.sh $(VERSION) $(PLATFORMS)
 
 IMAGE ?= fairlead:dev

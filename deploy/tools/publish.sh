@@ -37,7 +37,7 @@ publish_image() {
   verify_archives
   connect
   for archive in "${archives[@]}"; do
-    [[ $archive == *_linux_* ]] || continue
+    [[ $archive == dist/fairlead_*_linux_* ]] || continue
     name=$(basename "$archive" .tar.gz)
     arch=${name##*_}
     tar -C "$scratch" -xzf "$archive" "$name/fairlead"
