@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,6 +14,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/accesslog"
 )
 
@@ -38,9 +38,7 @@ func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 			_, _ = io.WriteString(rw, "page")
 		}
 	}).Listener.Addr().String(), 5, func(p *crawl.Proxy) { p.Status.ExitIP = "192.0.2.1" })
-	closed := must(net.Listen("tcp", "127.0.0.1:0"))
-	w.add("dead", "http://"+closed.Addr().String(), 5)
-	check(closed.Close())
+	w.add("dead", "http://"+porttest.Address(t), 5)
 
 	const throughA = "name=a:crawler-token"
 	second := w.replica(func(*Options) {})

@@ -72,6 +72,7 @@ func TestSoakScrapyLosesNoPageWhileAProxyDiesAndThePoolRolls(t *testing.T) {
 	}
 }
 
+// A restart at the same address frees the capacity long before the grace period ends.
 func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 	const capacity, limit = 10, 15 * time.Second
 	s := newStack(t)
@@ -81,12 +82,16 @@ func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
 	proxy := s.gatewayURL("any")
 	proxy.Host = porttest.Address(t)
-	gateway := exec.CommandContext(t.Context(), program, "gateway", "--gateway-address", proxy.Host, "--api-url", s.http) // #nosec G204 -- the program under test
-	if err := gateway.Start(); err != nil {
-		t.Fatal(err)
+	start := func() *exec.Cmd {
+		gateway := exec.CommandContext(t.Context(), program, "gateway", "--gateway-address", proxy.Host, "--api-url", s.http) // #nosec G204 -- the program under test
+		if err := gateway.Start(); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
+		awaitStatus(t, "http://"+proxy.Host, http.StatusBadRequest)
+		return gateway
 	}
-	t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
-	awaitStatus(t, "http://"+proxy.Host, http.StatusBadRequest)
+	gateway := start()
 
 	// Responses that never end use up the proxy's capacity.
 	site := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -107,7 +112,13 @@ func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed := time.Now()
-	s.acquire(`{"exclusive": true}`)
+	_ = gateway.Wait() // It reports the kill.
+	start()
+	resp, err := client.Get(site)
+	if err != nil || resp.StatusCode != http.StatusOK {
+		t.Fatalf("GET through the restarted gateway: %+v, %v", resp, err)
+	}
+	_ = resp.Body.Close()
 	held := time.Since(killed)
 	t.Logf("the killed gateway held capacity for %.1f s", held.Seconds())
 	if held > limit {
