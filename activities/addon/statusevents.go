@@ -30,6 +30,7 @@ const (
 	eventWarning     = "SyncWarning"
 	eventRegenerated = "SecretRegenerated"
 	eventConflict    = "FieldConflict"
+	eventRecreated   = "ObjectRecreated"
 )
 
 // statusEvents returns the Events for a change from the old status to the new one. It is a pure function.

@@ -649,6 +649,14 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
+              protectFrom:
+                description: |-
+                  protectFrom annotates the objects so that the tool that managed them before cannot delete them, even if its
+                  app is created again. It does not affect Fairlead's own pruning or uninstall.
+                enum:
+                - ArgoCD
+                - Flux
+                type: string
               prune:
                 description: prune deletes objects that were removed from the source.
                 type: boolean
@@ -1647,6 +1655,35 @@ spec:
                     format: int32
                     type: integer
                 type: object
+              recreated:
+                description: |-
+                  recreated lists up to 20 objects that were deleted outside Fairlead and now have a new UID: those that hold
+                  data first, then the newest. The annotation rendimiento.ai/acknowledged removes entries.
+                items:
+                  description: RecreatedObject is an applied object that something
+                    other than Fairlead deleted, and that now has a new UID.
+                  properties:
+                    at:
+                      description: at is when the new UID was recorded.
+                      format: date-time
+                      type: string
+                    holdsData:
+                      description: |-
+                        holdsData is true for a PersistentVolumeClaim, PersistentVolume, Secret, Namespace or
+                        CustomResourceDefinition. The source cannot restore what such an object held.
+                      type: boolean
+                    object:
+                      description: object is the kind, namespace and name, such as
+                        "Secret shop/login".
+                      maxLength: 512
+                      type: string
+                  required:
+                  - at
+                  - object
+                  type: object
+                maxItems: 20
+                type: array
+                x-kubernetes-list-type: atomic
               releaseRevision:
                 description: releaseRevision is the Helm revision (.Release.Revision)
                   of the last completed sync.

@@ -24,6 +24,7 @@ const (
 	syncFailed     = "sync-failed"
 	rolledBack     = "rolled-back"
 	holdOverdue    = "hold-overdue"
+	dataRecreated  = "object-recreated"
 	gitSyncFailing = "git-sync-failing"
 	poolStalled    = "pool-stalled"
 	providerDown   = "provider-down"
@@ -42,6 +43,7 @@ var titles = map[string][2]string{
 	syncFailed:     {"Sync failed", "Sync recovered"},
 	rolledBack:     {"Rolled back", "Synced again after a rollback"},
 	holdOverdue:    {"Change waiting unexpectedly long", "Change no longer overdue"},
+	dataRecreated:  {"Object with data recreated", "Recreated objects acknowledged"},
 	gitSyncFailing: {"Git sync failing", "Git sync recovered"},
 	poolStalled:    {"Pool stalled", "Pool recovered"},
 	providerDown:   {"Provider down", "Provider recovered"},
@@ -86,7 +88,17 @@ type finding struct {
 }
 
 func addonFindings(a *addons.Addon, now time.Time) []finding {
-	return append(syncFindings(a), holdFinding(a.Status.Hold, now))
+	return append(syncFindings(a), holdFinding(a.Status.Hold, now), recreatedFinding(a))
+}
+
+func recreatedFinding(a *addons.Addon) finding {
+	warning := a.DataLossWarning()
+	if warning == "" {
+		return finding{alert: dataRecreated, message: "the recreated objects were acknowledged"}
+	}
+	// The newest object with data is listed first.
+	newest := a.Status.Recreated[0]
+	return finding{alert: dataRecreated, active: true, episode: fmt.Sprint(newest.Object, newest.At.Unix()), message: warning}
 }
 
 func holdFinding(hold *addons.Hold, now time.Time) finding {

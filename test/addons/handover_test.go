@@ -3,10 +3,12 @@ package addons_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/types"
@@ -14,6 +16,7 @@ import (
 
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 var (
@@ -55,7 +58,10 @@ func handsOverSafely(o operator) {
 	o.delete(o.object(application, "of-part"))
 	o.contains(h.wantVerdicts("of-part"), "/part still lists")
 	o.setStatus(o.object(applicationSet, "part"), map[string]any{})
-	o.shell(uncomment(h.steps["Resume"]))
+	h.resume()
+	// The suspended HelmRelease is still there, so the Kustomization cannot create an active one.
+	o.contains(h.wantVerdicts(""), "/of-folder: it is paused, and its parents skip it")
+	o.delete(o.object(helmRelease, "of-folder"))
 	o.contains(h.wantVerdicts("of-folder"), "/folder still lists")
 	o.setStatus(o.object(kustomization, "folder"), map[string]any{})
 	h.wantVerdicts("")
@@ -81,10 +87,16 @@ func (h handOver) importApps() {
 	h.shell(strings.Split(unmark, "\n")[0])
 
 	report := h.shell(fmt.Sprintf("fairlead addon import --out %s --chart-repo %s argocd-apps of-part of-whole of-folder of-operator of-terraform", h.out, server.URL))
-	bodies := stepTitle.Split(report, -1)[1:]
+	maps.Copy(h.steps, stepsOf(report))
+}
+
+// stepsOf returns the text of each step of a report, by its title.
+func stepsOf(report string) map[string]string {
+	steps, bodies := map[string]string{}, stepTitle.Split(report, -1)[1:]
 	for i, title := range stepTitle.FindAllStringSubmatch(report, -1) {
-		h.steps[title[1]] = bodies[i]
+		steps[title[1]] = bodies[i]
 	}
+	return steps
 }
 
 // sample returns the commands of a step for the apps that handOver.settings covers, one for each way of pausing.
@@ -179,9 +191,31 @@ func (h handOver) remove() {
 	}
 	h.refresh(addons.PhaseSynced)
 	left := h.shell("kubectl -n " + h.name + " get applications,applicationsets,kustomizations,helmreleases,resourcesets,fluxinstances,secrets -o jsonpath={..metadata.name}")
-	h.wantEqual("what is left", left, "of-part sibling part {{name}} folder flux")
+	h.wantEqual("what is left", left, "of-part sibling part {{name}} folder of-folder flux")
+	// The ExclusionSelector of Flux's apply, and the Exclusions of its deleteObjects.
+	h.wantEqual("the pinned release", h.annotation(helmRelease, "of-folder", "kustomize.toolkit.fluxcd.io/reconcile"), "disabled")
 	h.wantEqual("the instance's sync", h.field(fluxInstance, "flux", "spec", "sync"), "absent")
 	h.contains(h.steps["Resume"], "/folder would create these again: HelmRelease "+h.name+"/of-folder.")
+}
+
+// resume runs the Resume step. It stands in for source-controller, which reports the request that it has handled.
+func (h handOver) resume() {
+	const gitRepository = "GitRepository.v1.source.toolkit.fluxcd.io"
+	var group sync.WaitGroup
+	defer group.Wait()
+	group.Go(func() {
+		if out, err := h.tryShell(uncomment(h.steps["Resume"])); err != nil {
+			h.Errorf("the Resume step: %v\n%s", err, out)
+		}
+	})
+	request := func() string { return h.annotation(gitRepository, "git", "reconcile.fluxcd.io/requestedAt") }
+	eventually.Within(h, "a fetch is requested", timeout, func() bool { return request() != "absent" })
+	h.wantEqual("suspend before the fetch", h.field(kustomization, "folder", "spec", "suspend"), "true")
+	h.setStatus(h.object(gitRepository, "git"), map[string]any{"lastHandledReconcileAt": request(), "conditions": []any{map[string]any{
+		"type": "Ready", "status": "True", "reason": "Succeeded", "message": "stored", "lastTransitionTime": "2026-01-01T00:00:00Z",
+	}}})
+	group.Wait()
+	h.wantEqual("suspend after the fetch", h.field(kustomization, "folder", "spec", "suspend"), "absent")
 }
 
 // wantVerdicts runs the Verify step, and checks which apps are not safe. It returns the output.

@@ -46,7 +46,7 @@ func TestReleases(t *testing.T) {
 		"revert": revertsWithHooks, "rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "rename": gatesRenamedRelease,
 		"becomes-hook": keepsObjectThatBecomesHook, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
 		"git": survivesRevertsInGit, "one-way-auto": remediatesPastOneWayChanges, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
-		"forbidden-test": failsForbiddenTest, "lost-inventory": refusesUninstallWithoutInventory,
+		"forbidden-test": failsForbiddenTest, "protection": protectsFromTheOldToolOnly, "lost-objects": reportsRecreatedObjects, "lost-inventory": refusesUninstallWithoutInventory,
 	} {
 		run(name, true, scenario)
 	}

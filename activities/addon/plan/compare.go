@@ -7,14 +7,17 @@ import (
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+
+	"example.com/fairlead/activities/addon/internal/annotations"
 )
 
 // serverMetadata are the metadata fields that the API server writes.
 var serverMetadata = []string{"managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"}
 
 // normalize returns a copy of object for comparison. It omits the status, the metadata that the API server writes,
-// the labels and annotations that mark the object's owner, and the ignored fields.
+// the labels and annotations that mark the object's owner or protect it, and the ignored fields.
 func normalize(object map[string]any, ignored []pointer) map[string]any {
 	out := runtime.DeepCopyJSON(object)
 	delete(out, "status")
@@ -23,6 +26,9 @@ func normalize(object map[string]any, ignored []pointer) map[string]any {
 	}
 	for _, label := range markLabels {
 		pointer{"metadata", "labels", label}.remove(out)
+	}
+	if key := annotations.ProtectionKey((&unstructured.Unstructured{Object: out}).GetAnnotations()); key != "" {
+		pointer{"metadata", "annotations", key}.remove(out)
 	}
 	for _, annotation := range markAnnotations {
 		pointer{"metadata", "annotations", annotation}.remove(out)

@@ -158,6 +158,7 @@ func (s *session) dryApply(ctx context.Context, t *target) (*unstructured.Unstru
 func (s *session) body(t *target) *unstructured.Unstructured {
 	out := t.DeepCopy()
 	t.dropFlawedFields(out)
+	s.protect(t, out)
 	for _, name := range []string{"managedFields", "resourceVersion", "uid", "generation", "selfLink", "creationTimestamp"} {
 		unstructured.RemoveNestedField(out.Object, "metadata", name)
 	}

@@ -30,7 +30,7 @@ var (
 		addons.LabelAddon, fluxKustomize + "name", fluxKustomize + "namespace", fluxHelm + "name", fluxHelm + "namespace",
 	}
 	markAnnotations = []string{
-		helmName, helmNamespace, argoTracking, "argocd.argoproj.io/installation-id", lastApplied,
+		helmName, helmNamespace, argoTracking, "argocd.argoproj.io/installation-id", lastApplied, addons.AnnotationProtection,
 	}
 )
 
@@ -80,13 +80,13 @@ func (s *session) shareCRD(ctx context.Context, t *target) error {
 	return err
 }
 
-// unmarked reports whether the live object lacks this add-on's ownership marks: the add-on label or, for a chart,
-// the annotations that name the Helm release.
+// unmarked reports whether the live object lacks this add-on's ownership marks: the add-on label, its protection
+// or, for a chart, the annotations that name the Helm release.
 func (s *session) unmarked(t *target) bool {
 	want, have := t.GetAnnotations(), t.live.GetAnnotations()
 	lacksRelease := s.Chart && !t.CRD && (want[helmName] != have[helmName] || want[helmNamespace] != have[helmNamespace])
 	ignored := slices.ContainsFunc(s.ignored(t), func(p pointer) bool { return slices.Equal(p, pointer{"metadata", "annotations"}) })
-	return !t.Shared && (t.live.GetLabels()[addons.LabelAddon] != s.Addon || lacksRelease && !ignored)
+	return !t.Shared && (t.live.GetLabels()[addons.LabelAddon] != s.Addon || (lacksRelease || s.protectionDiffers(t)) && !ignored)
 }
 
 // blockReason returns the reason why the item's action is not allowed regardless of ownership, or "".

@@ -80,8 +80,8 @@ type Item struct {
 	// Migrates is set if the add-on must take over the fields of tools that managed the object earlier, such as
 	// Helm or kubectl, before it applies the object. See Former.
 	Migrates bool `json:"migrates,omitempty"`
-	// Unmarked is set if the live object lacks the add-on's label or its Helm release annotations. Adding them
-	// does not count as a change, but the sync must still write the object.
+	// Unmarked is set if the live object lacks the add-on's label, its Helm release annotations or its protection.
+	// Adding them does not count as a change, but the sync must still write the object.
 	Unmarked bool `json:"unmarked,omitempty"`
 	// Warning describes problems that do not fail the plan, such as unknown fields in the manifest, fields that
 	// were added with kubectl, or the error in Failed.
@@ -175,6 +175,8 @@ type Request struct {
 
 	// Adopt allows taking over objects from Helm, Argo CD or Flux.
 	Adopt bool
+	// ProtectFrom is the tool that must not be able to delete the objects, if any.
+	ProtectFrom addons.GitOpsTool
 	// Prune allows deleting objects that are in Previous but not in Set.
 	Prune bool
 	// ReplaceAllowed allows deleting and recreating an object.

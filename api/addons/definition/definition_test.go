@@ -57,6 +57,7 @@ valuesFrom:
 - configMapRef: {name: web, key: more.yaml, optional: true}
 adopt: true
 allowAdoptChanges: true
+protectFrom: ArgoCD
 prune: true
 replacePolicy: OnApproval
 ignoreDifferences:
@@ -130,7 +131,7 @@ func TestParseValidDefinitions(t *testing.T) {
 				{SecretRef: &addons.ValuesRef{Name: "web"}},
 				{ConfigMapRef: &addons.ValuesRef{Name: "web", Key: "more.yaml", Optional: true}},
 			},
-			Adopt: true, AllowAdoptChanges: true, Prune: true, ReplacePolicy: addons.ReplaceOnApproval,
+			Adopt: true, AllowAdoptChanges: true, ProtectFrom: addons.ToolArgoCD, Prune: true, ReplacePolicy: addons.ReplaceOnApproval,
 			IgnoreDifferences: []addons.IgnoredDifference{{
 				Group: "apps", Kind: "Deployment", Namespace: "web", Name: "web", JSONPointers: []string{"/spec/replicas", "/metadata/annotations/a~1b"},
 			}},

@@ -185,6 +185,10 @@ type AddonSpec struct {
 	// allowAdoptChanges allows taking over existing objects (see adopt) even if that changes them.
 	// +optional
 	AllowAdoptChanges bool `json:"allowAdoptChanges,omitempty"`
+	// protectFrom annotates the objects so that the tool that managed them before cannot delete them, even if its
+	// app is created again. It does not affect Fairlead's own pruning or uninstall.
+	// +optional
+	ProtectFrom GitOpsTool `json:"protectFrom,omitempty"`
 	// prune deletes objects that were removed from the source.
 	// +optional
 	Prune bool `json:"prune,omitempty"`

@@ -19,6 +19,7 @@ const (
 	maxHookRuns     = 20
 	maxHistory      = 10
 	maxConditions   = 8
+	maxRecreated    = 20
 )
 
 // Maximum sizes of the strings and lists in a status, in bytes of JSON. The CRD schema cannot enforce these: its
@@ -38,6 +39,8 @@ const (
 	hooksBytes    = 8 << 10
 	hookRunsBytes = 14 << 10
 	historyBytes  = 14 << 10
+
+	recreatedBytes = 2 << 10
 )
 
 // Cut is the suffix of a truncated string.
@@ -57,6 +60,10 @@ func (s *AddonStatus) Fit() {
 	}
 	s.Conditions = s.Conditions[:min(len(s.Conditions), maxConditions)]
 	s.Objects = first(s.Objects, maxObjects, objectsBytes)
+	for i := range s.Recreated {
+		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
+	}
+	s.Recreated = first(s.Recreated, maxRecreated, recreatedBytes)
 	s.fitPlan()
 	s.fitHooks()
 	s.fitReleases()

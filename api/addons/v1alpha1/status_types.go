@@ -87,6 +87,12 @@ type AddonStatus struct {
 	// objectsTotal is the number of applied objects.
 	// +optional
 	ObjectsTotal int32 `json:"objectsTotal,omitempty"`
+	// recreated lists up to 20 objects that were deleted outside Fairlead and now have a new UID: those that hold
+	// data first, then the newest. The annotation rendimiento.ai/acknowledged removes entries.
+	// +kubebuilder:validation:MaxItems=20
+	// +listType=atomic
+	// +optional
+	Recreated []RecreatedObject `json:"recreated,omitempty"`
 	// sets holds the digests of the data that is stored in Secrets: the plan, the rendered manifests and the
 	// inventory of objects.
 	// +optional

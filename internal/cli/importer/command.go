@@ -81,7 +81,7 @@ definitions. It fails only if no app can be imported.`,
 			"repeatable (default: the repositories of helm repo list)")
 	f.StringVar(&o.systemNamespace, "system-namespace", "fairlead-system", "`namespace` that Fairlead runs in, for copies of credentials")
 	f.BoolVar(&o.printSecrets, flagPrintSecrets, false, "write no file; print the Secrets with the values that the definitions leave out, for kubectl apply")
-	f.BoolVar(&verify, "verify", false, "write nothing; report for each app whether Argo CD, Flux or Helm can still sync or delete it, and fail if so")
+	f.BoolVar(&verify, "verify", false, "write nothing; report for each app whether Argo CD, Flux or Helm can still sync or delete it, and fail if so, or if an adopted object was deleted or recreated")
 	return cmd
 }
 

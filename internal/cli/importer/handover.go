@@ -58,7 +58,7 @@ func (im *importer) handoverScript(dir string, apps []*app) string {
 	section("Commit: add the definitions to a GitSync's folder, and wait until every add-on is Synced:", deferred("fairlead addon list"))
 	section("Remove: only then delete the old records. Any other way of deleting them can uninstall the software.",
 		append(h.removals(), h.leftRunning(apps)...)...)
-	section("Resume: these parents are retained. Make all the edits first, then run the commands in this order.", h.resumptions()...)
+	section("Resume: these parents are retained. Push all the edits first, then run each line whole. Let a parent sync before you resume the next.", h.resumptions()...)
 	section("Verify: the hand-over is complete when this succeeds. Run it again after resuming a parent.",
 		shell(append([]string{"fairlead", "addon", "import", "--verify", "--" + flagOut, dir}, im.kubeconfigFlag()...)))
 	return strings.Join(lines, "\n") + "\n"
@@ -96,7 +96,7 @@ func (h *handover) pauses() (commands []string) {
 
 func (h *handover) goingBack() (lines []string) {
 	for _, a := range slices.Backward(h.affected) {
-		lines = append(lines, h.resumption(a, nil)...)
+		lines = append(lines, resumption(a, h.patch(a, a.resume()))...)
 	}
 	return lines
 }
@@ -108,6 +108,10 @@ func (h *handover) removals() (commands []string) {
 		case h.retained[a]:
 		case generator != nil:
 			commands = append(commands, comment("Do not delete %s: %s would create it again, without the pause.", a, generator))
+		case a.kind == kindHelmRelease && slices.ContainsFunc(withAncestors(a), func(d *app) bool { return h.retained[d] }):
+			commands = append(commands,
+				comment("%s stays, suspended: if a parent created it again, deleting it would uninstall the release. Its parents now skip it.", a),
+				h.pin(a)+" && "+h.deleteRecords(a))
 		default:
 			commands = append(commands, h.removal(a))
 		}
@@ -129,18 +133,21 @@ func (h *handover) retainedSet(a *app) *app {
 // safe even if that step was skipped or undone.
 func (h *handover) removal(a *app) string {
 	remove := h.patch(a, a.pause()) + " && " + h.kubectl(a.namespace, "delete", resources[a.kind], a.name)
-	records := h.kubectl(a.release.namespace, "delete", "secret", "-l", "owner=helm,name="+a.release.name)
 	switch a.kind {
 	case kindApplicationSet:
 		return remove + " --cascade=orphan"
 	case kindHelmRelease:
-		return remove + " && " + records
+		return remove + " && " + h.deleteRecords(a)
 	case kindRelease:
-		return records
+		return h.deleteRecords(a)
 	case kindFluxInstance: // it also runs Flux's controllers, so only its Kustomization is taken away
 		return h.patch(a, append(a.pause(), set(nil, "spec", "sync")))
 	}
 	return remove
+}
+
+func (h *handover) deleteRecords(a *app) string {
+	return h.kubectl(a.release.namespace, "delete", "secret", "-l", "owner=helm,name="+a.release.name)
 }
 
 // leftRunning returns script comments for the apps that need no add-on and deploy no imported app. They tell the

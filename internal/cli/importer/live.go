@@ -28,7 +28,7 @@ var liveKinds = []schema.GroupKind{
 	{Group: groupArgo, Kind: kindApplicationSet}, {Group: groupArgo, Kind: kindApplication},
 	{Group: groupKustomize, Kind: kindKustomization}, {Group: groupHelm, Kind: kindHelmRelease},
 	{Group: groupSource, Kind: kindGitRepository}, {Group: groupSource, Kind: kindOCIRepository},
-	{Group: groupSource, Kind: "HelmRepository"}, {Group: groupSource, Kind: "HelmChart"},
+	{Group: groupSource, Kind: "HelmRepository"}, {Group: groupSource, Kind: kindHelmChart},
 	{Group: groupArtifacts, Kind: "ArtifactGenerator"},
 	{Group: groupFluxOperator, Kind: kindResourceSet}, {Group: groupFluxOperator, Kind: kindFluxInstance},
 }
@@ -98,6 +98,7 @@ func (im *importer) finishCluster(ctx context.Context) error {
 			im.convertRelease(a, im.live.records[a])
 		}
 		a.omitReplaced()
+		a.protectObjects()
 	}
 	im.blockStrangers()
 	for _, a := range appsWhere(im.live.apps, (*app).imported) {

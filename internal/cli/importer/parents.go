@@ -37,7 +37,7 @@ var foreignKeys = map[string]string{
 var (
 	// knownTool matches the field managers and managed-by labels of tools whose other marks the import follows, or
 	// that a person runs.
-	knownTool = regexp.MustCompile(`(?i)^(kubectl|kustomize|argo|flux|helm)`)
+	knownTool = regexp.MustCompile(`(?i)^(kubectl|kustomize|argo|flux|helm|hand-over$)`)
 	// foreignTool matches field managers that restore what they created.
 	foreignTool = regexp.MustCompile(`(?i)terraform|hashicorp|tofu|pulumi|crossplane|provider-(kubernetes|helm)|fleet`)
 )

@@ -1,9 +1,21 @@
 package importer
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+const (
+	// Flux and its operator take over the fields of managers whose names start with kubectl or flux.
+	handoverManager = "--field-manager=hand-over"
+	// fluxIgnore set to "disabled" stops a Kustomization from updating or pruning a live object.
+	fluxIgnore = groupKustomize + "/reconcile"
 )
 
 // keepAnnotations maps each kind of app to the annotation that stops it from pruning a live object.
@@ -14,6 +26,18 @@ var keepAnnotations = map[string]string{
 	kindRelease:       "helm.sh/resource-policy=keep",
 	kindResourceSet:   groupFluxOperator + "/prune=disabled",
 	kindFluxInstance:  groupFluxOperator + "/prune=disabled",
+}
+
+// protectObjects has the app's add-ons protect their objects from the old tool, in case it creates the app again.
+func (a *app) protectObjects() {
+	for _, d := range a.addons {
+		switch {
+		case a.kind == kindApplication:
+			d.Spec.ProtectFrom = addons.ToolArgoCD
+		case a.kind == kindKustomization, a.isMerged():
+			d.Spec.ProtectFrom = addons.ToolFlux
+		}
+	}
 }
 
 // protections returns the commands that annotate the objects that must survive when the user takes the imported
@@ -79,8 +103,32 @@ func (h *handover) protect(a *app, matches func(object) bool) (commands []string
 }
 
 func (o *options) keep(a *app, namespace string, objects ...string) string {
-	// Flux and its operator take over the fields of managers whose names start with kubectl or flux.
-	return o.kubectl(namespace, slices.Concat([]string{"annotate", "--overwrite", "--field-manager=hand-over"}, objects, []string{keepAnnotations[a.kind]})...)
+	return o.kubectl(namespace, slices.Concat([]string{"annotate", "--overwrite", handoverManager}, objects, []string{keepAnnotations[a.kind]})...)
+}
+
+// pin returns the command that leaves a suspended HelmRelease in place of a handed-over one. Helm's uninstall ignores
+// the annotations of live objects, so nothing else can protect them from a HelmRelease that a parent creates again.
+// The fields are applied under a manager of their own, because the Flux Operator would take over those of the pause.
+func (o *options) pin(a *app) string {
+	pins := map[string]string{fluxIgnore: "disabled"}
+	for _, parent := range a.deployers {
+		key, value, _ := strings.Cut(keepAnnotations[parent.kind], "=")
+		pins[key] = value
+		if parent.kind == kindApplication {
+			pins["argocd.argoproj.io/compare-options"] = "IgnoreExtraneous"
+		}
+	}
+	pinned := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"suspend": true}}}
+	pinned.SetGroupVersionKind(a.object.GroupVersionKind())
+	pinned.SetName(a.name)
+	pinned.SetAnnotations(pins)
+	text, _ := json.Marshal(pinned.Object) // cannot fail: the values are literals
+	return shell([]string{"echo", string(text)}) + " | " + o.kubectl(a.namespace, "apply", "--server-side", "--force-conflicts", handoverManager, "-f", "-")
+}
+
+// pinned reports whether a is a HelmRelease that the command of options.pin has changed.
+func (a *app) pinned() bool {
+	return a.kind == kindHelmRelease && a.object.GetAnnotations()[fluxIgnore] == "disabled"
 }
 
 // resumptions explains what to remove from the source of each retained parent, and how to resume it afterwards.
@@ -93,30 +141,23 @@ func (h *handover) resumptions() (lines []string) {
 			lines = append(lines, comment("%s deploys both imported objects and apps that were not imported. "+
 				"Do not sync, upgrade or resume it; import those apps too.", a))
 		case h.retained[a]:
-			lines = append(append(lines, resumeAdvice(a, gone)), h.resumption(a, gone)...)
+			lines = append(append(lines, resumeAdvice(a, gone)), resumption(a, h.resumeCommand(a, gone))...)
 		case a.kind == kindFluxInstance:
-			lines = append(append(lines, comment("%s runs Flux's controllers. Resume it:", a)), h.resumption(a, nil)...)
+			lines = append(append(lines, comment("%s runs Flux's controllers. Resume it:", a)), resumption(a, h.patch(a, a.resume()))...)
 		}
 	}
 	return append(h.dependents(removed), lines...)
 }
 
-// resumption returns the command that restores an app's settings, commented out. A set waits until it has deleted
-// the Applications that are `gone`, because it would otherwise restore their finalizers first.
-func (h *handover) resumption(a *app, gone []*app) []string {
+// resumption returns a command that restores an app's settings, commented out.
+func resumption(a *app, command string) []string {
 	switch {
 	case a.kind == kindRelease:
 		return nil
 	case a.unpaused() == "":
 		return []string{comment("%s was paused before this import. If a hand-over paused it, use the command that the earlier report printed.", a)}
-	case a.kind != kindApplicationSet || len(gone) == 0:
-		return []string{deferred(h.patch(a, a.resume()))}
 	}
-	wait := []string{"wait", "--for=delete", "--timeout=10m", resources[kindApplication]}
-	for _, child := range gone {
-		wait = append(wait, child.name)
-	}
-	return []string{deferred(h.kubectl(a.namespace, wait...) + " && " + h.patch(a, a.resume()))}
+	return []string{deferred(command)}
 }
 
 func resumeAdvice(a *app, removed []*app) string {

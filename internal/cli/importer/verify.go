@@ -21,6 +21,7 @@ const (
 	stateSafe    = "safe"
 	stateUnsafe  = "unsafe"
 	stateUnknown = "unknown"
+	stateLost    = "lost"
 )
 
 // These patterns match the lines that app.origin writes.
@@ -36,6 +37,8 @@ type subject struct {
 	ancestors, releases []ref
 	// target is the namespace that the app deploys to, if that is known and in this cluster.
 	target string
+	// addon is the add-on that replaces the app, if its definition was read.
+	addon string
 }
 
 func (s subject) namespaceRef() ref { return ref{kindNamespace, "", s.target} }
@@ -60,7 +63,8 @@ func (a *app) origin() string {
 	return strings.Join(lines, "\n") + "\n"
 }
 
-// verify reports for each app whether Argo CD, Flux or Helm can still sync or delete it. It fails unless all are safe.
+// verify reports for each app whether Argo CD, Flux or Helm can still sync or delete it. It fails unless all are safe,
+// and no add-on has lost an object.
 func (o *options) verify(ctx context.Context, w io.Writer) error {
 	if len(o.files) > 0 {
 		return errors.New("--verify reads the running cluster; omit -f")
@@ -76,9 +80,12 @@ func (o *options) verify(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	verified := map[ref]bool{}
+	verified, addonNames := map[ref]bool{}, map[string]bool{}
 	for _, s := range subjects {
 		verified[s.ref] = true
+		if s.addon != "" {
+			addonNames[s.addon] = true
+		}
 		if err := im.live.readObject(ctx, s.namespaceRef()); err != nil {
 			return err
 		}
@@ -93,11 +100,20 @@ func (o *options) verify(ctx context.Context, w io.Writer) error {
 		counts[state]++
 		_, _ = fmt.Fprintf(&b, "%-8s %s: %s\n", state, s.ref, reason)
 	}
-	_, _ = fmt.Fprintf(&b, "\n%d safe, %d unsafe, %d unknown\n", counts[stateSafe], counts[stateUnsafe], counts[stateUnknown])
-	if _, err := io.WriteString(w, b.String()); err != nil || counts[stateSafe] == len(subjects) {
+	lost, err := im.live.verifyAddons(ctx, &b, addonNames)
+	if err != nil {
 		return err
 	}
-	return errors.New("the hand-over is not complete")
+	_, _ = fmt.Fprintf(&b, "\n%d safe, %d unsafe, %d unknown\n", counts[stateSafe], counts[stateUnsafe], counts[stateUnknown])
+	switch _, err := io.WriteString(w, b.String()); {
+	case err != nil:
+		return err
+	case lost > 0:
+		return errors.New("adopted objects were deleted or recreated")
+	case counts[stateSafe] < len(subjects):
+		return errors.New("the hand-over is not complete")
+	}
+	return nil
 }
 
 // subjects returns the apps whose definitions are in --out, or without that flag all apps that the cluster has or
@@ -176,7 +192,7 @@ func subjectsOf(file string, text []byte) (all []subject, err error) {
 		}
 	}
 	for _, r := range imported {
-		s := subject{ref: r, ancestors: common.ancestors, target: common.target}
+		s := subject{ref: r, ancestors: common.ancestors, target: common.target, addon: d.Name}
 		if r.kind == kindHelmRelease { // Helm's records may outlive it, in its own namespace or in the target
 			name := cmp.Or(d.Spec.ReleaseName, d.Name)
 			s.releases = []ref{{kindRelease, r.namespace, name}, {kindRelease, d.Spec.Namespace, name}}
@@ -228,6 +244,9 @@ func (l *live) judgeDeleted(s subject) (state, reason string) {
 
 // judgeAncestors checks that nothing above a paused app can resume it.
 func (l *live) judgeAncestors(a *app, hazard, safe string) (state, reason string) {
+	if a.pinned() {
+		return stateSafe, safe + ", and its parents skip it"
+	}
 	for _, d := range slices.Backward(withAncestors(a)) {
 		if stranger := l.strangerOf(d); stranger != "" {
 			return stateUnknown, fmt.Sprintf("%s is managed by %s, which may %s", d, stranger, hazard)

@@ -52,7 +52,7 @@ var supported = map[string][]string{
 
 // Retained returns a description of the annotation that protects o from deletion, such as "helm.sh/resource-policy
 // is keep", or "" if there is none. `uninstall` is true if the deletion is part of an uninstall, and false if it
-// is a prune.
+// is a prune. A Protection does not count, because it is meant for another tool.
 func Retained(o metav1.Object, uninstall bool) string {
 	option := "Prune"
 	if uninstall {
@@ -62,7 +62,7 @@ func Retained(o metav1.Object, uninstall bool) string {
 		{helmKeep, "keep"}, {argoOptions, option + "=false"}, {argoOptions, option + "=confirm"},
 		{fluxPrune, "disabled"}, {fluxReconcile, "disabled"}, {fluxSSA, "Ignore"},
 	} {
-		if has(o, rule[0], rule[1]) {
+		if has(o, rule[0], rule[1]) && rule[0] != ProtectionKey(o.GetAnnotations()) {
 			return rule[0] + " is " + rule[1]
 		}
 	}

@@ -3,6 +3,7 @@ package addonapi
 import (
 	"cmp"
 	"net/http"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -184,7 +185,7 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		addonView: viewOfAddon(a),
 		UID:       string(a.UID), Generation: a.Generation, ObservedGeneration: a.Status.ObservedGeneration, Spec: a.Spec,
 		Definition: a.Annotations[addons.AnnotationSource], GitSync: a.Labels[addons.LabelGitSync], MarkedForUninstall: a.Uninstalls(),
-		Warning: a.Status.Warning, Resolved: a.Status.Resolved, Objects: httpapi.OrEmpty(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
+		Warning: warningOf(a), Resolved: a.Status.Resolved, Objects: httpapi.OrEmpty(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
 		Hooks: httpapi.OrEmpty(a.Status.Hooks), HookRuns: httpapi.OrEmpty(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,
 		History: httpapi.OrEmpty(a.Status.History), Conditions: httpapi.OrEmpty(a.Status.Conditions),
@@ -195,4 +196,9 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		d.Risk = p.Risk
 	}
 	return d
+}
+
+// warningOf joins the add-on's warnings. A possible loss of data comes last, because it ends with a command.
+func warningOf(a *addons.Addon) string {
+	return strings.Trim(a.Status.Warning+"; "+a.DataLossWarning(), "; ")
 }
