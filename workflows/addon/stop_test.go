@@ -1,6 +1,9 @@
 package addon
 
 import (
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 )
@@ -58,6 +61,22 @@ func TestStatusWithoutARecordedReasonIsNotPublishedAgain(t *testing.T) {
 		w.State.Stored.WaitingFor = ""
 		if got := Next(w.State, w.AddonClaim, now).Kind; got != Park {
 			t.Errorf("%s %s: step = %s, want Park", c.phase, c.waitingFor, got)
+		}
+	}
+}
+
+func TestManualListsTheReasonsInOrder(t *testing.T) {
+	page, err := os.ReadFile("../../docs/addons/reference.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rest := strings.ReplaceAll(string(page), "`", "")
+	for _, c := range stopCases {
+		row := fmt.Sprintf("| %s | %s | %s |", c.phase, c.waitingFor, c.override)
+		row = strings.ReplaceAll(row, "  ", " ")
+		var found bool
+		if _, rest, found = strings.Cut(rest, row); !found {
+			t.Fatalf("the table lacks a row with %q, or has it too early", row)
 		}
 	}
 }
