@@ -10,7 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
@@ -77,9 +76,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	}
 	// Record the Events only after the status is stored, so that a retry of Publish does not repeat them.
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
-	if warning := o.DataLossWarning(); warning != "" && !slices.ContainsFunc(old.Recreated, o.Status.Recreated[0].Equal) {
-		a.Events.Tell(o, events.Warning(eventRecreated, warning))
-	}
+	a.warnOfDataLoss(o, old)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
 	// Evicting old sets is expensive: the API server scans the Secrets of all add-ons. Evict only if the new
 	// status refers to different sets than the old one. Do not evict during a sync, or after a first install,

@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -76,6 +77,13 @@ func recreated(before, after kept.Inventory, applied *addons.Plan, at time.Time)
 		}
 	}
 	return out
+}
+
+// warnOfDataLoss records an Event if the newest recreated object with data is not in the old status.
+func (a *Activities) warnOfDataLoss(o *addons.Addon, old *addons.AddonStatus) {
+	if warning := o.DataLossWarning(); warning != "" && !slices.ContainsFunc(old.Recreated, o.Status.Recreated[0].Equal) {
+		a.Events.Tell(o, events.Warning(eventRecreated, warning))
+	}
 }
 
 func holdsData(kind schema.GroupKind) bool {

@@ -22,13 +22,7 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 		return Grant{}, err
 	}
 	w := newWaiter(&req, now)
-	e.try(w, now)
-	if !w.done && w.site != nil {
-		w.site.demand(now)
-	}
-	if !w.done && e.mayWait(w) && !e.waitIsTooShort(w, now) {
-		e.enqueue(w, now)
-	}
+	e.tryOrEnqueue(w, now)
 	switch {
 	case w.done:
 	case w.queue == nil:
@@ -43,6 +37,17 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 		return Grant{}, e.undoCanceled(w, err)
 	}
 	return w.grant, w.err
+}
+
+// tryOrEnqueue grants the request at once if it can. Otherwise it queues the request, if waiting may help.
+func (e *Engine) tryOrEnqueue(w *waiter, now instant) {
+	e.try(w, now)
+	if !w.done && w.site != nil {
+		w.site.demand(now)
+	}
+	if !w.done && e.mayWait(w) && !e.waitIsTooShort(w, now) {
+		e.enqueue(w, now)
+	}
 }
 
 // await waits until w is granted or refused, and refuses w if ctx is done first. The caller must hold the lock,

@@ -153,7 +153,7 @@ func (s *server) routes() *chi.Mux {
 	r.NotFound(httpapi.NotFound)
 	r.MethodNotAllowed(httpapi.MethodNotAllowed(r))
 
-	r.Get("/healthz", func(w http.ResponseWriter, r *http.Request) { httpapi.Respond(w, http.StatusOK, status{"ok"}) })
+	r.Get("/healthz", func(w http.ResponseWriter, _ *http.Request) { httpapi.Respond(w, http.StatusOK, status{"ok"}) })
 	r.Get("/readyz", s.readyz)
 	r.Get("/openapi.yaml", openAPI)
 	r.Post("/v1/webhooks/{host}", s.serve(s.addons.Webhooks()))

@@ -80,6 +80,10 @@ func (o *options) verify(ctx context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+	return im.verifySubjects(ctx, w, subjects)
+}
+
+func (im *importer) verifySubjects(ctx context.Context, w io.Writer, subjects []subject) error {
 	verified, addonNames := map[ref]bool{}, map[string]bool{}
 	for _, s := range subjects {
 		verified[s.ref] = true

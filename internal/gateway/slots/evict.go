@@ -53,13 +53,8 @@ func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	if len(b.tunnels) == 0 || w.order == queued && !b.down || time.Now().Before(w.evictAfter) {
 		return false
 	}
-	needs := func(s *Slot) bool { return w.Session == "" && b.suits(w, s.proxy, now) && w.selects(s.proxy) }
-	switch {
-	case b.down:
-		needs = func(s *Slot) bool { return !s.retired && b.accepts(w, s, now) }
-	case w.account.atQuota():
-		needs = func(s *Slot) bool { return s.account == w.account }
-	case !w.needsCapacity() || b.outage(now):
+	needs := b.neededSlots(w, now)
+	if needs == nil {
 		return false
 	}
 	victim := b.evictionCandidate(needs, now)
@@ -68,6 +63,19 @@ func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 		b.evict(victim, now)
 	}
 	return victim != nil
+}
+
+// neededSlots returns a filter for the slots whose eviction would help w, or nil if none would.
+func (b *Broker) neededSlots(w *waiter, now time.Time) func(*Slot) bool {
+	switch {
+	case b.down:
+		return func(s *Slot) bool { return !s.retired && b.accepts(w, s, now) }
+	case w.account.atQuota():
+		return func(s *Slot) bool { return s.account == w.account }
+	case !w.needsCapacity() || b.outage(now):
+		return nil
+	}
+	return func(s *Slot) bool { return w.Session == "" && b.suits(w, s.proxy, now) && w.selects(s.proxy) }
 }
 
 // evict frees slot s. If the proxy is Managed (run by Fairlead), it parks the slot's tunnel. Otherwise it closes

@@ -71,7 +71,7 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 	}
 	overflow := w.waited() > b.options.Wait/2
 	serves := func(p *proxy) bool {
-		return b.suits(w, p, now) && (!b.down || p.slotOf(w.account, nil)) && (!overflow || p.hasCapacity() && !b.down || len(p.idle) > 0)
+		return b.suits(w, p, now) && (!b.down || p.slotOf(w.account, nil)) && (!overflow || b.servesAtOnce(p))
 	}
 	for i, pool := range w.Selection.pools {
 		pool = w.account.confine(pool)
@@ -87,3 +87,6 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 		return
 	}
 }
+
+// servesAtOnce reports whether p has an idle slot, or capacity for a lease that the API can grant.
+func (b *Broker) servesAtOnce(p *proxy) bool { return p.hasCapacity() && !b.down || len(p.idle) > 0 }

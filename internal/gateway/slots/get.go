@@ -253,7 +253,7 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		return
 	}
 	mayOrder := w.mayOrder() && !b.down
-	s, p, usable := b.pick(w, mayOrder && !b.outage(now) && (!w.account.atQuota() || w.account.idleSlot() != nil), now)
+	s, p, usable := b.pick(w, mayOrder && b.canLease(w.account, now), now)
 	switch {
 	case s != nil:
 		b.deliver(w, s, nil)
@@ -263,6 +263,11 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 	default:
 		b.handleNoSlot(w, usable, mayOrder, now)
 	}
+}
+
+// canLease reports whether the API can grant the account a lease, if need be in place of an idle one.
+func (b *Broker) canLease(a *account, now time.Time) bool {
+	return !b.outage(now) && (!a.atQuota() || a.idleSlot() != nil)
 }
 
 // handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is

@@ -129,7 +129,7 @@ func (h definitions) rollbackAddon(r *http.Request, req gitops.Request) (gitops.
 	return h.git.Rollback(r.Context(), req, body.Commit)
 }
 
-func (h definitions) getCatalog(w http.ResponseWriter, r *http.Request) error {
+func (h definitions) getCatalog(w http.ResponseWriter, _ *http.Request) error {
 	entries, err := h.catalog()
 	if err == nil {
 		httpapi.Respond(w, http.StatusOK, map[string][]catalog.Entry{"entries": entries})

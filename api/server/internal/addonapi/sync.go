@@ -59,13 +59,13 @@ func (h approvals) syncAddon(w http.ResponseWriter, r *http.Request) error {
 		return httpapi.NewError(http.StatusConflict, "suspended", "add-on "+httpapi.PathParam(r, "name")+" is suspended: set spec.suspend to false and remove the annotation "+
 			addons.AnnotationPaused+", then retry")
 	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther):
-		return h.refuseApproval(w, r, requested, errors.Is(err, approve.ErrOther))
+		return h.refuseApproval(r, requested, errors.Is(err, approve.ErrOther))
 	}
 	return err
 }
 
 // refuseApproval responds with 409, and names the pending plan or the add-on's current phase.
-func (h approvals) refuseApproval(w http.ResponseWriter, r *http.Request, requested string, other bool) error {
+func (h approvals) refuseApproval(r *http.Request, requested string, other bool) error {
 	latest, err := readAddon(r, h.objects) // the cache may be older than the state that caused the refusal
 	if err != nil {
 		return err
