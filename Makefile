@@ -120,7 +120,7 @@ chaos: ## run N=100 Proxy lifecycles with injected faults; SEED repeats a run
 
 chaos-gcp: N ?= 200
 chaos-gcp: ## run N=200 Proxy lifecycles on the Compute Engine emulator
-	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-gcp
+	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=gcp
 
 chaos-lease: N ?= 50
 chaos-lease: M ?= 20

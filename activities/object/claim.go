@@ -170,6 +170,7 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 	}
 	_, direct := provider.As[provider.DirectCreator](prov)
 	claim.Prepare = !direct
+	_, claim.HoldsAddress = provider.As[provider.AddressHolder](prov)
 	claim.ProviderConfig = a.Providers.Config(p.Spec.Provider)
 	claim.Places, err = placesOf(ctx, prov, p)
 	if err != nil {

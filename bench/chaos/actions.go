@@ -60,7 +60,7 @@ func (a *actor) do(ctx context.Context, st step) error {
 		a.preempt(provider.InstanceName(a.ref.UID))
 		return a.killProcess(st.do == actReboot)
 	default:
-		return a.edit(ctx, func(p *crawl.Proxy) { editSpec(&p.Spec, a.lifecycle, st) })
+		return a.edit(ctx, func(p *crawl.Proxy) { editSpec(&p.Spec, a.cloud, a.lifecycle, st) })
 	}
 }
 
@@ -74,11 +74,11 @@ func (a *actor) scheduleUndo(ctx context.Context, after time.Duration, undo func
 }
 
 // editSpec applies a step that edits the spec.
-func editSpec(spec *crawl.ProxySpec, lifecycle int, st step) {
+func editSpec(spec *crawl.ProxySpec, cloud string, lifecycle int, st step) {
 	switch st.do {
 	case actEditPort:
-		if spec.GCP != nil { // Edit the disk size instead of the port: a VM with custom user data would ignore a new port.
-			spec.GCP.DiskSizeGB = max(spec.GCP.DiskSizeGB, 10) + 1
+		if cloud != "" { // Edit the cloud's block instead of the port: a VM with custom user data would ignore a new port.
+			cloudKinds[cloud].edit(spec)
 			return
 		}
 		spec.Port = crawl.DefaultPort + (spec.Port-crawl.DefaultPort+1+int32(st.roll%(portsUsed-1)))%portsUsed // #nosec G115 -- less than portsUsed

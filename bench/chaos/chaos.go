@@ -46,8 +46,8 @@ func otherProvider(name string) string {
 type options struct {
 	lifecycles int
 	seed       uint64
-	// gcp uses Compute Engine emulators instead of local processes.
-	gcp bool
+	// cloud, if set, is the key of cloudKinds whose fakes are used instead of local processes.
+	cloud string
 	// dir is an empty directory for state and logs.
 	dir string
 	// binDir contains the server executables.
@@ -161,8 +161,8 @@ func (r *run) fail(v *violation) {
 const allFaultsThreshold = 100
 
 // checkFaultCoverage fails the run if a fault never fired, because that fault was not tested. If the run has fewer
-// than allFaultsThreshold lifecycles, it only prints such faults. With Compute Engine emulators (r.gcp), it checks
-// the emulators' faults instead of allFaults.
+// than allFaultsThreshold lifecycles, it only prints such faults. With fake clouds, it checks
+// their faults instead of allFaults.
 func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {
@@ -170,8 +170,8 @@ func (r *run) checkFaultCoverage() error {
 			missing = append(missing, string(f))
 		}
 	}
-	if r.gcp {
-		missing = r.progress.missingCloudFaults()
+	if r.cloud != "" {
+		missing = r.progress.missingFaults(cloudKinds[r.cloud].faults)
 	}
 	if len(missing) == 0 {
 		return nil
@@ -206,7 +206,7 @@ func (r *run) connect(ctx context.Context) error {
 	}
 	r.signaller = &starter.Signaller{Temporal: r.temporal}
 	r.role = roleSettings{
-		Seed: r.seed, GCP: r.gcp, Kubeconfig: filepath.Join(r.dir, "kubeconfig"), Temporal: r.stack.address, Namespace: temporalNamespace,
+		Seed: r.seed, Cloud: r.cloud, Kubeconfig: filepath.Join(r.dir, "kubeconfig"), Temporal: r.stack.address, Namespace: temporalNamespace,
 		Providers: filepath.Join(r.dir, "providers.yaml"), CallLog: filepath.Join(r.dir, "calls.log"), Owner: os.Getpid(),
 		ProbeURL: "http://" + r.target.Addr().String() + "/",
 	}
@@ -223,12 +223,12 @@ func (r *run) setUpProviders(ctx context.Context) error {
 		dir := filepath.Join(r.dir, "state-"+name)
 		r.observer.stateDirs[name] = dir
 		backend := fmt.Sprintf("process, process: {stateDir: %q}", dir)
-		if r.gcp {
+		if r.cloud != "" {
 			cloud, err := r.startCloud(ctx, name, dir)
 			if err != nil {
 				return err
 			}
-			r.observer.clouds[name], backend = cloud, "gcp, gcp: "+cloud.Settings()
+			r.observer.clouds[name], backend = cloud, r.cloud+", "+r.cloud+": "+cloud.Settings()
 		}
 		// Use a fixed maxUnavailable. A percentage would allow fewer replacements as the fleet shrinks near the
 		// end of the run, and one replacement that a fault delays would then block the others.

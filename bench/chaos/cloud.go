@@ -3,19 +3,17 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+	"sync"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/internal/dev/gce"
 )
 
-// Faults inside the Compute Engine emulator. They add to the faults that inject.go injects into provider calls.
+// Faults inside a fake cloud. They add to the faults that inject.go injects into provider calls.
 const (
 	cloudLostReply = "API reply lost"
 	cloudRateLimit = "API rate limit"
@@ -26,82 +24,84 @@ const (
 	cloudPreempted = "VM preempted"
 )
 
-var cloudFaults = map[string]gce.Fault{
-	cloudLostReply: {LoseReply: true},
-	cloudRateLimit: {Status: http.StatusForbidden, Reason: "rateLimitExceeded"},
-	cloudSlow:      {Delay: 5 * time.Second},
-	// Fairlead assumes that a create call has ended by a deadline, attemptUntil in status.instances. This fault
-	// makes the insert finish after that deadline. To avoid leaking the VM, Fairlead must notice the pending
-	// operation and keep the VM's entry in status.instances.
-	cloudLate:     {LoseReply: true, Delay: 100 * time.Second},
-	cloudStockout: {OperationError: gce.Stockout},
-	cloudError:    {OperationError: "INTERNAL_ERROR"},
-}
-
 var (
 	insertFaults   = []weighted[string]{{62, ""}, {8, cloudLostReply}, {10, cloudSlow}, {5, cloudLate}, {10, cloudStockout}, {5, cloudError}}
 	deleteFaults   = []weighted[string]{{80, ""}, {10, cloudLostReply}, {10, cloudSlow}}
 	otherAPIFaults = []weighted[string]{{98, ""}, {1, cloudLostReply}, {1, cloudRateLimit}}
 )
 
-// startCloud starts the emulator of one provider, which runs until ctx is done.
-func (r *run) startCloud(ctx context.Context, name, dir string) (*gce.Emulator, error) {
+// cloudKinds describes the fake of each provider type that the -cloud flag accepts.
+var cloudKinds = map[string]cloudKind{
+	"gcp": gcpKind,
+}
+
+// cloudKind adapts the test to one cloud.
+type cloudKind struct {
+	// start starts a fake, which runs until ctx is done. dir is an empty directory.
+	start func(ctx context.Context, dir string, pick faultPicker) (fakeCloud, error)
+	// spec sets the cloud's block in the Proxy of the lifecycle with the given number.
+	spec func(spec *crawl.ProxySpec, lifecycle int)
+	// edit changes that block so that the instance is replaced.
+	edit func(spec *crawl.ProxySpec)
+	// faults must all fire during a run.
+	faults []string
+}
+
+// faultPicker draws the fault for the next call of an API method, or "" for none. It is safe for concurrent use.
+type faultPicker func(method string, choices []weighted[string]) string
+
+// fakeCloud is the backend of one provider.
+type fakeCloud interface {
+	// Settings returns the provider's block of the providers file, as JSON.
+	Settings() string
+	// Resources names everything that exists. Each entry contains the name of its instance, if it has one. An
+	// unfinished operation contains "/operations/".
+	Resources() []string
+	machines() []machine
+	// preempt stops a running VM and reports whether there was one.
+	preempt(name string) bool
+}
+
+// machine is a VM of a fakeCloud.
+type machine struct {
+	name, place string
+	running     bool
+	// marks are the ownership labels, including fairlead-proxy.
+	marks map[string]string
+}
+
+// startCloud starts the fake of one provider, which runs until ctx is done.
+func (r *run) startCloud(ctx context.Context, name, dir string) (fakeCloud, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	cloud, err := gce.Start(dir)
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(ctx, cloud.Close)
+	var mu sync.Mutex
 	calls := map[string]int{}
-	cloud.SetFaults(func(c gce.Call) gce.Fault {
-		choices := otherAPIFaults
-		switch c.Method {
-		case "instances.insert":
-			choices = insertFaults
-		case "instances.delete", "addresses.insert", "addresses.delete":
-			choices = deleteFaults
-		}
-		calls[c.Method]++
-		f := draw(dice.New(r.seed, "cloud", name, c.Method, calls[c.Method]), choices)
+	return cloudKinds[r.cloud].start(ctx, dir, func(method string, choices []weighted[string]) string {
+		mu.Lock()
+		defer mu.Unlock()
+		calls[method]++
+		f := draw(dice.New(r.seed, "cloud", name, method, calls[method]), choices)
 		if f != "" {
 			r.progress.event(f)
 		}
-		return cloudFaults[f]
+		return f
 	})
-	return cloud, nil
-}
-
-// cloudSpec returns the GCP settings for the Proxy of the lifecycle with the given number. A lifecycle is one test
-// case, which takes a Proxy from creation to deletion. Every third lifecycle uses a static address.
-func cloudSpec(lifecycle int) *crawl.GCPSettings {
-	spec := &crawl.GCPSettings{
-		Zones:       []string{"europe-west1-b", "europe-west1-c", "europe-west4-a", "us-east1-b", "us-east1-c"},
-		MachineType: "e2-micro", Image: gce.Image, Spot: true,
-	}
-	if lifecycle%3 == 0 {
-		spec.Address = "static"
-	}
-	return spec
 }
 
 func (r *run) preempt(name string) {
 	for _, cloud := range r.observer.clouds {
-		for _, vm := range cloud.VMs() {
-			if vm.Name == name && cloud.Preempt(vm.Zone, name) {
-				r.progress.event(cloudPreempted)
-			}
+		if cloud.preempt(name) {
+			r.progress.event(cloudPreempted)
 		}
 	}
 }
 
-// missingCloudFaults lists the emulator's faults that never fired.
-func (p *progress) missingCloudFaults() []string {
+// missingFaults returns those of the faults that never fired.
+func (p *progress) missingFaults(faults []string) []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	all := []string{cloudLostReply, cloudRateLimit, cloudSlow, cloudLate, cloudStockout, cloudError, cloudPreempted}
-	return slices.DeleteFunc(all, func(f string) bool { return p.events[f] > 0 })
+	return slices.DeleteFunc(slices.Clone(faults), func(f string) bool { return p.events[f] > 0 })
 }
 
 // instancesOf reads a provider's instances directly from its backend.
@@ -111,17 +111,17 @@ func (o *observer) instancesOf(prov string) ([]instance, error) {
 		return readInstances(prov, o.stateDirs[prov])
 	}
 	var all []instance
-	for _, vm := range cloud.VMs() {
-		incarnation, err := strconv.ParseInt(vm.Labels["fairlead-incarnation"], 10, 64)
+	for _, vm := range cloud.machines() {
+		incarnation, err := strconv.ParseInt(vm.marks["fairlead-incarnation"], 10, 64)
 		if err != nil {
 			// Ignore a VM without Fairlead's labels. Deleting a Proxy that has the skip-cleanup annotation removes
 			// the labels and leaves the VM behind.
 			continue
 		}
 		all = append(all, instance{
-			provider: prov, name: vm.Name, place: gce.Project + "/" + vm.Zone, incarnation: incarnation,
-			namespace: vm.Labels["fairlead-namespace"], object: vm.Metadata["fairlead-proxy"], uid: vm.Labels["fairlead-uid"],
-			lockFile: fmt.Sprintf("%s/%s/%s/%d", prov, vm.Zone, vm.Name, incarnation),
+			provider: prov, name: vm.name, place: vm.place, incarnation: incarnation,
+			namespace: vm.marks["fairlead-namespace"], object: vm.marks["fairlead-proxy"], uid: vm.marks["fairlead-uid"],
+			lockFile: fmt.Sprintf("%s/%s/%s/%d", prov, vm.place, vm.name, incarnation),
 		})
 	}
 	return all, nil
@@ -174,9 +174,9 @@ func (o *observer) countCloud(found inventory) error {
 		return fmt.Errorf("operations are unfinished: %v", pending)
 	}
 	for _, cloud := range o.clouds {
-		for _, vm := range cloud.VMs() {
-			if vm.Status == "RUNNING" {
-				found.processes[vm.Name]++
+		for _, vm := range cloud.machines() {
+			if vm.running {
+				found.processes[vm.name]++
 			}
 		}
 	}

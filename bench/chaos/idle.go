@@ -58,8 +58,8 @@ func (o *observer) compareAll() error {
 // errUnready is wrapped in the error from compareAll if the only problem is that some proxies are not Ready.
 var errUnready = errors.New("not all proxies are Ready")
 
-// inventory counts the existing instance directories and proxy processes, by instance name. When the test uses the
-// Compute Engine emulator (-gcp), it counts VMs as directories and running VMs as processes.
+// inventory counts the existing instance directories and proxy processes, by instance name. When the test uses
+// fake clouds, it counts VMs as directories and running VMs as processes.
 type inventory struct {
 	dirs, processes map[string]int
 	// notListening names the instances whose process is not listening.

@@ -80,8 +80,8 @@ func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
 			HealthCheck: &crawl.HealthCheck{Interval: &metav1.Duration{Duration: time.Second}, FailureThreshold: 2},
 		},
 	}
-	if r.gcp {
-		p.Spec.GCP = cloudSpec(s.lifecycle)
+	if r.cloud != "" {
+		cloudKinds[r.cloud].spec(&p.Spec, s.lifecycle)
 	}
 	if l.secretAuth {
 		p.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: authSecret(s.lifecycle)}

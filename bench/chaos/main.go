@@ -9,9 +9,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/go-logr/logr"
@@ -35,7 +37,13 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos", flag.ExitOnError)
 	f.IntVar(&o.lifecycles, "lifecycles", 100, "number of lifecycles to run")
-	f.BoolVar(&o.gcp, "gcp", false, "use the gcp provider on the Compute Engine emulator")
+	f.Func("cloud", "use the provider of this `type` on a fake of its cloud, instead of local processes", func(name string) error {
+		if _, known := cloudKinds[name]; !known && name != "" {
+			return fmt.Errorf("expected one of %v", slices.Sorted(maps.Keys(cloudKinds)))
+		}
+		o.cloud = name
+		return nil
+	})
 	f.Uint64Var(&o.seed, "seed", 0, "random seed; 0 picks one")
 	f.StringVar(&o.binDir, "bin-dir", ".bin", "`directory` of etcd, kube-apiserver and temporal-devserver, which make builds")
 	f.Usage = func() {
@@ -71,7 +79,7 @@ func runInTempDir(ctx context.Context, o options) (got result, err error) {
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-"); err != nil {
 		return got, fmt.Errorf("create the run's directory: %w", err)
 	}
-	_, _ = fmt.Fprintf(o.out, "chaos: %d lifecycles; to repeat: go run ./bench/chaos -lifecycles %d -seed %d -gcp=%t\n", o.lifecycles, o.lifecycles, o.seed, o.gcp)
+	_, _ = fmt.Fprintf(o.out, "chaos: %d lifecycles; to repeat: go run ./bench/chaos -lifecycles %d -seed %d -cloud=%s\n", o.lifecycles, o.lifecycles, o.seed, o.cloud)
 	got, err = runAll(ctx, o)
 	if err == nil && got != (result{lifecycles: o.lifecycles}) {
 		err = errViolation

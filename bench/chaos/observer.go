@@ -15,7 +15,6 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/dev/gce"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -23,9 +22,9 @@ import (
 // package, "ledger" means a Proxy's status.instances.
 type observer struct {
 	namespace string
-	stateDirs map[string]string        // by provider
-	clouds    map[string]*gce.Emulator // by provider; empty unless the test runs with the -gcp flag
-	owner     int                      // the test's pid; its proxy processes carry it as an argument
+	stateDirs map[string]string    // by provider
+	clouds    map[string]fakeCloud // by provider; empty unless the test runs with the -cloud flag
+	owner     int                  // the test's pid; its proxy processes carry it as an argument
 	live      client.WithWatch
 	fail      func(*violation)
 	began     time.Time
@@ -67,7 +66,7 @@ func newObserver(namespace string, stateDirs map[string]string, owner int, live 
 	return &observer{
 		namespace: namespace, stateDirs: stateDirs, owner: owner, live: live, fail: fail, began: time.Now(),
 		subjects: map[string]*subject{}, byInstance: map[string]*subject{}, instances: map[string]instance{},
-		clouds:        map[string]*gce.Emulator{},
+		clouds:        map[string]fakeCloud{},
 		orphanedSince: map[int]time.Time{}, faults: map[fault]int{}, changed: make(chan struct{}),
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/gcp"
+	"example.com/fairlead/activities/provider/clouds"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward/forwardtest"
 	"example.com/fairlead/activities/sweep"
@@ -44,7 +44,7 @@ const (
 // roleSettings configures a worker or a starter.
 type roleSettings struct {
 	Seed       uint64
-	GCP        bool
+	Cloud      string
 	Kubeconfig string
 	// Temporal is the address of the server.
 	Temporal  string
@@ -184,8 +184,8 @@ func (c *component) faultyProviders() (*provider.Registry, error) {
 	}
 	inner := process.Builder(process.Options{ClusterID: c.cluster, Command: []string{self, roleProxy, strconv.Itoa(c.Owner)}})
 	kind := process.Type
-	if c.GCP {
-		kind, inner = gcp.Type, gcp.Builder(c.cluster)
+	if c.Cloud != "" {
+		kind, inner = c.Cloud, clouds.Builders(c.cluster)[c.Cloud]
 	}
 	build := func(name string, settings json.RawMessage) (provider.Provider, error) {
 		inside, err := inner(name, settings)

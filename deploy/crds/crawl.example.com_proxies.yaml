@@ -92,7 +92,7 @@ spec:
                 type: object
               cloudInit:
                 description: |-
-                  cloudInit is the user data for providers of type gcp and kvm. By default, Squid is
+                  cloudInit is the user data for providers of type gcp, kvm, ec2 and hetzner. By default, Squid is
                   installed. Changing it replaces the instance.
                 properties:
                   secretRef:
@@ -124,6 +124,41 @@ spec:
                 x-kubernetes-validations:
                 - message: set exactly one of cloudInit.userData and cloudInit.secretRef
                   rule: has(self.userData) != has(self.secretRef)
+              ec2:
+                description: ec2 configures the VM, for providers of type ec2.
+                properties:
+                  diskSizeGB:
+                    description: diskSizeGB is the size of the root volume, in GiB.
+                      Defaults to the size of the image.
+                    format: int64
+                    minimum: 1
+                    type: integer
+                  image:
+                    description: |-
+                      image is the ID of an AMI with cloud-init, such as ami-0123456789abcdef0. By default, each new instance
+                      gets the latest official Debian image for its architecture. A newer image replaces no instance.
+                    maxLength: 21
+                    pattern: ^ami-[0-9a-f]{8,17}$
+                    type: string
+                  instanceType:
+                    description: instanceType is the instance type. Defaults to t3.micro.
+                    maxLength: 63
+                    type: string
+                  spot:
+                    description: spot requests a Spot Instance. After an interruption
+                      notice, the proxy is drained and replaced.
+                    type: boolean
+                  zones:
+                    description: |-
+                      zones lists availability zones of the provider's region in order of preference, such as eu-west-1a. The
+                      next zone is tried when one is out of capacity. By default, every zone that has a subnet is used.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               endpoint:
                 description: endpoint is the address of the proxy. Required for External.
                 properties:
@@ -387,6 +422,33 @@ spec:
                 - message: healthCheck.quorum may not exceed the number of urls
                   rule: '!has(self.quorum) || (has(self.urls) ? self.quorum <= size(self.urls)
                     : self.quorum == 1)'
+              hetzner:
+                description: hetzner configures the server, for providers of type
+                  hetzner.
+                properties:
+                  image:
+                    description: |-
+                      image is the name of a system image, such as ubuntu-24.04, or the ID of a snapshot. By default, each new
+                      server gets the latest Debian release. A newer release replaces no server.
+                    maxLength: 128
+                    type: string
+                  locations:
+                    description: |-
+                      locations lists locations, such as fsn1, in order of preference. The next one is tried when one is out of
+                      capacity. Defaults to the provider's locations.
+                    items:
+                      maxLength: 63
+                      type: string
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  serverType:
+                    description: |-
+                      serverType is the server type, such as cx23. By default, each new server gets the cheapest type that is
+                      available in its location.
+                    maxLength: 63
+                    type: string
+                type: object
               kubernetes:
                 description: kubernetes configures the pod, for providers of type
                   kubernetes.
@@ -654,14 +716,16 @@ spec:
             - message: 'endpoint is for mode External only: a Managed proxy''s address
                 comes from its provider'
               rule: self.mode != 'Managed' || !has(self.endpoint)
-            - message: 'provider, cloudInit, kubernetes, gcp and kvm are for mode
-                Managed only: nothing is created for an External proxy'
+            - message: 'provider, cloudInit, kubernetes, gcp, kvm, ec2 and hetzner
+                are for mode Managed only: nothing is created for an External proxy'
               rule: self.mode != 'External' || !(has(self.provider) || has(self.cloudInit)
-                || has(self.kubernetes) || has(self.gcp) || has(self.kvm))
-            - message: 'set only one of kubernetes, gcp and kvm: the block that belongs
-                to the provider'
+                || has(self.kubernetes) || has(self.gcp) || has(self.kvm) || has(self.ec2)
+                || has(self.hetzner))
+            - message: 'set only one of kubernetes, gcp, kvm, ec2 and hetzner: the
+                block that belongs to the provider'
               rule: '(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 : 0) + (has(self.kvm)
-                ? 1 : 0) <= 1'
+                ? 1 : 0) + (has(self.ec2) ? 1 : 0) + (has(self.hetzner) ? 1 : 0) <=
+                1'
           status:
             description: status is the observed state of the proxy.
             properties:

@@ -223,8 +223,8 @@ spec:
                 default: {}
                 description: |-
                   template describes the pool's members, which are Proxy objects. A change to provider, port, authSecretRef,
-                  cloudInit, kubernetes, gcp or kvm replaces Managed members in a rolling update. Other changes apply in
-                  place.
+                  cloudInit, kubernetes, gcp, kvm, ec2 or hetzner replaces Managed members in a rolling update. Other changes
+                  apply in place.
                 properties:
                   spec:
                     default: {}
@@ -285,6 +285,42 @@ spec:
                         x-kubernetes-validations:
                         - message: set exactly one of cloudInit.userData and cloudInit.secretRef
                           rule: has(self.userData) != has(self.secretRef)
+                      ec2:
+                        description: ec2 holds settings for providers of type ec2.
+                        properties:
+                          diskSizeGB:
+                            description: diskSizeGB is the size of the root volume,
+                              in GiB. Defaults to the size of the image.
+                            format: int64
+                            minimum: 1
+                            type: integer
+                          image:
+                            description: |-
+                              image is the ID of an AMI with cloud-init, such as ami-0123456789abcdef0. By default, each new instance
+                              gets the latest official Debian image for its architecture. A newer image replaces no instance.
+                            maxLength: 21
+                            pattern: ^ami-[0-9a-f]{8,17}$
+                            type: string
+                          instanceType:
+                            description: instanceType is the instance type. Defaults
+                              to t3.micro.
+                            maxLength: 63
+                            type: string
+                          spot:
+                            description: spot requests a Spot Instance. After an interruption
+                              notice, the proxy is drained and replaced.
+                            type: boolean
+                          zones:
+                            description: |-
+                              zones lists availability zones of the provider's region in order of preference, such as eu-west-1a. The
+                              next zone is tried when one is out of capacity. By default, every zone that has a subnet is used.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 16
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        type: object
                       gcp:
                         description: gcp holds settings for providers of type gcp.
                         properties:
@@ -522,6 +558,33 @@ spec:
                             urls
                           rule: '!has(self.quorum) || (has(self.urls) ? self.quorum
                             <= size(self.urls) : self.quorum == 1)'
+                      hetzner:
+                        description: hetzner holds settings for providers of type
+                          hetzner.
+                        properties:
+                          image:
+                            description: |-
+                              image is the name of a system image, such as ubuntu-24.04, or the ID of a snapshot. By default, each new
+                              server gets the latest Debian release. A newer release replaces no server.
+                            maxLength: 128
+                            type: string
+                          locations:
+                            description: |-
+                              locations lists locations, such as fsn1, in order of preference. The next one is tried when one is out of
+                              capacity. Defaults to the provider's locations.
+                            items:
+                              maxLength: 63
+                              type: string
+                            maxItems: 16
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          serverType:
+                            description: |-
+                              serverType is the server type, such as cx23. By default, each new server gets the cheapest type that is
+                              available in its location.
+                            maxLength: 63
+                            type: string
+                        type: object
                       kubernetes:
                         description: kubernetes holds settings for providers of type
                           kubernetes.
@@ -786,9 +849,10 @@ spec:
                         type: boolean
                     type: object
                     x-kubernetes-validations:
-                    - message: set only one of kubernetes, gcp and kvm
+                    - message: set only one of kubernetes, gcp, kvm, ec2 and hetzner
                       rule: '(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 :
-                        0) + (has(self.kvm) ? 1 : 0) <= 1'
+                        0) + (has(self.kvm) ? 1 : 0) + (has(self.ec2) ? 1 : 0) + (has(self.hetzner)
+                        ? 1 : 0) <= 1'
                 type: object
             type: object
             x-kubernetes-validations:
@@ -800,11 +864,12 @@ spec:
               rule: has(self.list) == has(oldSelf.list)
             - message: a pool with replicas requires template.spec.provider
               rule: has(self.list) || has(self.template.spec.provider)
-            - message: provider, port, cloudInit, kubernetes, gcp and kvm do not apply
-                to a pool with a list
+            - message: provider, port, cloudInit, kubernetes, gcp, kvm, ec2 and hetzner
+                do not apply to a pool with a list
               rule: '!has(self.list) || !(has(self.template.spec.provider) || has(self.template.spec.port)
                 || has(self.template.spec.cloudInit) || has(self.template.spec.kubernetes)
-                || has(self.template.spec.gcp) || has(self.template.spec.kvm))'
+                || has(self.template.spec.gcp) || has(self.template.spec.kvm) || has(self.template.spec.ec2)
+                || has(self.template.spec.hetzner))'
             - message: template.spec.mode must be Managed with replicas and External
                 with a list
               rule: '!has(self.template.spec.mode) || (self.template.spec.mode ==

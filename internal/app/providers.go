@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/activities/provider/gcp"
+	"example.com/fairlead/activities/provider/clouds"
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/kvm"
 	"example.com/fairlead/activities/provider/process"
@@ -15,12 +15,11 @@ import (
 
 // builders returns a builder for each provider type.
 func (r *runner) builders(clusterID string) map[string]provider.Builder {
-	return map[string]provider.Builder{
-		process.Type:    process.Builder(process.Options{ClusterID: clusterID}),
-		kubernetes.Type: kubernetes.Builder(r.rest, clusterID),
-		gcp.Type:        gcp.Builder(clusterID),
-		kvm.Type:        kvm.Builder(clusterID),
-	}
+	all := clouds.Builders(clusterID)
+	all[process.Type] = process.Builder(process.Options{ClusterID: clusterID})
+	all[kubernetes.Type] = kubernetes.Builder(r.rest, clusterID)
+	all[kvm.Type] = kvm.Builder(clusterID)
+	return all
 }
 
 func (r *runner) providerTypes() []string { return slices.Collect(maps.Keys(r.builders(""))) }

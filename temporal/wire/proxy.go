@@ -68,6 +68,9 @@ type Claim struct {
 	// Prepare is also false if the provider has nothing to prepare.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
+	// HoldsAddress means that the provider retains an address only to keep it from the replacement, so a banned
+	// address is retained too.
+	HoldsAddress bool `json:"holdsAddress,omitempty"`
 	// Bans sets how many ban reports trigger a change of the proxy's address. It is nil if there is no limit.
 	Bans *BanLimit `json:"bans,omitempty"`
 	// Problem explains why the desired state cannot be acted on until something changes.

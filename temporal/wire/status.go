@@ -92,4 +92,7 @@ const (
 	// MaxAgePrefix marks a replacement because of age. When an instance is older than replacement.maxAge, the
 	// periodic sweep sets AnnotationReplace to a value with this prefix.
 	MaxAgePrefix = "max-age/"
+	// InterruptedPrefix marks a replacement because the cloud is about to reclaim the instance. The periodic sweep
+	// sets AnnotationReplace to a value with this prefix. Such a replacement does not wait for maxUnavailable.
+	InterruptedPrefix = "interrupted/"
 )

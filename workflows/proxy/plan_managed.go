@@ -24,8 +24,9 @@ func decideManaged(s State, want wire.Claim, now time.Time) decision {
 		return withProviderError(s, v)
 	}
 	v := decideCurrent(s, want, cur, now)
-	banned := s.planAtLeast6() && v.reason == wire.ReasonBanned // the replacement must not reuse a banned IP address
-	v.step.Retain = v.step.Kind == Delete && !s.planAtMost4() && !banned
+	// The replacement must not inherit a banned IP address.
+	inheritsBan := s.planAtLeast6() && v.reason == wire.ReasonBanned && !want.HoldsAddress
+	v.step.Retain = v.step.Kind == Delete && !s.planAtMost4() && !inheritsBan
 	return withProviderError(s, v)
 }
 

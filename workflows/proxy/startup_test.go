@@ -107,6 +107,15 @@ func TestBannedAddressIsNotRetained(t *testing.T) {
 	}
 }
 
+func TestBannedAddressIsHeldAwayFromTheReplacement(t *testing.T) {
+	w := newProxyWorld().withInstance(wire.StateRunning).with(func(_ *State, c *wire.Claim) {
+		c.Replace, c.HoldsAddress = "bans/1/127.64.0.1 banned", true
+	}).published()
+	if got := Next(w.state, w.claim, now); got.Kind != Delete || !got.Retain {
+		t.Errorf("%s with Retain %v, want Delete with true", got.Kind, got.Retain)
+	}
+}
+
 func TestCreateIsSettledOnlyForTheWorkflowThatSentIt(t *testing.T) {
 	for _, terminated := range []bool{false, true} {
 		o := newFake()

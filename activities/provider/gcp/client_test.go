@@ -15,6 +15,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 )
 
 // emptyProject answers in memory, so that a test can use a fake clock.
@@ -30,7 +31,7 @@ func (emptyProject) RoundTrip(req *http.Request) (*http.Response, error) {
 
 func TestBurstOfCallsMakesProgressAndStarvesNoCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := settings{Project: "p", Endpoint: "http://127.0.0.1", CredentialsFile: t.TempDir() + "/unused", RequestsPerSecond: 10}
+		s := settings{Project: "p", Settings: cloud.Settings{Endpoint: "http://127.0.0.1"}, CredentialsFile: t.TempDir() + "/unused", RequestsPerSecond: 10}
 		tr := newTransport(s)
 		tr.base = emptyProject{}
 		tr.cached.Store(&oauth2.Token{AccessToken: "token"})

@@ -8,14 +8,8 @@ import (
 	"cloud.google.com/go/compute/apiv1/computepb"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 )
-
-// capacityPool identifies the capacity that a stockout applies to. A stockout means that a zone has run out of
-// a machine type.
-type capacityPool struct {
-	place, machineType string
-	spot               bool
-}
 
 // Prepare checks access to the zone before anything is created. After a failed Create, the workflow needs a 404 to
 // confirm that no instance was left behind. For a mistyped zone or project, Compute Engine may answer 403 instead,
@@ -25,7 +19,7 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	if err != nil {
 		return err
 	}
-	release, err := b.admit(ctx)
+	release, err := b.pacer.Admit(ctx)
 	if err != nil {
 		return err
 	}
@@ -47,7 +41,7 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 	if _, err := b.Places(ctx, req.Owner.Namespace, &req.Spec); err != nil {
 		return provider.Instance{}, err
 	}
-	release, err := b.admit(ctx)
+	release, err := b.pacer.Admit(ctx)
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -60,7 +54,7 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		vm, err = b.ensureInstance(ctx, ref, req, false)
 	}
 	if hasCode(err, stockoutCodes) {
-		b.stockouts.Set(capacityPoolOf(req), asAPIError(err).Error(), b.settings.stockoutCooldown())
+		b.stockouts.Record(capacityOf(req), asAPIError(err).Error())
 	}
 	if err == nil {
 		err = b.claim(ctx, ref, req, vm)
@@ -105,10 +99,9 @@ func (b *backend) insertInstance(ctx context.Context, ref instanceRef, req provi
 	if earlier != nil {
 		return b.awaitInsert(ctx, ref, earlier)
 	}
-	// Fail without calling the API if this zone recently ran out of the machine type. All Proxies share this
-	// cooldown, so that a large pool causes no more failing inserts than one Proxy.
-	if message, ok := b.stockouts.Get(capacityPoolOf(req)); ok {
-		return fmt.Errorf("%s: %w", message, provider.ErrQuotaExceeded)
+	// Fail without calling the API if this zone recently ran out of the machine type.
+	if err := b.stockouts.Check(capacityOf(req)); err != nil {
+		return err
 	}
 	vm, err := b.definition(ref, req)
 	if err != nil {
@@ -132,6 +125,6 @@ func (b *backend) insertInstance(ctx context.Context, ref instanceRef, req provi
 	return b.awaitInsert(ctx, ref, op.Proto())
 }
 
-func capacityPoolOf(req provider.Request) capacityPool {
-	return capacityPool{req.Place, req.Spec.GCP.MachineType, req.Spec.GCP.Spot}
+func capacityOf(req provider.Request) cloud.Capacity {
+	return cloud.Capacity{Place: req.Place, MachineType: req.Spec.GCP.MachineType, Spot: req.Spec.GCP.Spot}
 }

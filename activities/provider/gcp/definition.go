@@ -9,6 +9,7 @@ import (
 	"cloud.google.com/go/compute/apiv1/computepb"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/squid"
 )
@@ -34,7 +35,7 @@ func (b *backend) definition(ref instanceRef, req provider.Request) (*computepb.
 	vm := &computepb.Instance{
 		Name:              &ref.name,
 		MachineType:       new(qualify("zones/"+ref.zone+"/machineTypes/", spec.MachineType)),
-		Labels:            b.labels(req),
+		Labels:            b.marks.For(req),
 		Metadata:          &computepb.Metadata{Items: items},
 		Tags:              &computepb.Tags{Items: spec.Tags},
 		Disks:             []*computepb.AttachedDisk{{Boot: new(true), AutoDelete: new(true), InitializeParams: disk}},
@@ -56,11 +57,12 @@ func (b *backend) definition(ref instanceRef, req provider.Request) (*computepb.
 
 func (b *backend) metadata(req provider.Request) ([]*computepb.Items, error) {
 	spec := req.Spec.GCP
-	data, err := squid.UserData(req, b.settings.access(), spec.Address != addressNone || spec.IPv6)
+	data, err := squid.UserData(req, b.settings.Access(), spec.Address != addressNone || spec.IPv6)
 	if err != nil {
 		return nil, err
 	}
-	items := []*computepb.Items{{Key: new(metadataName), Value: &req.Owner.Name}}
+	// The Proxy's name goes into the metadata, because not every name is a valid label value.
+	items := []*computepb.Items{{Key: new(cloud.MarkProxy), Value: &req.Owner.Name}}
 	key, value := "user-data", string(data)
 	if req.UserData == nil {
 		key = "startup-script" // Not every image has cloud-init, but all have Google's guest agent, which runs this script.

@@ -15,7 +15,7 @@ func (b *backend) Delete(ctx context.Context, id provider.ID) error {
 	if err != nil {
 		return err
 	}
-	release, err := b.admit(ctx)
+	release, err := b.pacer.Admit(ctx)
 	if err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
 	if err != nil {
 		return err
 	}
-	release, err := b.admit(ctx)
+	release, err := b.pacer.Admit(ctx)
 	if err != nil {
 		return err
 	}

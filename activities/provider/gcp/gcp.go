@@ -8,22 +8,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/providertype"
-	"example.com/fairlead/internal/pkg/squid"
 )
 
 // Type is the type of this provider in the providers file.
@@ -36,24 +31,19 @@ var (
 
 // settings is the "gcp" block of the providers file; see docs/proxies/providers.md.
 type settings struct {
-	Project           string           `json:"project"`
-	CredentialsFile   string           `json:"credentialsFile"`
-	Endpoint          string           `json:"endpoint"`
-	InternalAddress   bool             `json:"internalAddress"`
-	RequestsPerSecond float64          `json:"requestsPerSecond"`
-	StockoutCooldown  *metav1.Duration `json:"stockoutCooldown"`
-	AllowedClients    []string         `json:"allowedClients"`
-	DenyDestinations  []string         `json:"denyDestinations"`
+	cloud.Settings
+	Project           string  `json:"project"`
+	CredentialsFile   string  `json:"credentialsFile"`
+	InternalAddress   bool    `json:"internalAddress"`
+	RequestsPerSecond float64 `json:"requestsPerSecond"`
 }
 
 type backend struct {
 	clients
 	settings  settings
-	name      string
 	clusterID string
-	// stockouts caches the error messages of recent stockouts, in which a zone ran out of a machine type. Its keys
-	// are capacityPool values.
-	stockouts *cache.Expiring
+	marks     cloud.Marks
+	stockouts *cloud.Stockouts
 	// addressesDenied is the Unix time, in seconds, at which Compute Engine last denied a request to list the
 	// static IP addresses. After a denial, Leftovers stops sending that request for a while.
 	addressesDenied atomic.Int64
@@ -80,7 +70,7 @@ func Builder(clusterID string) provider.Builder {
 		if err != nil {
 			return nil, fmt.Errorf("create the Compute Engine client: %w", err)
 		}
-		return &backend{clients: c, settings: s, name: provider.LabelValue(name), clusterID: clusterID, stockouts: cache.NewExpiring()}, nil
+		return &backend{clients: c, settings: s, clusterID: clusterID, marks: cloud.NewMarks(clusterID, name, labelValue), stockouts: cloud.NewStockouts(s.Cooldown())}, nil
 	}
 }
 
@@ -90,13 +80,7 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	if err := validateSpec(spec); err != nil {
 		return nil, fmt.Errorf("spec.gcp.%w: %w", err, provider.ErrPermanent)
 	}
-	var places []string
-	for _, zone := range zones(*spec.GCP) {
-		if place := b.settings.Project + "/" + zone; !slices.Contains(places, place) {
-			places = append(places, place)
-		}
-	}
-	return places, nil
+	return cloud.Places(b.settings.Project+"/", zones(*spec.GCP)), nil
 }
 
 var _ interface {
@@ -109,30 +93,17 @@ var _ interface {
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
 
 func (s settings) validate() error {
-	u, err := url.Parse(s.endpoint())
 	switch {
 	case !projectPattern.MatchString(s.Project):
 		return fmt.Errorf("project must be a project ID, not %q", s.Project)
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return errors.New("endpoint must be an http or https URL")
 	case s.RequestsPerSecond <= 0:
 		return errors.New("requestsPerSecond must be positive")
-	case s.stockoutCooldown() < 0:
-		return errors.New("stockoutCooldown must not be negative")
 	}
-	return s.access().Validate()
+	return s.Validate()
 }
 
 func (s settings) endpoint() string {
 	return cmp.Or(strings.TrimSuffix(strings.TrimSuffix(s.Endpoint, "/"), "/compute/v1"), "https://compute.googleapis.com")
-}
-
-func (s settings) stockoutCooldown() time.Duration {
-	return crawl.DurationOr(s.StockoutCooldown, 5*time.Minute)
-}
-
-func (s settings) access() squid.Access {
-	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.DenyDestinations}
 }
 
 // validateSpec checks the required fields of spec.gcp. They have no defaults, so that every billable VM results

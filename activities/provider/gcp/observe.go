@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"strconv"
-	"strings"
 	"time"
 
 	"cloud.google.com/go/compute/apiv1/computepb"
 	"google.golang.org/api/iterator"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 )
 
 // pageSize is the largest page size that the API allows in a list request.
@@ -42,7 +41,7 @@ func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	project := b.settings.Project
 	zones := b.instances.AggregatedList(ctx, &computepb.AggregatedListInstancesRequest{
 		Project: project, MaxResults: new(pageSize),
-		Filter: new(fmt.Sprintf("(labels.%s = %q) (labels.%s = %q)", labelCluster, b.clusterLabel(), labelProvider, b.name)),
+		Filter: new(fmt.Sprintf("(labels.%s = %q) (labels.%s = %q)", cloud.MarkCluster, b.marks.Cluster, cloud.MarkProvider, b.marks.Provider)),
 	})
 	listing := provider.Listing{Incomplete: map[string]string{}}
 	unreachable := func(scope string) { listing.Incomplete[project+"/"+path.Base(scope)] = "the zone is unreachable" }
@@ -75,24 +74,17 @@ func (b *backend) getInstance(ctx context.Context, ref instanceRef) (*computepb.
 
 func (b *backend) observe(project string, vm *computepb.Instance) provider.Instance {
 	ref := instanceRef{project, path.Base(vm.GetZone()), vm.GetName()}
-	// Ignore parse errors. A value that is missing or malformed, as after a manual edit of the labels, parses as
-	// zero, which means unknown.
-	incarnation, _ := strconv.ParseInt(vm.Labels[labelIncarnation], 10, 64)
-	port, _ := strconv.ParseInt(vm.Labels[labelPort], 10, 32)
-	created, _ := time.Parse(time.RFC3339, vm.GetCreationTimestamp())
-	inst := provider.Instance{
-		ID:          provider.ID{Place: project + "/" + ref.zone, Name: ref.name},
-		ProviderID:  ref.path(),
-		Owner:       provider.Owner{Namespace: vm.Labels[labelNamespace], UID: vm.Labels[labelUID], ClusterID: b.clusterID},
-		Incarnation: incarnation, Hash: strings.Replace(vm.Labels[labelHash], "_", ":", 1), CreatedAt: created.UTC(),
-	}
+	created, _ := time.Parse(time.RFC3339, vm.GetCreationTimestamp()) // The zero time means unknown.
+	inst, port := b.marks.Read(vm.Labels)
+	inst.ID = provider.ID{Place: project + "/" + ref.zone, Name: ref.name}
+	inst.ProviderID, inst.CreatedAt = ref.path(), created.UTC()
 	for _, item := range vm.GetMetadata().GetItems() {
-		if item.GetKey() == metadataName {
+		if item.GetKey() == cloud.MarkProxy {
 			inst.Owner.Name = item.GetValue()
 		}
 	}
 	if inst.State, inst.Message = state(vm); inst.State == provider.Running {
-		inst.Host, inst.Port = ipAddress(vm), int32(port)
+		inst.Host, inst.Port = ipAddress(vm), port
 		if internal := vm.NetworkInterfaces[0].GetNetworkIP(); b.settings.InternalAddress && internal != inst.Host {
 			inst.Host, inst.ExitIP = internal, inst.Host
 		}

@@ -46,7 +46,7 @@ type ProxyPoolList struct {
 // +kubebuilder:validation:XValidation:rule="(has(self.replicas) || has(self.autoscale)) != has(self.list)",message="set exactly one of replicas and list; autoscale can take the place of replicas"
 // +kubebuilder:validation:XValidation:rule="has(self.list) == has(oldSelf.list)",message="a pool cannot switch between replicas and list; create another pool"
 // +kubebuilder:validation:XValidation:rule="has(self.list) || has(self.template.spec.provider)",message="a pool with replicas requires template.spec.provider"
-// +kubebuilder:validation:XValidation:rule="!has(self.list) || !(has(self.template.spec.provider) || has(self.template.spec.port) || has(self.template.spec.cloudInit) || has(self.template.spec.kubernetes) || has(self.template.spec.gcp) || has(self.template.spec.kvm))",message="provider, port, cloudInit, kubernetes, gcp and kvm do not apply to a pool with a list"
+// +kubebuilder:validation:XValidation:rule="!has(self.list) || !(has(self.template.spec.provider) || has(self.template.spec.port) || has(self.template.spec.cloudInit) || has(self.template.spec.kubernetes) || has(self.template.spec.gcp) || has(self.template.spec.kvm) || has(self.template.spec.ec2) || has(self.template.spec.hetzner))",message="provider, port, cloudInit, kubernetes, gcp, kvm, ec2 and hetzner do not apply to a pool with a list"
 // +kubebuilder:validation:XValidation:rule="!has(self.template.spec.mode) || (self.template.spec.mode == 'External') == has(self.list)",message="template.spec.mode must be Managed with replicas and External with a list"
 type ProxyPoolSpec struct {
 	// replicas is the number of Managed proxies to run. If autoscale is set, Fairlead writes this field.
@@ -64,8 +64,8 @@ type ProxyPoolSpec struct {
 	List *PoolListSource `json:"list,omitempty"`
 
 	// template describes the pool's members, which are Proxy objects. A change to provider, port, authSecretRef,
-	// cloudInit, kubernetes, gcp or kvm replaces Managed members in a rolling update. Other changes apply in
-	// place.
+	// cloudInit, kubernetes, gcp, kvm, ec2 or hetzner replaces Managed members in a rolling update. Other changes
+	// apply in place.
 	// +kubebuilder:default={}
 	// +optional
 	Template ProxyTemplate `json:"template,omitzero"`
@@ -160,7 +160,7 @@ type ProxyTemplate struct {
 
 // ProxyTemplateSpec has the fields of a Proxy's spec, except for the endpoint.
 //
-// +kubebuilder:validation:XValidation:rule="(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 : 0) + (has(self.kvm) ? 1 : 0) <= 1",message="set only one of kubernetes, gcp and kvm"
+// +kubebuilder:validation:XValidation:rule="(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 : 0) + (has(self.kvm) ? 1 : 0) + (has(self.ec2) ? 1 : 0) + (has(self.hetzner) ? 1 : 0) <= 1",message="set only one of kubernetes, gcp, kvm, ec2 and hetzner"
 type ProxyTemplateSpec struct {
 	// mode can be omitted. It must be Managed for a pool with replicas, and External for a pool with a list.
 	// +optional
@@ -204,6 +204,12 @@ type ProxyTemplateSpec struct {
 	// kvm holds settings for providers of type kvm.
 	// +optional
 	KVM *KVMSettings `json:"kvm,omitempty"`
+	// ec2 holds settings for providers of type ec2.
+	// +optional
+	EC2 *EC2Settings `json:"ec2,omitempty"`
+	// hetzner holds settings for providers of type hetzner.
+	// +optional
+	Hetzner *HetznerSettings `json:"hetzner,omitempty"`
 	// healthCheck configures the probes.
 	// +optional
 	HealthCheck *HealthCheck `json:"healthCheck,omitempty"`

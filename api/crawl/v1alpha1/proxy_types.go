@@ -58,8 +58,8 @@ const (
 // +kubebuilder:validation:XValidation:rule="self.mode != 'External' || has(self.endpoint)",message="mode External needs endpoint: set endpoint.host and endpoint.port"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Managed' || (has(self.provider) && size(self.provider) > 0)",message="mode Managed needs provider: set it to a name from the providers file"
 // +kubebuilder:validation:XValidation:rule="self.mode != 'Managed' || !has(self.endpoint)",message="endpoint is for mode External only: a Managed proxy's address comes from its provider"
-// +kubebuilder:validation:XValidation:rule="self.mode != 'External' || !(has(self.provider) || has(self.cloudInit) || has(self.kubernetes) || has(self.gcp) || has(self.kvm))",message="provider, cloudInit, kubernetes, gcp and kvm are for mode Managed only: nothing is created for an External proxy"
-// +kubebuilder:validation:XValidation:rule="(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 : 0) + (has(self.kvm) ? 1 : 0) <= 1",message="set only one of kubernetes, gcp and kvm: the block that belongs to the provider"
+// +kubebuilder:validation:XValidation:rule="self.mode != 'External' || !(has(self.provider) || has(self.cloudInit) || has(self.kubernetes) || has(self.gcp) || has(self.kvm) || has(self.ec2) || has(self.hetzner))",message="provider, cloudInit, kubernetes, gcp, kvm, ec2 and hetzner are for mode Managed only: nothing is created for an External proxy"
+// +kubebuilder:validation:XValidation:rule="(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 : 0) + (has(self.kvm) ? 1 : 0) + (has(self.ec2) ? 1 : 0) + (has(self.hetzner) ? 1 : 0) <= 1",message="set only one of kubernetes, gcp, kvm, ec2 and hetzner: the block that belongs to the provider"
 type ProxySpec struct {
 	// mode is Managed if Fairlead runs the instance, or External for an existing proxy.
 	// +kubebuilder:default=Managed
@@ -106,7 +106,7 @@ type ProxySpec struct {
 	// +optional
 	Rotating bool `json:"rotating,omitempty"`
 
-	// cloudInit is the user data for providers of type gcp and kvm. By default, Squid is
+	// cloudInit is the user data for providers of type gcp, kvm, ec2 and hetzner. By default, Squid is
 	// installed. Changing it replaces the instance.
 	// +optional
 	CloudInit *CloudInit `json:"cloudInit,omitempty"`
@@ -122,6 +122,14 @@ type ProxySpec struct {
 	// kvm configures the VM, for providers of type kvm.
 	// +optional
 	KVM *KVMSettings `json:"kvm,omitempty"`
+
+	// ec2 configures the VM, for providers of type ec2.
+	// +optional
+	EC2 *EC2Settings `json:"ec2,omitempty"`
+
+	// hetzner configures the server, for providers of type hetzner.
+	// +optional
+	Hetzner *HetznerSettings `json:"hetzner,omitempty"`
 
 	// healthCheck configures the probes that are sent through the proxy.
 	// +optional

@@ -69,7 +69,7 @@ func TestConflictingFieldsAreRejected(t *testing.T) {
 		{
 			name: "two-settings-blocks",
 			spec: v1alpha1.ProxySpec{Provider: "process", GCP: &v1alpha1.GCPSettings{}, KVM: &v1alpha1.KVMSettings{}},
-			want: "set only one of kubernetes, gcp and kvm",
+			want: "set only one of kubernetes, gcp, kvm, ec2 and hetzner",
 		},
 	}
 	for _, tt := range tests {

@@ -1,6 +1,10 @@
 package gce
 
-import "net/http"
+import (
+	"net/http"
+
+	"example.com/fairlead/internal/dev/guest"
+)
 
 type address struct {
 	Name        string `json:"name"`
@@ -30,7 +34,7 @@ func (e *Emulator) insertAddress(r *request) any {
 		return reject(http.StatusConflict, "alreadyExists", describe(a.SelfLink, "already exists"))
 	}
 	return e.startOperation(r, a.SelfLink, insertion(e.addresses, a.SelfLink, &a, func() *errorDetail {
-		a.Address, a.Status = loopbackAddress(), "RESERVED"
+		a.Address, a.Status = guest.Address(), "RESERVED"
 		return nil
 	}))
 }

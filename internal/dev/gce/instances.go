@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+
+	"example.com/fairlead/internal/dev/guest"
 )
 
 var (
@@ -59,7 +61,7 @@ type instance struct {
 	CreationTimestamp string `json:"creationTimestamp"`
 	LabelFingerprint  string `json:"labelFingerprint"`
 
-	guest  *http.Server
+	guest  *guest.Proxy
 	static *address
 }
 

@@ -44,9 +44,11 @@ func (b block[T]) AppendHashed(object []byte, spec *crawl.ProxySpec) ([]byte, er
 	if settings != nil {
 		settings = new(*settings)
 		b.clearPlace(settings)
-	} else if !b.hashedIfUnset {
-		return object, nil
 	}
 	value, err := json.Marshal(settings)
+	// A block that only chooses a place counts as unset, so that adding one replaces no instance.
+	if !b.hashedIfUnset && (settings == nil || string(value) == "{}") {
+		return object, nil
+	}
 	return fmt.Appendf(object, "%q:%s,", b.hashKey, value), err
 }

@@ -3,7 +3,11 @@
 // them, whichever providers a program imports.
 package providertype
 
-import crawl "example.com/fairlead/api/crawl/v1alpha1"
+import (
+	"time"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
 
 // Description holds what code outside a provider must know about its type.
 type Description struct {
@@ -11,6 +15,8 @@ type Description struct {
 	Name string
 	// VM is set if the instances are virtual machines, which use spec.cloudInit and get a startup grace period.
 	VM bool
+	// BillingPeriod is set if the cloud bills each started period of an instance's life in full.
+	BillingPeriod time.Duration
 	// Block is the type's block in the spec of a Proxy and in the template of a pool, or nil.
 	Block Block
 }
@@ -35,6 +41,18 @@ var All = []Description{
 		inSpec:     func(s *crawl.ProxySpec) **crawl.KVMSettings { return &s.KVM },
 		inTemplate: func(t *crawl.ProxyTemplateSpec) *crawl.KVMSettings { return t.KVM },
 		clearPlace: func(b *crawl.KVMSettings) { b.Host = "" },
+	}},
+	{Name: "ec2", VM: true, Block: block[crawl.EC2Settings]{
+		hashKey:    "EC2",
+		inSpec:     func(s *crawl.ProxySpec) **crawl.EC2Settings { return &s.EC2 },
+		inTemplate: func(t *crawl.ProxyTemplateSpec) *crawl.EC2Settings { return t.EC2 },
+		clearPlace: func(b *crawl.EC2Settings) { b.Zones = nil },
+	}},
+	{Name: "hetzner", VM: true, BillingPeriod: time.Hour, Block: block[crawl.HetznerSettings]{
+		hashKey:    "Hetzner",
+		inSpec:     func(s *crawl.ProxySpec) **crawl.HetznerSettings { return &s.Hetzner },
+		inTemplate: func(t *crawl.ProxyTemplateSpec) *crawl.HetznerSettings { return t.Hetzner },
+		clearPlace: func(b *crawl.HetznerSettings) { b.Locations = nil },
 	}},
 }
 

@@ -48,6 +48,9 @@ func TestNewBlockIsHashedOnlyWhenSet(t *testing.T) {
 	if got, err := b.AppendHashed(nil, &crawl.ProxySpec{}); len(got) != 0 || err != nil {
 		t.Errorf("unset block = %s, %v, want nothing", got, err)
 	}
+	if got, err := b.AppendHashed(nil, &crawl.ProxySpec{KVM: &crawl.KVMSettings{Host: "kvm1"}}); len(got) != 0 || err != nil {
+		t.Errorf("block with only a place = %s, %v, want nothing", got, err)
+	}
 	spec := crawl.ProxySpec{KVM: &crawl.KVMSettings{Host: "kvm1", CPUs: 2}}
 	if got, err := b.AppendHashed(nil, &spec); string(got) != `"KVM":{"cpus":2},` || spec.KVM.Host != "kvm1" {
 		t.Errorf("set block = %s, %v, and the spec's host is now %q", got, err, spec.KVM.Host)

@@ -3,6 +3,8 @@
 package squid
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
 	"embed"
 	"errors"
 	"fmt"
@@ -70,22 +72,27 @@ func (c Config) Render() (string, error) {
 	return render("squid.conf.tmpl", c)
 }
 
-// Users returns the password file for basic_ncsa_auth, with a bcrypt hash.
-func Users(c *secrets.Credentials) (string, error) {
+// Users returns the password file for basic_ncsa_auth, with a bcrypt hash and a random salt.
+func Users(c *secrets.Credentials) (string, error) { return users(c, rand.Text()) }
+
+// users derives the salt from seed, which must be unique to the instance.
+func users(c *secrets.Credentials, seed string) (string, error) {
 	if strings.HasPrefix(c.Username, "#") {
 		return "", fmt.Errorf("a Squid user name cannot start with #: %w", provider.ErrPermanent)
 	}
-	hash, err := bcrypt.GenerateFromPassword([]byte(c.Password), bcrypt.DefaultCost)
+	salt := sha256.Sum256([]byte(seed + ":" + c.Username))
+	hash, err := bcryptWithSalt(c.Password, [16]byte(salt[:]))
 	if errors.Is(err, bcrypt.ErrPasswordTooLong) {
 		return "", fmt.Errorf("hash the proxy password: %w: %w", err, provider.ErrPermanent)
 	}
 	if err != nil {
 		return "", fmt.Errorf("hash the proxy password: %w", err)
 	}
-	return c.Username + ":" + string(hash) + "\n", nil
+	return c.Username + ":" + hash + "\n", nil
 }
 
-// UserData returns req.UserData unchanged if it is set, and otherwise a script that installs Squid.
+// UserData returns req.UserData unchanged if it is set, and otherwise a script that installs Squid. The same request
+// always yields the same bytes, because a cloud may compare a retried request with the first one.
 //
 // `public` means that the VM may get a public address. UserData then returns provider.ErrPermanent if the script
 // would create an open proxy. A proxy is open if it has no login, and access.AllowedClients is empty or includes a
@@ -101,7 +108,7 @@ func UserData(req provider.Request, access Access, public bool) ([]byte, error) 
 	var err error
 	if req.Credentials != nil {
 		data.UsersFile = vmUsersFile
-		if data.Users, err = Users(req.Credentials); err != nil {
+		if data.Users, err = users(req.Credentials, req.Name); err != nil {
 			return nil, err
 		}
 	}
