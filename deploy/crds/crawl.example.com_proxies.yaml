@@ -900,6 +900,10 @@ spec:
                 description: port is the TCP port that clients connect to.
                 format: int32
                 type: integer
+              providerExitIP:
+                description: providerExitIP is the exit address according to the provider,
+                  if that differs from ip.
+                type: string
               providerID:
                 description: providerID is the backend's identifier for the current
                   instance.

@@ -138,6 +138,8 @@ type ProxyStatus struct {
 	// break replay. It is empty if there is no message, or if the workflow did not compose the message but passed
 	// it on verbatim.
 	MessageHash string `json:"messageHash,omitempty"`
+	// ProviderExitIP is the exit address that the provider reports for the serving instance.
+	ProviderExitIP string `json:"providerExitIP,omitempty"`
 }
 
 // HashMessage digests the identifiers and arguments of status messages.

@@ -73,6 +73,9 @@ type ProxyStatus struct {
 	// exitIP is the address that targets see.
 	// +optional
 	ExitIP string `json:"exitIP,omitempty"`
+	// providerExitIP is the exit address according to the provider, if that differs from ip.
+	// +optional
+	ProviderExitIP string `json:"providerExitIP,omitempty"`
 	// observedReplace is the last value of the crawl.example.com/replace annotation that
 	// was handled.
 	// +optional
