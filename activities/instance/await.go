@@ -9,6 +9,7 @@ import (
 
 	"go.temporal.io/sdk/activity"
 
+	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/temporal/wire"
@@ -91,6 +92,10 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (bool, error) {
 	if async, ok := provider.As[provider.AsyncCreator](a.Provider); ok && !in.Settled {
 		return async.CreatePending(ctx, id(in.Entry))
+	}
+	// AttemptUntil remains set only if the result of a Create was lost.
+	if late, ok := provider.As[optional.LateLister](a.Provider); ok && !in.Entry.AttemptUntil.IsZero() {
+		return late.MayBeHidden(ctx, id(in.Entry), in.Entry.Incarnation, in.Entry.AttemptUntil)
 	}
 	return false, nil
 }

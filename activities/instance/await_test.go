@@ -223,3 +223,20 @@ func TestVanishWaitsForPendingInsert(t *testing.T) {
 		}
 	}
 }
+
+type lateProvider struct{ scriptedProvider }
+
+func (*lateProvider) MayBeHidden(_ context.Context, _ provider.ID, _ int64, attemptUntil time.Time) (bool, error) {
+	return attemptUntil.IsZero() || time.Since(attemptUntil) < time.Hour, nil
+}
+
+func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
+	for attemptUntil, want := range map[time.Time]bool{{}: true, time.Now().Add(-time.Minute): false, time.Now().Add(-2 * time.Hour): true} {
+		p := &lateProvider{}
+		p.answers = []getResult{{err: provider.ErrNotFound}}
+		seen, err := call(t, (&Activities{Provider: p}).Vanish, wire.Entry{AttemptUntil: attemptUntil})
+		if gone := seen.State == wire.StateGone; gone != want {
+			t.Errorf("attempt until %s: gone = %t, %v, want %t", attemptUntil, gone, err, want)
+		}
+	}
+}

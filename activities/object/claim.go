@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"go.temporal.io/sdk/activity"
@@ -162,7 +163,9 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 		return nil
 	}
 	claim.Provider, claim.UnhealthyAfter = p.Spec.Provider, p.UnhealthyAfter()
-	claim.Prepare, claim.Rolling = true, true
+	claim.Prepare = true
+	// An instance that is about to be reclaimed cannot wait for maxUnavailable.
+	claim.Rolling = !p.ReplacePending() || !strings.HasPrefix(p.ReplaceAsked(), wire.InterruptedPrefix)
 	prov, err := a.Providers.Get(p.Spec.Provider)
 	if err != nil {
 		claim.Problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: err.Error()}

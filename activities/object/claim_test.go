@@ -158,3 +158,15 @@ func TestClaimSkipsPrepareForADirectCreator(t *testing.T) {
 		}
 	}
 }
+
+func TestAnInterruptedInstanceDoesNotWaitForMaxUnavailable(t *testing.T) {
+	a, ns := newActivities(t)
+	for name, want := range map[string]bool{"max-age": true, "interrupted": false} {
+		p := managed(ns, name)
+		p.Annotations = map[string]string{crawl.AnnotationReplace: name + "/1"}
+		c, err := a.Claim(t.Context(), create(t, a, p))
+		if err != nil || c.Rolling != want {
+			t.Errorf("request %s: Rolling = %t, %v; want %t", name, c.Rolling, err, want)
+		}
+	}
+}

@@ -1,0 +1,24 @@
+// Package optional declares the optional interfaces of a provider that are not part of the public Go API. Find
+// them with provider.As, and assert each implementation at compile time.
+package optional
+
+import (
+	"context"
+	"time"
+
+	"example.com/fairlead/activities/provider"
+)
+
+// LateLister is implemented by providers whose backend can hide a new instance for a while.
+type LateLister interface {
+	// MayBeHidden reports whether a Create with an unknown result, which ended by attemptUntil, may have created
+	// an instance that Get does not return yet.
+	MayBeHidden(ctx context.Context, id provider.ID, incarnation int64, attemptUntil time.Time) (bool, error)
+}
+
+// Interruptible is implemented by providers whose backend gives notice before it reclaims an instance.
+type Interruptible interface {
+	// Interruptions maps the ProviderID of each instance that has such a notice to a short reason. It may include
+	// instances that are already gone, or that belong to someone else.
+	Interruptions(ctx context.Context) (map[string]string, error)
+}
