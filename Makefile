@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-gcp soak compat bench chaos chaos-gcp chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp soak compat bench chaos chaos-ec2 chaos-gcp chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -88,6 +88,10 @@ gate:
 test-unit: ## run the Go tests that do not require root, the concurrent ones under the race detector
 	@deploy/tools/test.sh verify race
 
+test-ec2: ## run the provider tests in REGION of your real AWS account; this creates billable instances
+	$(if $(REGION),,$(error set REGION to an AWS region that has a default VPC))
+	go test -tags ec2 -count=1 -timeout 4h -v -run TestRealAccount ./activities/provider/internal/ec2 -args -region=$(REGION) $(ARGS)
+
 ZONE ?= us-central1-a
 test-gcp: ## run the provider tests in the real GCP project PROJECT; this creates billable VMs
 	$(if $(PROJECT),,$(error set PROJECT to a GCP project ID))
@@ -95,7 +99,7 @@ test-gcp: ## run the provider tests in the real GCP project PROJECT; this create
 
 soak compat: export FROM_SOURCE = 1
 soak: ## run the slow, random and timed tests on the newest servers; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak devserver soak-devserver node soak-node race-all fuzz chaos chaos-gcp chaos-lease chaos-addon)
+	@deploy/tools/test.sh $(or $(STAGES),compat soak devserver soak-devserver node soak-node race-all fuzz chaos chaos-ec2 chaos-gcp chaos-lease chaos-addon)
 
 compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat
@@ -117,6 +121,11 @@ chaos: ## run N=100 Proxy lifecycles with injected faults; SEED repeats a run
 	@deploy/tools/build.sh etcd kube-apiserver temporal-devserver
 	@go build -o "$(BIN)/chaos" ./bench/chaos
 	@"$(BIN)/chaos" -bin-dir "$(BIN)" -lifecycles $(N) -seed $(SEED) $(ARGS)
+
+chaos-ec2: N ?= 200
+chaos-ec2: ## run N=200 Proxy lifecycles on moto, an EC2 emulator
+	@deploy/tools/setup.sh chaos-ec2
+	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=ec2
 
 chaos-gcp: N ?= 200
 chaos-gcp: ## run N=200 Proxy lifecycles on the Compute Engine emulator

@@ -32,6 +32,7 @@ var (
 
 // cloudKinds describes the fake of each provider type that the -cloud flag accepts.
 var cloudKinds = map[string]cloudKind{
+	"ec2": ec2Kind,
 	"gcp": gcpKind,
 }
 

@@ -170,6 +170,12 @@ func addWorker(_ context.Context, c *component) error {
 			worker.Probe(ctx, probes)
 			return nil
 		})),
+		c.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+			if c.Cloud != "" { // A cloud may fail to list its zones, and only this retries the Proxy.
+				worker.WakeMoved(ctx, worker.WakeOptions{Cache: c.mgr.GetClient(), Wake: c.signaller, Providers: providers, Log: c.log})
+			}
+			return nil
+		})),
 	)
 }
 

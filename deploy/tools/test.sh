@@ -118,6 +118,7 @@ stage_fuzz() {
 # Go's fuzzer sometimes reports the end of -fuzztime as a failure, with this message and no input.
 fuzz_time_ended() { grep -qx '    context deadline exceeded' "$reports/fuzz.log" && ! grep -qiE 'failing input|failure while' "$reports/fuzz.log"; }
 stage_chaos() { run_make chaos; }
+stage_chaos-ec2() { run_make chaos-ec2; }
 stage_chaos-gcp() { run_make chaos-gcp; }
 stage_chaos-lease() {
   require_root && run_make chaos-lease | tee "$reports/$stage.log" || return

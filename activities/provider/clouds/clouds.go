@@ -4,11 +4,13 @@ package clouds
 import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
+	"example.com/fairlead/activities/provider/internal/ec2"
 )
 
 // Builders returns the builder of each cloud's provider type, for a cluster.
 func Builders(clusterID string) map[string]provider.Builder {
 	return map[string]provider.Builder{
+		ec2.Type: ec2.Builder(clusterID),
 		gcp.Type: gcp.Builder(clusterID),
 	}
 }

@@ -1,0 +1,134 @@
+package ec2
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
+)
+
+const (
+	// maxTokens limits how many client tokens of terminated instances one Create skips.
+	maxTokens = 32
+	// pendingTimeout is how long Create waits for a listed instance to leave the state pending.
+	pendingTimeout = 30 * time.Second
+)
+
+// Create launches the instance unless it exists, and waits until EC2 lists it. A success therefore means that Get
+// finds the instance.
+func (b *backend) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
+	ref, err := locate(req.ID)
+	if err != nil {
+		return provider.Instance{}, err
+	}
+	named, err := b.lookup(ctx, ref)
+	if err != nil {
+		return provider.Instance{}, err
+	}
+	if owned := b.owned(named); len(owned) > 0 {
+		return b.observe(ref.scope, owned[0]), nil
+	}
+	if at := slices.IndexFunc(named, func(i instance) bool { return !i.ending() }); at >= 0 {
+		return provider.Instance{}, fmt.Errorf("instance %s has the tag %s=%s but does not belong to this cluster; remove the tag or the instance: %w",
+			named[at].ID, tagInstance, ref.name, provider.ErrPermanent)
+	}
+	capacity := cloud.Capacity{Place: req.Place, MachineType: cmp.Or(specOf(req).InstanceType, defaultInstanceType), Spot: specOf(req).Spot}
+	launched, err := b.launch(ctx, ref, req, capacity, named)
+	if err != nil {
+		return provider.Instance{}, err
+	}
+	started, err := b.awaitStart(ctx, ref, launched)
+	if err != nil {
+		return provider.Instance{}, err
+	}
+	return b.observe(ref.scope, started), nil
+}
+
+// launch starts the instance, or finds that an earlier call did. The result has only its Token and perhaps its ID.
+// `ended` are the earlier instances with this name.
+func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Request, capacity cloud.Capacity, ended []instance) (instance, error) {
+	release, err := b.requests.Admit(ctx)
+	if err != nil {
+		return instance{}, err
+	}
+	defer release()
+	if err := b.stockouts.Check(capacity); err != nil {
+		return instance{}, err
+	}
+	d, err := b.define(ctx, ref, req)
+	if err != nil {
+		return instance{}, err
+	}
+	// The token of a terminated instance launches nothing. Every caller skips such tokens in the same order, so
+	// all arrive at the same instance.
+	for n := range maxTokens {
+		token := b.clientToken(req, n)
+		if slices.ContainsFunc(ended, func(i instance) bool { return i.Token == token }) {
+			continue
+		}
+		launched, err := b.run(ctx, ref.scope, d, token)
+		if launched.ending() || hasCode(err, "IdempotentInstanceTerminated") {
+			continue
+		}
+		if errors.Is(err, provider.ErrQuotaExceeded) {
+			b.stockouts.Record(capacity, err.Error())
+		}
+		// A mismatch means that an earlier call launched the instance, with an older image or other settings.
+		return instance{ID: launched.ID, Token: token}, ignore(err, "IdempotentParameterMismatch")
+	}
+	return instance{}, fmt.Errorf("%w: %d instances were terminated at once: %w", provider.ErrInsertFailed, maxTokens, provider.ErrTransient)
+}
+
+// clientToken makes a launch idempotent, also across workers and restarts. It has at most 64 characters.
+func (b *backend) clientToken(req provider.Request, n int) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, b.marks.Cluster, req.Place, req.Name, req.Incarnation, req.InsertNumber, n)))
+}
+
+func (b *backend) run(ctx context.Context, at scope, d definition, token string) (instance, error) {
+	var reply struct {
+		Instance instance `xml:"instancesSet>item"`
+	}
+	// A new group may be unknown to the next request, and an unused one may be deleted at any moment.
+	err := poll(ctx, "the security group", func() (bool, error) {
+		group, err := b.ensureGroup(ctx, at, d.firewall)
+		if err == nil {
+			d.parameters["ClientToken"], d.parameters["NetworkInterface.1.SecurityGroupId.1"] = token, group
+			err = b.call(ctx, at, "RunInstances", d.parameters, &reply)
+		}
+		return err == nil, ignore(err, codeGroupNotFound, "InvalidSecurityGroupID.NotFound", "InvalidGroup.Duplicate", "InvalidPermission.Duplicate")
+	})
+	return reply.Instance, err
+}
+
+// awaitStart waits until the instance is listed, and then briefly until it runs. EC2 accepts some launches and
+// terminates the instance seconds later, and only the terminated instance tells why.
+func (b *backend) awaitStart(ctx context.Context, ref instanceRef, launched instance) (instance, error) {
+	var seen instance
+	begin := time.Now()
+	err := poll(ctx, "EC2 to list the new instance", func() (bool, error) {
+		named, err := b.lookup(ctx, ref)
+		if at := slices.IndexFunc(named, func(i instance) bool { return i.ID == launched.ID || i.Token == launched.Token }); at >= 0 {
+			seen = named[at]
+		}
+		settling := seen.State == statePending || seen.State == stateShuttingDown
+		return seen.ID != "" && (!settling || time.Since(begin) > pendingTimeout), ignore(err, codeThrottled)
+	})
+	if seen.ID == "" {
+		return seen, err
+	}
+	if seen.State != stateTerminated {
+		return seen, nil
+	}
+	class := provider.ErrTransient
+	if _, code, _ := strings.Cut(seen.ReasonCode, "."); slices.Contains(capacityCodes, code) {
+		class = provider.ErrQuotaExceeded
+	}
+	return seen, fmt.Errorf("%w: EC2 terminated %s as it started: %s: %w", provider.ErrInsertFailed, seen.ID, seen.Reason, class)
+}

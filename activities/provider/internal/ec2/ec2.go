@@ -1,0 +1,130 @@
+// Package ec2 runs proxies as Amazon EC2 instances. It uses the AWS SDK only for credentials and signatures, and
+// sends its own Query API requests, because the SDK's EC2 client would add about 25 MB to the binary.
+package ec2
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"example.com/fairlead/activities/internal/optional"
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/internal/pkg/providertype"
+)
+
+// Type is the type of this provider in the providers file.
+const Type = "ec2"
+
+const regionExpression = `[a-z]+(?:-[a-z]+)+-[0-9]+`
+
+var (
+	regionPattern = regexp.MustCompile(`^` + regionExpression + `$`)
+	// placePattern matches "account/zone". A zone's name starts with that of its region.
+	placePattern = regexp.MustCompile(`^([0-9]{12})/((` + regionExpression + `)[-a-z][-a-z0-9]*)$`)
+	// literalTag matches the tag values that have no special meaning in a filter.
+	literalTag = regexp.MustCompile(`^[-_.a-zA-Z0-9]{1,255}$`)
+)
+
+// settings is the "ec2" block of the providers file; see docs/proxies/ec2.md.
+type settings struct {
+	cloud.Settings    `json:",inline"`
+	Region            string            `json:"region"`
+	CredentialsFile   string            `json:"credentialsFile"`
+	Profile           string            `json:"profile"`
+	Subnets           []string          `json:"subnets"`
+	InternalAddress   bool              `json:"internalAddress"`
+	Tags              map[string]string `json:"tags"`
+	RequestsPerSecond float64           `json:"requestsPerSecond"`
+}
+
+type backend struct {
+	*client
+	marks     cloud.Marks
+	stockouts *cloud.Stockouts
+	networks  cloud.Shared[*network]
+	// lastNetwork is the last result of networks.
+	lastNetwork atomic.Pointer[network]
+
+	mu       sync.Mutex
+	machines map[machineKey]*cloud.Shared[machine]
+	batches  map[scope]*batch
+}
+
+var _ interface {
+	provider.DirectCreator
+	provider.FieldUser
+	provider.Reclaimer
+	optional.Interruptible
+	optional.LateLister
+} = (*backend)(nil)
+
+// Builder builds providers of this type for a cluster. Credentials are not searched for until the first request.
+func Builder(clusterID string) provider.Builder {
+	return func(name string, block json.RawMessage) (provider.Provider, error) {
+		s := settings{RequestsPerSecond: 20}
+		if err := provider.DecodeSettings(block, &s); err != nil {
+			return nil, fmt.Errorf("settings %q: %w", Type, err)
+		}
+		if err := s.validate(); err != nil {
+			return nil, fmt.Errorf("ec2.%w", err)
+		}
+		b := &backend{
+			client:    newClient(s),
+			marks:     cloud.NewMarks(clusterID, name, literalTag),
+			stockouts: cloud.NewStockouts(s.Cooldown()),
+			machines:  map[machineKey]*cloud.Shared[machine]{},
+			batches:   map[scope]*batch{},
+		}
+		b.networks.Fetch = b.fetchNetwork
+		return b, nil
+	}
+}
+
+func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
+
+func (*backend) CreatesDirectly() {}
+
+func (*backend) Prepare(context.Context, provider.Request) error { return nil }
+
+func (s settings) validate() error {
+	switch {
+	case !regionPattern.MatchString(s.Region):
+		return fmt.Errorf("region must be a region such as eu-west-1, not %q", s.Region)
+	case strings.HasPrefix(s.Region, "cn-"), strings.HasPrefix(s.Region, "eusc-"):
+		return fmt.Errorf("region: %s is in a separate AWS partition, which is not supported", s.Region)
+	case s.RequestsPerSecond < 1:
+		return errors.New("requestsPerSecond must be at least 1")
+	}
+	for key := range s.Tags {
+		if key == "" || key == "Name" || strings.HasPrefix(key, cloud.MarkPrefix) || strings.HasPrefix(key, "aws:") {
+			return fmt.Errorf("tags: the key %q is reserved", key)
+		}
+	}
+	return s.Validate()
+}
+
+// scope is the account and region that a request is meant for.
+type scope struct{ account, region string }
+
+// instanceRef locates an instance. Its scope is the one that it was created in, even if the settings or the
+// credentials have changed since.
+type instanceRef struct {
+	scope
+	zone, name string
+}
+
+func locate(id provider.ID) (instanceRef, error) {
+	match := placePattern.FindStringSubmatch(id.Place)
+	if match == nil || len(validation.IsDNS1035Label(id.Name)) > 0 {
+		return instanceRef{}, fmt.Errorf("invalid instance %q in %q: %w", id.Name, id.Place, provider.ErrPermanent)
+	}
+	return instanceRef{scope{match[1], match[3]}, match[2], id.Name}, nil
+}
