@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	fake "example.com/fairlead/test/fakes/ec2"
+	fake "example.com/fairlead/internal/fakes/ec2"
 )
 
 var sharedMoto = sync.OnceValues(func() (*fake.Moto, error) {

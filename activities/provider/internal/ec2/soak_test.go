@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/providertest"
-	fake "example.com/fairlead/test/fakes/ec2"
+	fake "example.com/fairlead/internal/fakes/ec2"
 )
 
 func TestSoakContract(t *testing.T) {

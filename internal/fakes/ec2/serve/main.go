@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/fairlead/test/fakes/ec2"
+	"example.com/fairlead/internal/fakes/ec2"
 )
 
 const usage = `# Add this to the providers file. The key is %[3]s, or %[4]s for another account; the secret is %[5]s.

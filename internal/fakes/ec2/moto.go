@@ -20,7 +20,6 @@ const (
 	// DebianImage is the latest official one for x86-64, and DebianARMImage for arm64.
 	DebianImage    = "ami-0deb0000000000002"
 	DebianARMImage = "ami-0deb0000000000003"
-	UbuntuImage    = "ami-0ab00000000000001"
 )
 
 //go:embed images.json
