@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/certwatcher/metrics"
 )
 
 // Interval is the minimum time between two reads of a file by Current.
@@ -47,10 +48,18 @@ type File[T any] struct {
 type version struct{ content, related, failure string }
 
 // TLS returns a server configuration whose certificate is reloaded during handshakes, so it needs no goroutine.
+// It counts the reads in controller-runtime's certwatcher metrics.
 func TLS(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*tls.Config, error) {
 	f := &File[tls.Certificate]{
 		Kind: "certificate", Path: certFile, related: keyFile, Log: log, Clock: c,
-		Parse: func([]byte) (tls.Certificate, error) { return tls.LoadX509KeyPair(certFile, keyFile) },
+		Parse: func([]byte) (tls.Certificate, error) {
+			metrics.ReadCertificateTotal.Inc()
+			certificate, err := tls.LoadX509KeyPair(certFile, keyFile)
+			if err != nil {
+				metrics.ReadCertificateErrors.Inc()
+			}
+			return certificate, err
+		},
 	}
 	if err := f.Open(); err != nil {
 		return nil, err

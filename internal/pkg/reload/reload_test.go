@@ -16,6 +16,7 @@ import (
 	"time"
 
 	clocktesting "k8s.io/utils/clock/testing"
+	"sigs.k8s.io/controller-runtime/pkg/metrics"
 )
 
 func write(t *testing.T, path, content string) {
@@ -90,6 +91,7 @@ func TestCertificateChangesOnceItsKeyHasToo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	reads, failures := counted(t, "certwatcher_read_certificate_total"), counted(t, "certwatcher_read_certificate_errors_total")
 	cert, key = pair("b")
 	for _, step := range []struct{ path, content, want string }{{certFile, cert, "a"}, {keyFile, key, "b"}} {
 		write(t, step.path, step.content)
@@ -102,4 +104,20 @@ func TestCertificateChangesOnceItsKeyHasToo(t *testing.T) {
 			t.Errorf("after writing %s, the certificate is for %q, want %q", filepath.Base(step.path), got, step.want)
 		}
 	}
+	reads, failures = counted(t, "certwatcher_read_certificate_total")-reads, counted(t, "certwatcher_read_certificate_errors_total")-failures
+	if reads != 2 || failures != 1 {
+		t.Errorf("counted %v reads and %v failures, want 2 and 1", reads, failures)
+	}
+}
+
+func counted(t *testing.T, name string) float64 {
+	t.Helper()
+	families, err := metrics.Registry.Gather()
+	for _, family := range families {
+		if family.GetName() == name {
+			return family.GetMetric()[0].GetCounter().GetValue()
+		}
+	}
+	t.Fatalf("the metric %s is missing: %v", name, err)
+	return 0
 }
