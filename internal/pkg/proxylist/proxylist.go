@@ -64,7 +64,7 @@ type List struct {
 	// WithheldKeys is like Withheld for a JSON list, and holds quoted keys.
 	WithheldKeys []string
 
-	// Doubtful describes the first entry that was accepted although it may be a total or a note.
+	// Doubtful describes the first entry that was accepted although it may be a total or a note, or misread.
 	Doubtful string
 }
 
@@ -149,6 +149,8 @@ type parser struct {
 	// their keys.
 	table  *table
 	tables map[string]*table
+	// padding is the run of empty cells that ends every line.
+	padding string
 	// bareWords are the entries that are deferred until the rest of the list is known.
 	bareWords []bareWord
 }
@@ -159,7 +161,9 @@ type identity struct {
 }
 
 func (p *parser) parseLines(text string) {
-	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	p.padding = findPadding(text)
+	for line := range strings.Lines(text) {
 		p.position++
 		// Concatenated files have several byte order marks, and web pages have no-break spaces.
 		if line = strings.Trim(strings.ReplaceAll(line, "\u00a0", " "), "\ufeff\n"); !isBlankOrComment(line) {
@@ -183,9 +187,7 @@ func (p *parser) parse(line string) {
 	case t != nil:
 		p.table = t
 	case p.table == nil:
-		for _, text := range splitItems(strings.TrimSpace(trailingComment.ReplaceAllString(line, ""))) {
-			p.add(parseLine(text))
-		}
+		p.parseUnnamed(line)
 	case p.table.byProtocol:
 		p.parseByProtocol(splitCells(line, p.table.separator))
 	default:
