@@ -41,6 +41,10 @@ func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 // finish deletes the object that this run of the hook created, if the hook has the given delete policy. A CRD is
 // never deleted. A Job that is not deleted gets its original ttlSecondsAfterFinished back (see minJobTTL).
 func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy) error {
+	h, _, err := r.lastAttempt(ctx, h)
+	if err != nil {
+		return err
+	}
 	o, err := h.object()
 	if err != nil {
 		return err

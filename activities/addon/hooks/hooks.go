@@ -43,7 +43,7 @@ func (e *FailedError) Error() string { return "hook " + e.ID.String() + " " + e.
 type Ran struct {
 	manifest.Hook
 
-	// Run is the ID of the execution, which is unique per sync, event and hook. It is stored in an annotation on
+	// Run is the ID of the execution, in the form SYNC/EVENT/HOOK/ATTEMPT. It is stored in an annotation on
 	// the hook's object, so that a retry can recognize an object that an earlier attempt created.
 	Run string
 	// Began is the time from which the timeout counts; zero means now.
@@ -53,6 +53,14 @@ type Ran struct {
 // Run creates the hook and, for a Job or Pod, waits for completion and reports progress. It returns
 // the pod logs if the log policy requests them. A failed hook is a *FailedError.
 func (r *Runner) Run(ctx context.Context, h Ran, timeout time.Duration, progress func(string)) (output string, err error) {
+	// A retry must not kill or repeat a Job that only outlasted the timeout, such as a database migration.
+	earlier, live, err := r.lastAttempt(ctx, h)
+	if err != nil {
+		return "", err
+	}
+	if live != nil && !hasFailed(live) {
+		h = earlier
+	}
 	o, err := r.ensure(ctx, h)
 	if err != nil {
 		return "", err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -19,16 +20,13 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 	if !runsToCompletion(h.Unstructured) {
 		return nil
 	}
-	var all unstructured.UnstructuredList
-	all.SetGroupVersionKind(h.GroupVersionKind())
-	// List by label: with generateName, each run has a different name.
-	err := r.Client.List(ctx, &all, client.InNamespace(h.GetNamespace()), client.MatchingLabels{addons.LabelAddon: r.Addon})
+	all, err := r.objectsOf(ctx, h)
 	if err != nil {
-		return fmt.Errorf("find leftovers of hook %s: %w", h.ID(), err)
+		return err
 	}
-	for i := range all.Items {
-		live := &all.Items[i]
-		if !unfinished(live) || !createdByAnyRun(h, live) || spared(live.GetAnnotations()[addons.AnnotationHookRun]) {
+	for i := range all {
+		live := &all[i]
+		if !unfinished(live) || spared(live.GetAnnotations()[addons.AnnotationHookRun]) {
 			continue
 		}
 		if err := r.remove(ctx, live); err != nil {
@@ -36,6 +34,18 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 		}
 	}
 	return nil
+}
+
+// objectsOf returns the objects that any run of h has created.
+func (r *Runner) objectsOf(ctx context.Context, h manifest.Hook) ([]unstructured.Unstructured, error) {
+	var all unstructured.UnstructuredList
+	all.SetGroupVersionKind(h.GroupVersionKind())
+	// List by label: with generateName, each run has a different name.
+	err := r.Client.List(ctx, &all, client.InNamespace(h.GetNamespace()), client.MatchingLabels{addons.LabelAddon: r.Addon})
+	if err != nil {
+		return nil, fmt.Errorf("find earlier runs of hook %s: %w", h.ID(), err)
+	}
+	return slices.DeleteFunc(all.Items, func(live unstructured.Unstructured) bool { return !createdByAnyRun(h, &live) }), nil
 }
 
 // createdByAnyRun reports whether any run of h created the live object. It reads the run ID from the object's

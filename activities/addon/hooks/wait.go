@@ -20,6 +20,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/pods"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -84,7 +85,11 @@ func (r *Runner) checkAfterTimeout(ctx context.Context, o *unstructured.Unstruct
 		return err
 	}
 	_, message, _ := completion(live)
-	return &runFailure{fmt.Sprintf("timed out after %s: %s%s", timeout, message, r.stuck(ctx, o))}
+	message += r.stuck(ctx, o)
+	if _, attempt := splitRun(live.GetAnnotations()[addons.AnnotationHookRun]); attempt >= 0 {
+		message += "; a retry waits for it unless it is deleted"
+	}
+	return &runFailure{fmt.Sprintf("timed out after %s: %s", timeout, message)}
 }
 
 // runFailure is the failure of a Job or Pod.
