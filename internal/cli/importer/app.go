@@ -78,10 +78,12 @@ func (o object) group() string { return o.GroupVersionKind().Group }
 
 func (o object) isApp() bool { return o.group() != "" && appGroups[o.GetKind()] == o.group() }
 
-// isGitOpsObject reports whether o is an Argo CD or Flux app or source. Add-on definitions replace these
+func (o object) isProject() bool { return o.group() == groupArgo && o.GetKind() == kindAppProject }
+
+// isGitOpsObject reports whether o is an Argo CD or Flux app, source or project. Add-on definitions replace these
 // objects.
 func (o object) isGitOpsObject() bool {
-	return o.isApp() || o.group() == groupSource || o.group() == groupArtifacts
+	return o.isApp() || o.isProject() || o.group() == groupSource || o.group() == groupArtifacts
 }
 
 func (o object) stringAt(fields ...string) string {
@@ -106,9 +108,9 @@ type app struct {
 	// contents are the objects that the app is known to deploy, before substitution. For an app from the
 	// cluster, they have only a kind, a namespace and a name.
 	contents []object
-	// rendered are the objects in the app's folders in the checkouts. unbuilt is set if one did not build.
+	// rendered are the objects in the app's folders in the checkouts. unbuilt says why one did not build.
 	rendered []object
-	unbuilt  bool
+	unbuilt  error
 	// variables are those that a Kustomization substitutes; nil if it substitutes nothing.
 	variables *variables
 	// filesRead holds the files that were opened to render the app.
@@ -149,6 +151,8 @@ type addon struct {
 	// contents are the add-on's objects. The inspected field is true if that list is known to be complete.
 	contents  []object
 	inspected bool
+	// hasHooks is set if the render has hooks.
+	hasHooks bool
 	// keys are the kinds of key that the SOPS files among its contents need.
 	keys keyKinds
 	// suffix distinguishes the add-ons of one app.
@@ -198,8 +202,8 @@ func (a *app) imported() bool {
 }
 
 // decode unmarshals the spec of o into `spec`. Every unknown field is recorded as a problem that prevents the
-// import, so that no setting is dropped unnoticed. The fields listed in `harmless` are exempt.
-func (a *app) decode(o object, spec any, harmless ...string) {
+// import, so that no setting is dropped unnoticed. The fields listed in `dropped` are exempt.
+func (a *app) decode(o object, spec any, dropped ...string) {
 	prefix := ""
 	if o.Unstructured != a.object.Unstructured {
 		prefix = o.ref().String() + ": "
@@ -214,8 +218,8 @@ func (a *app) decode(o object, spec any, harmless ...string) {
 	}
 	for _, err := range unknown {
 		path := strings.Trim(strings.TrimPrefix(err.Error(), "unknown field "), `"`)
-		if !slices.ContainsFunc(harmless, func(h string) bool { return path == h || strings.HasSuffix(path, "."+h) }) {
-			a.refuse("%sspec.%s cannot be carried over", prefix, path)
+		if !isAmong(path, dropped) {
+			a.refuse("%sspec.%s cannot be carried over; remove it if the app works without it", prefix, path)
 		}
 	}
 }

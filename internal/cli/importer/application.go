@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -20,7 +22,7 @@ var jqStep = regexp.MustCompile(`^(?:\.?\["([^"\\]*)"\]|\."([^"\\]*)"|\.?\[([0-9
 
 // harmlessSyncOptions affect how Argo CD applies objects, but not the result.
 var harmlessSyncOptions = []string{
-	"ServerSideApply", "ApplyOutOfSyncOnly", "PruneLast", "PrunePropagationPolicy", "SkipDryRunOnMissingResource", "Validate", "Delete",
+	"ServerSideApply", "ApplyOutOfSyncOnly", "PruneLast", "PrunePropagationPolicy", "SkipDryRunOnMissingResource", "Validate",
 	"RespectIgnoreDifferences", "FailOnSharedResource", "ClientSideApplyMigration", "DisableClientSideApplyMigration",
 }
 
@@ -49,11 +51,13 @@ type syncPolicy struct {
 	} `json:"automated"`
 	SyncOptions              []string         `json:"syncOptions"`
 	ManagedNamespaceMetadata *addons.Metadata `json:"managedNamespaceMetadata"`
+	// Misplaced is a field of an ApplicationSet that users also write in its template, where Argo CD ignores it.
+	Misplaced *bool `json:"preserveResourcesOnDeletion"`
 }
 
 func (im *importer) convertApplication(a *app) {
 	var spec argoSpec
-	a.decode(a.object, &spec, append(ignoredSourceFields, "info", "revisionHistoryLimit", "syncPolicy.retry", "allowEmpty")...)
+	a.decode(a.object, &spec, harmlessIn(kindApplication)...)
 	if len(spec.Sources) == 0 && spec.Source != nil {
 		spec.Sources = []argoSource{*spec.Source}
 	}
@@ -77,6 +81,25 @@ func (im *importer) convertApplication(a *app) {
 	}
 	if len(a.problems) > 0 {
 		a.addons = nil
+	}
+}
+
+// carryHookTimeout gives the hooks of an Application the longest timeout, because Argo CD sets none. Hooks show in
+// a render, or in the result of the last sync.
+func (a *app) carryHookTimeout() {
+	if a.kind != kindApplication {
+		return
+	}
+	synced, _, _ := unstructured.NestedSlice(a.object.Object, "status", "operationState", "syncResult", "resources")
+	ranHooks := slices.ContainsFunc(synced, func(item any) bool {
+		resource, _ := item.(map[string]any)
+		return resource["hookType"] != nil
+	})
+	for _, d := range a.addons {
+		if ranHooks || d.hasHooks {
+			d.Spec.HookTimeout = int32(maxHookTimeout.Seconds())
+			a.note("its hooks have no timeout in Argo CD, so hookTimeout is the maximum of 24 hours")
+		}
 	}
 }
 
@@ -110,6 +133,7 @@ func (a *app) combineSources() {
 	}
 	chart.include(folder)
 	chart.Spec.Directory, chart.Spec.Omit = folder.Spec.Directory, folder.Spec.Omit
+	chart.Spec.HookTimeout = max(chart.Spec.HookTimeout, folder.Spec.HookTimeout)
 	a.addons = []*addon{chart}
 }
 
@@ -133,6 +157,9 @@ func (p syncPolicy) apply(a *app, spec *addons.AddonSpec) {
 			a.note("selfHeal is off, but the add-on corrects drift; set manualSync to approve each change")
 		}
 	}
+	if p.Misplaced != nil {
+		a.note("preserveResourcesOnDeletion has no effect in an Application; it belongs in the syncPolicy of an ApplicationSet")
+	}
 	for _, option := range p.SyncOptions {
 		applySyncOption(a, spec, option)
 	}
@@ -149,6 +176,8 @@ func applySyncOption(a *app, spec *addons.AddonSpec, option string) {
 		spec.Prune = spec.Prune && value == "true"
 	case option == "Replace=true" || option == "Force=true":
 		spec.ReplacePolicy = addons.ReplaceOnApproval
+	case option == "Delete=false" || option == "Delete=confirm":
+		a.note("the sync option %s is not carried over: an uninstall deletes its objects", option)
 	case value != "false" && !slices.Contains(harmlessSyncOptions, name):
 		a.note("the sync option %s is not carried over", option)
 	}

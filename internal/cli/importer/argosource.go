@@ -18,10 +18,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-var ignoredSourceFields = []string{
-	"helm.version", "helm.passCredentials", "helm.skipTests", "kustomize.version", "kustomize.forceCommonLabels", "kustomize.forceCommonAnnotations",
-}
-
 type argoSource struct {
 	Name           string        `json:"name"`
 	RepoURL        string        `json:"repoURL"`
@@ -304,6 +300,6 @@ func merged(a *app, source argoSource, overrides object) (out argoSource) {
 	_ = json.Unmarshal(text, &fields)
 	patch, _ := overrides.Object["spec"].(map[string]any)
 	overrides.Object["spec"] = render.Merge(fields, patch)
-	a.decode(overrides, &out, ignoredSourceFields...)
+	a.decode(overrides, &out, harmlessIn(kindApplication)...)
 	return out
 }

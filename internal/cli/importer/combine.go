@@ -209,19 +209,22 @@ func (d *addon) hasFolder() bool {
 }
 
 // gitOpsTargets returns selectors for the Argo CD and Flux apps and sources among an add-on's objects. A folder's
-// objects are unknown if there is no checkout of it and the app's status does not list them. In that case, the
-// selectors cover the objects that this kind of app usually deploys.
+// objects are unknown if it has remote bases or no checkout, and the app's status does not list them. In that case,
+// the selectors cover the objects that this kind of app usually deploys.
 func gitOpsTargets(d *addon, kind string) (targets []addons.PatchTarget) {
 	argo := addons.PatchTarget{Group: groupArgo, Kind: "Application|ApplicationSet"}
 	for _, o := range d.contents {
-		if o.group() == groupArgo && o.isApp() {
+		switch {
+		case o.isProject():
+			targets = appendNew(targets, addons.PatchTarget{Group: groupArgo, Kind: kindAppProject})
+		case o.group() == groupArgo && o.isApp():
 			targets = appendNew(targets, argo)
-		} else if o.isGitOpsObject() {
+		case o.isGitOpsObject():
 			targets = appendNew(targets, addons.PatchTarget{Group: o.group()})
 		}
 	}
 	switch {
-	case d.inspected || d.checkout != nil || d.chart:
+	case d.inspected || d.chart:
 	case kind == kindKustomization:
 		for _, group := range []string{groupHelm, groupKustomize, groupSource} {
 			targets = appendNew(targets, addons.PatchTarget{Group: group})

@@ -24,6 +24,8 @@ type entry struct {
 	// own holds the files that make up the entry itself. deployed holds the files that were read to render the
 	// entry's apps and their descendants.
 	own, deployed map[location]bool
+	// undeployed is set if the entry appears to be commented out or never enabled.
+	undeployed bool
 }
 
 // discoverFiles finds the apps in the input files, and returns those that no other app deploys.
@@ -36,7 +38,6 @@ func (im *importer) discoverFiles(ctx context.Context) (roots []*app) {
 		im.guessURL(c, slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return !o.isApp() || o.file.in != c }))
 	}
 	entries, deployed := im.expandEntries(ctx)
-	unaccounted := im.unaccounted(entries)
 	near := map[location][]location{}
 	for _, e := range slices.SortedStableFunc(slices.Values(entries), func(a, b *entry) int { return len(b.deployed) - len(a.deployed) }) {
 		if im.isUndeployed(e, near) {
@@ -46,6 +47,7 @@ func (im *importer) discoverFiles(ctx context.Context) (roots []*app) {
 			im.selectWanted(e)
 		}
 	}
+	unaccounted := im.unaccounted(entries)
 	for _, e := range entries {
 		roots = append(roots, e.roots...)
 	}
@@ -123,6 +125,8 @@ func (im *importer) readEntry(ctx context.Context, file location) *app {
 	holder := &app{ref: ref{kind: kindFile, name: file.path}, object: object{file: file}, filesRead: map[location]bool{file: true}}
 	isChart := path.Base(file.path) == chartFile
 	switch err := im.scan.unreadable[file]; {
+	case err != nil && isTemplate(file):
+		holder.skipped = "it is a template outside any chart, and no app that was read deploys it; to import it, pass its output with -f"
 	case err != nil:
 		holder.refuse("%v", err)
 		holder.gap("the apps in %s are unknown; fix the file, or import from the cluster", file.path)
@@ -134,10 +138,22 @@ func (im *importer) readEntry(ctx context.Context, file location) *app {
 	default:
 		holder.contents = im.scan.byFile[file]
 	}
+	// A chart or a kustomization at the top can render the projects of its apps.
+	for _, o := range holder.rendered {
+		if key := o.ref().anyNamespace(); key.kind == kindAppProject {
+			o.file, o.owner = file, nil
+			im.catalog.written[key] = slices.Insert(im.catalog.written[key], 0, o)
+		}
+	}
 	if isChart {
 		im.guessURL(file.in, holder.contents)
 	}
 	return holder
+}
+
+func isTemplate(file location) bool {
+	text, _ := readScanned(file) // the scan has read it
+	return placeholder.Match(text)
 }
 
 func (im *importer) expandEntry(ctx context.Context, file location) *entry {
@@ -149,7 +165,7 @@ func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 			e.roots = append(e.roots, newApp(o, o, nil))
 		}
 	}
-	if len(holder.problems) > 0 {
+	if len(holder.problems) > 0 || holder.skipped != "" {
 		e.roots = append(e.roots, holder)
 	}
 	for _, a := range e.roots {
@@ -189,6 +205,7 @@ func (im *importer) addNeighbours(e *entry, near map[location][]location) {
 }
 
 func (e *entry) markUndeployed(report bool) {
+	e.undeployed = true
 	for _, a := range flatten(e.roots) {
 		a.addons, a.contents, a.rendered, a.problems, a.notes, a.gaps = nil, nil, nil, nil, nil, nil
 		a.selected, a.undeployed, a.skipped = report, true, "no app that was read deploys "+e.file.path+"; name it with -f to import it"

@@ -13,7 +13,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-const maxReleaseName = 53
+const (
+	maxReleaseName = 53
+	// maxHookTimeout is the largest spec.hookTimeout.
+	maxHookTimeout = 24 * time.Hour
+)
 
 type helmReleaseSpec struct {
 	fluxCommon
@@ -25,6 +29,8 @@ type helmReleaseSpec struct {
 	StorageNamespace string         `json:"storageNamespace"`
 	Install          helmAction     `json:"install"`
 	Upgrade          helmAction     `json:"upgrade"`
+	Rollback         helmAction     `json:"rollback"`
+	Uninstall        helmAction     `json:"uninstall"`
 	Values           map[string]any `json:"values"`
 	ValuesFrom       []struct {
 		fluxRef
@@ -34,11 +40,13 @@ type helmReleaseSpec struct {
 	} `json:"valuesFrom"`
 	Test struct {
 		Enable         bool              `json:"enable"`
+		Timeout        string            `json:"timeout"`
 		IgnoreFailures bool              `json:"ignoreFailures"`
 		Filters        []json.RawMessage `json:"filters"`
 	} `json:"test"`
 	PostRenderers  []postRenderer `json:"postRenderers"`
 	DriftDetection struct {
+		Mode   string       `json:"mode"`
 		Ignore []ignoreRule `json:"ignore"`
 	} `json:"driftDetection"`
 }
@@ -51,6 +59,7 @@ type helmAction struct {
 	DisableHooks            bool   `json:"disableHooks"`
 	DisableSchemaValidation bool   `json:"disableSchemaValidation"`
 	PreserveValues          bool   `json:"preserveValues"`
+	DeletionPropagation     string `json:"deletionPropagation"`
 	Strategy                struct {
 		Name string `json:"name"`
 	} `json:"strategy"`
@@ -74,22 +83,14 @@ type postRenderer struct {
 	} `json:"kustomize"`
 }
 
-// harmlessInHelmRelease are the fields that affect how Flux works, but not the resulting objects.
-var harmlessInHelmRelease = []string{
-	"interval", "retryInterval", "maxHistory", "persistentClient", "test.timeout", "rollback", "uninstall", "waitStrategy",
-	"postRenderStrategy", "driftDetection.mode", "chart.metadata", "apiVersion", "readyExpr", "disableWait",
-	"disableWaitForJobs", "disableOpenAPIValidation", "disableTakeOwnership", "replace", "force", "cleanupOnFail", "serverSideApply",
-	"chartNameChangeStrategy",
-}
-
 func (im *importer) convertHelmRelease(a *app) {
 	var spec helmReleaseSpec
-	a.decode(a.object, &spec, harmlessInHelmRelease...)
+	a.decode(a.object, &spec, harmlessIn(kindHelmRelease)...)
 	a.release = ref{kindRelease, cmp.Or(spec.StorageNamespace, a.namespace), spec.release(a.name)}
 	d := newAddon(addons.AddonSpec{
 		Namespace: cmp.Or(spec.TargetNamespace, a.namespace), ReleaseName: a.release.name, Prune: true,
 		CreateNamespace: spec.Install.CreateNamespace, CRDs: spec.crds(), Remediation: spec.remediation(a),
-		SkipHooks: spec.Upgrade.DisableHooks, Test: spec.tests(a),
+		SkipHooks: spec.Upgrade.DisableHooks, HookTimeout: spec.hookTimeout(a), Test: spec.tests(a),
 		SkipSchemaValidation: spec.Install.DisableSchemaValidation || spec.Upgrade.DisableSchemaValidation,
 		IgnoreDifferences:    a.fluxIgnores(spec.DriftDetection.Ignore),
 	})
@@ -99,9 +100,7 @@ func (im *importer) convertHelmRelease(a *app) {
 	if spec.Upgrade.PreserveValues {
 		a.refuse("with upgrade.preserveValues, the release may have values that the HelmRelease lacks")
 	}
-	if spec.Install.DisableHooks != spec.Upgrade.DisableHooks {
-		a.note("skipHooks follows upgrade.disableHooks, and also applies to an install")
-	}
+	spec.noteDifferences(a)
 	if a.release.namespace != d.Spec.Namespace {
 		a.note("Helm's records are in another namespace, so adoption cannot reuse their random values")
 	}
@@ -117,6 +116,39 @@ func (im *importer) convertHelmRelease(a *app) {
 		d.Spec.ValuesFrom = append(d.Spec.ValuesFrom, source)
 	}
 	im.attachToParent(a, d, spec)
+}
+
+// noteDifferences names the settings that the add-on does not follow.
+func (spec helmReleaseSpec) noteDifferences(a *app) {
+	skipped := spec.Upgrade.DisableHooks
+	if spec.Install.DisableHooks != skipped || spec.Rollback.DisableHooks != skipped || spec.Uninstall.DisableHooks != skipped {
+		a.note("skipHooks follows upgrade.disableHooks, and also applies to an install, a rollback and an uninstall")
+	}
+	if spec.Uninstall.DeletionPropagation == "orphan" {
+		a.note("uninstall.deletionPropagation is not carried over: an uninstall also deletes dependents, such as pods")
+	}
+	if mode := spec.DriftDetection.Mode; mode == "warn" || mode == "disabled" {
+		a.note("driftDetection.mode is %s, but the add-on corrects drift; set manualSync to approve each change", mode)
+	}
+}
+
+// hookTimeout returns the longest time that Flux allows a hook or a test, in seconds, or 0 if the default covers it.
+func (spec helmReleaseSpec) hookTimeout(a *app) int32 {
+	var longest time.Duration
+	for _, text := range []string{spec.Install.Timeout, spec.Upgrade.Timeout, spec.Test.Timeout, spec.Rollback.Timeout, spec.Uninstall.Timeout} {
+		timeout, err := time.ParseDuration(cmp.Or(text, spec.Timeout, "0"))
+		if err != nil {
+			a.refuse("invalid timeout: %v", err)
+		}
+		longest = max(longest, timeout)
+	}
+	if longest > maxHookTimeout {
+		a.note("its timeout of %s exceeds the maximum hookTimeout of 24 hours", longest)
+	}
+	if longest <= addons.DefaultHookTimeout {
+		return 0
+	}
+	return int32(min(longest, maxHookTimeout).Seconds())
 }
 
 // setValues replaces d's values, patches and images with those of the HelmRelease. commonMetadata becomes a

@@ -66,6 +66,12 @@ func (r repo) imports(args ...string) string {
 	r.Helper()
 	out, err := r.try(args...)
 	r.must(err)
+	return out + r.definitions()
+}
+
+// definitions returns the files that an import wrote.
+func (r repo) definitions() (out string) {
+	r.Helper()
 	r.must(filepath.WalkDir("out", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			out += fmt.Sprintf("-- %s --\n%s", name, read(r.T, name))

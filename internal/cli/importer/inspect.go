@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ import (
 )
 
 var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^/:]+)|[\w.-]+@([\w.-]+):|(github\.com)[/:])`)
+
+// errRemoteBases replaces the error of a build without its remote bases, which may be about their absence.
+var errRemoteBases = errors.New("an import does not download its remote bases")
 
 // inspect renders add-on d to learn which objects and apps it deploys. `a` is the Argo CD, Flux or Helm app that d
 // is converted from. The render uses no network, variables or decryption keys, so it leaves out remote resources
@@ -35,7 +39,8 @@ func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 	if a.kind == kindFile || a.object.stringAt("spec", "decryption", "provider") != "" {
 		bare.Spec.Decryption = &addons.Decryption{} // without a key, encrypted values become placeholders
 	}
-	out, err := (&source.Offline{}).Render(ctx, bare, files)
+	out, err := renderQuietly(ctx, bare, files)
+	d.hasHooks = len(out.Set.Hooks) > 0 || slices.ContainsFunc(out.Set.Objects, isHook)
 	for _, o := range out.Set.Objects {
 		d.contents = append(d.contents, object{Unstructured: o.Unstructured, owner: a})
 	}
@@ -45,10 +50,29 @@ func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 		a.checkObjects(out.Set.Objects)
 	}
 	if err != nil {
-		d.contents, a.unbuilt = appsFromValues(d), true
+		if len(files.hosts) > 0 && !errors.Is(err, folder.ErrEmpty) {
+			err = errRemoteBases
+		}
+		d.contents, a.unbuilt = appsFromValues(d), err
 		im.inspectionFailed(a, d, err, files.incomplete)
 	}
 	a.rendered = append(a.rendered, d.contents...)
+}
+
+// renderQuietly renders without the network. kustomize writes a warning to os.Stderr for each deprecated field,
+// without naming the file, and has no option to stop that. An import runs no other goroutine that would need os.Stderr.
+func renderQuietly(ctx context.Context, a *addons.Addon, files fs.FS) (source.Output, error) {
+	discard, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	if err != nil {
+		return source.Output{}, err
+	}
+	stderr := os.Stderr
+	os.Stderr = discard
+	defer func() {
+		os.Stderr = stderr
+		_ = discard.Close()
+	}()
+	return (&source.Offline{}).Render(ctx, a, files)
 }
 
 // renderable returns the Addon that d defines, with its values.
@@ -67,6 +91,9 @@ func (im *importer) inspectionFailed(a *app, d *addon, err error, incomplete boo
 	switch {
 	case errors.Is(err, folder.ErrEmpty):
 		d.inspected = !incomplete
+		return
+	case im.scan.appFolders[dir] && errors.Is(err, errRemoteBases):
+		a.refuse("the apps in %s cannot be read: %v; import from the cluster", dir.path, err)
 		return
 	case im.scan.appFolders[dir]:
 		a.refuse("the apps in %s cannot be read: %v", dir.path, err)

@@ -28,8 +28,11 @@ func (r fluxRef) resolve(namespace string) ref {
 
 // fluxCommon holds the fields that a Kustomization and a HelmRelease share.
 type fluxCommon struct {
-	TargetNamespace    string               `json:"targetNamespace"`
-	DependsOn          []fluxRef            `json:"dependsOn"`
+	TargetNamespace string `json:"targetNamespace"`
+	DependsOn       []struct {
+		fluxRef
+		ReadyExpr string `json:"readyExpr"`
+	} `json:"dependsOn"`
 	Suspend            bool                 `json:"suspend"`
 	Timeout            string               `json:"timeout"`
 	ServiceAccountName string               `json:"serviceAccountName"`
@@ -47,6 +50,7 @@ type kustomizationSpec struct {
 	SourceRef               fluxRef        `json:"sourceRef"`
 	Path                    string         `json:"path"`
 	Prune                   bool           `json:"prune"`
+	DeletionPolicy          string         `json:"deletionPolicy"`
 	Force                   bool           `json:"force"`
 	NamePrefix              string         `json:"namePrefix"`
 	NameSuffix              string         `json:"nameSuffix"`
@@ -67,8 +71,7 @@ type kustomizationSpec struct {
 
 func (im *importer) convertKustomization(a *app) {
 	var spec kustomizationSpec
-	a.decode(a.object, &spec, "interval", "retryInterval", "wait", "healthChecks", "deletionPolicy",
-		"validation", "decryption.provider", "decryption.serviceAccountName", "sourceRef.apiVersion", "readyExpr")
+	a.decode(a.object, &spec, harmlessIn(kindKustomization)...)
 	d := newAddon(addons.AddonSpec{
 		Namespace: cmp.Or(spec.TargetNamespace, a.namespace),
 		Prune:     spec.Prune,
@@ -81,6 +84,9 @@ func (im *importer) convertKustomization(a *app) {
 		IgnoreDifferences: a.fluxIgnores(spec.Ignore),
 	})
 	a.applyCommon(d, spec.fluxCommon)
+	if spec.DeletionPolicy == "Orphan" {
+		a.note("deletionPolicy is not carried over: an uninstall deletes its objects")
+	}
 	if spec.Force {
 		d.Spec.ReplacePolicy = addons.ReplaceOnApproval
 	}
@@ -126,6 +132,9 @@ func (a *app) applyCommon(d *addon, spec fluxCommon) {
 		d.Spec.ServiceAccountRef = &addons.ServiceAccountRef{Namespace: a.namespace, Name: spec.ServiceAccountName}
 	}
 	for _, dependency := range spec.DependsOn {
+		if dependency.ReadyExpr != "" {
+			a.note("the readyExpr of its dependency %s is not carried over: the add-on waits until that is healthy", dependency.Name)
+		}
 		dependency.Kind = a.kind
 		a.dependsOn = append(a.dependsOn, dependency.resolve(a.namespace))
 	}
@@ -166,8 +175,8 @@ type sourceAccess struct {
 
 // decodeSource decodes the spec of the Flux source o into `spec`, and returns a reference to the Secret that holds
 // the source's credentials. `access` must point to the sourceAccess that is embedded in `spec`.
-func (a *app) decodeSource(o object, namespace string, spec any, access *sourceAccess, harmless ...string) ref {
-	a.decode(o, spec, append(harmless, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
+func (a *app) decodeSource(o object, namespace string, spec any, access *sourceAccess, dropped ...string) ref {
+	a.decode(o, spec, append(dropped, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
 	fields, _ := o.Object["spec"].(map[string]any)
 	for _, field := range []string{"verify", "proxySecretRef", "serviceAccountName", "certSecretRef", "insecure"} {
 		if value := fields[field]; value != nil && value != false {

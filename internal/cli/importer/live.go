@@ -25,7 +25,7 @@ const (
 
 // liveKinds are the kinds that an import reads from the cluster, each in the cluster's preferred API version.
 var liveKinds = []schema.GroupKind{
-	{Group: groupArgo, Kind: kindApplicationSet}, {Group: groupArgo, Kind: kindApplication},
+	{Group: groupArgo, Kind: kindApplicationSet}, {Group: groupArgo, Kind: kindApplication}, {Group: groupArgo, Kind: kindAppProject},
 	{Group: groupKustomize, Kind: kindKustomization}, {Group: groupHelm, Kind: kindHelmRelease},
 	{Group: groupSource, Kind: kindGitRepository}, {Group: groupSource, Kind: kindOCIRepository},
 	{Group: groupSource, Kind: "HelmRepository"}, {Group: groupSource, Kind: kindHelmChart},

@@ -97,12 +97,16 @@ func (a *app) checkVariables(v *variables, objects ...object) {
 // checkObjects rejects the duplicate and unnamed objects that Argo CD tolerates.
 func (a *app) checkObjects(objects []manifest.Object) {
 	objects = slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool {
-		annotations := o.GetAnnotations()
-		return annotations["argocd.argoproj.io/hook"]+annotations["helm.sh/hook"] != "" || object{Unstructured: o.Unstructured}.isGitOpsObject()
+		return isHook(o) || object{Unstructured: o.Unstructured}.isGitOpsObject()
 	})
 	if err := manifest.Check(manifest.Set{Objects: objects}); err != nil {
 		a.refuse("%v", err)
 	}
+}
+
+func isHook(o manifest.Object) bool {
+	annotations := o.GetAnnotations()
+	return annotations["argocd.argoproj.io/hook"]+annotations["helm.sh/hook"] != ""
 }
 
 // checkParameters refuses a generated Application whose source or destination lacks a template parameter.

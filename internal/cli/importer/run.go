@@ -72,7 +72,9 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 		a.checkVariables(a.variables, a.rendered...)
 		im.noteFluxOperator(a)
 		a.omitGitOpsObjects()
+		a.carryHookTimeout()
 		a.combineSources()
+		im.applyProject(a)
 		if a.kind == kindHelmRelease && !a.undeployed {
 			im.convertHelmRelease(a)
 		}
