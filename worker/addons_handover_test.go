@@ -2,7 +2,6 @@ package worker_test
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -120,62 +119,6 @@ func (b *staleCache) List(ctx context.Context, list client.ObjectList, options .
 		return nil
 	}
 	return b.Reader.List(ctx, list, options...)
-}
-
-func TestStaleCacheDoesNotPruneMovedObject(t *testing.T) {
-	t.Parallel()
-	cache := &staleCache{}
-	m := newHandover(t, func(w *addonWorld) {
-		cache.Reader = w.live
-		w.options.Activities.Look.Neighbours.Cache = cache
-	})
-	snapshot := &addons.AddonList{}
-	m.must(m.live.List(t.Context(), snapshot))
-	m.source.set(m.to.Name, m.edits()[m.to.Name])
-	m.wake(m.to)
-	m.await(m.to, "it is blocked by the other add-on", blocked)
-	m.awaitIdle(m.to)
-	cache.snapshot.Store(snapshot)
-	m.source.set(m.from.Name, m.edits()[m.from.Name])
-	m.wake(m.from)
-	m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
-	m.checkOwner(m.from, "red")
-	cache.snapshot.Store(nil)
-	m.wake(m.to)
-	m.awaitTakeover()
-}
-
-func TestObjectWithoutNewOwnerIsPruned(t *testing.T) {
-	t.Parallel()
-	m := newHandover(t)
-	m.source.set(m.to.Name, m.edits()[m.to.Name])
-	m.wake(m.to)
-	m.await(m.to, "it is blocked by the other add-on", blocked)
-	m.source.set(m.to.Name, configMapManifest("other", "red"))
-	m.wake(m.to)
-	m.await(m.to, "it no longer renders the object", synced)
-	m.source.set(m.from.Name, configMapManifest("own", "red"))
-	m.wake(m.from)
-	m.await(m.from, "it has pruned", func(o *addons.Addon) bool {
-		return synced(o) && slices.ContainsFunc(o.Status.History, func(e addons.HistoryEntry) bool { return strings.Contains(e.Message, "prune ConfigMap") })
-	})
-	if live := m.configMap(m.from, "moved"); live.Name != "" {
-		t.Errorf("the ConfigMap was not pruned: %+v", live)
-	}
-}
-
-// TestUninstallRetainsObjectMovedToAnotherAddon reconciles the new owner only after the uninstall.
-func TestUninstallRetainsObjectMovedToAnotherAddon(t *testing.T) {
-	t.Parallel()
-	m := newHandover(t)
-	m.must(m.live.Patch(t.Context(), m.from, merge(uninstall)))
-	m.source.push("c2", m.edits())
-	m.must(m.live.Delete(t.Context(), m.from))
-	m.wake(m.from)
-	m.awaitDeleted(m.from)
-	m.checkOwner(m.from, "red")
-	m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`)
-	m.awaitTakeover()
 }
 
 // TestLabelAloneDoesNotTransferOwnership uses an object that a user created and labelled. The add-on in the label

@@ -16,35 +16,6 @@ var pauses = map[string][2]string{
 	"paused":  {`{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}}}`, `{"metadata":{"annotations":{"rendimiento.ai/paused":null}}}`},
 }
 
-func TestSuspendedSyncResumesWhereItStopped(t *testing.T) {
-	t.Parallel()
-	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
-	w.before = created.before
-	w.run()
-	var group sync.WaitGroup
-	for how, json := range pauses {
-		for event, applied := range map[string]string{"pre-install": "", "post-install": "blue"} {
-			o := w.create(job("first", event) + configMapManifest("shop", "blue"))
-			group.Go(func() {
-				w.awaitJob(o, "first")
-				w.patch(o, json[0])
-				w.await(o, how+" in "+event, func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
-				w.completeJob(o, "first")
-				w.patchAndReconcile(o, notePatch)
-				if got := w.configMap(o, "shop").Data["color"]; got != applied {
-					t.Errorf("%s in %s: the object is %q, want %q", how, event, got, applied)
-				}
-				w.patch(o, json[1])
-				after := w.await(o, "it is Synced after "+how+" in "+event, synced)
-				if got := w.configMap(o, "shop").Data["color"]; got != "blue" || created.count(o.Name) != 1 || len(after.Status.History) != 1 {
-					t.Errorf("%s in %s: the object is %q, %d Jobs were created, the history is %+v", how, event, got, created.count(o.Name), after.Status.History)
-				}
-			})
-		}
-	}
-	group.Wait()
-}
-
 func TestDeletionDuringSync(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)

@@ -3,7 +3,6 @@ package worker_test
 import (
 	"crypto/rand"
 	"strings"
-	"sync"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -43,34 +42,6 @@ const (
 	notePatch = `{"metadata":{"annotations":{"rendimiento.ai/note":"looked at"}}}`
 	uninstall = `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`
 )
-
-func TestLostRenderAndPlanAreRecomputed(t *testing.T) {
-	w := newAddonWorld(t)
-	w.run()
-	var group sync.WaitGroup
-	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // a lost render or plan is recomputed, and the approval still applies
-		r := racer{w, nil, w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-		group.Go(func() {
-			pending := r.await(r.o, "a plan is pending", awaitingApproval)
-			r.deleteSets(r.o, kind)
-			r.patch(r.o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
-			h := r.await(r.o, "it is Synced without its "+string(kind), synced).Status.History
-			if len(h) != 1 || h[0].PlanHash != pending.Status.Plan.Hash || h[0].Who != "somebody" {
-				t.Errorf("the history is %+v, want the plan %s", h, pending.Status.Plan.Hash)
-			}
-		})
-	}
-	o := w.create(configMapManifest("shop", "blue") + job("bye", "pre-delete"))
-	group.Go(func() {
-		w.await(o, "it is Synced", synced)
-		w.deleteSets(o, setstore.Render)
-		w.patchAndReconcile(o, notePatch)
-		w.uninstall(o)
-		w.completeJob(o, "bye") // the new render has restored the hook
-		w.awaitDeleted(o)
-	})
-	group.Wait()
-}
 
 // uninstall deletes an add-on and its objects. It signals only after the deletion, because an
 // earlier reconcile could repair the damage that the test has set up.

@@ -4,6 +4,7 @@ package worker_test
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -173,4 +175,117 @@ func TestSoakObjectsOfDeletedAddonAreAdopted(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSoakStaleCacheDoesNotPruneMovedObject(t *testing.T) {
+	t.Parallel()
+	cache := &staleCache{}
+	m := newHandover(t, func(w *addonWorld) {
+		cache.Reader = w.live
+		w.options.Activities.Look.Neighbours.Cache = cache
+	})
+	snapshot := &addons.AddonList{}
+	m.must(m.live.List(t.Context(), snapshot))
+	m.source.set(m.to.Name, m.edits()[m.to.Name])
+	m.wake(m.to)
+	m.await(m.to, "it is blocked by the other add-on", blocked)
+	m.awaitIdle(m.to)
+	cache.snapshot.Store(snapshot)
+	m.source.set(m.from.Name, m.edits()[m.from.Name])
+	m.wake(m.from)
+	m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
+	m.checkOwner(m.from, "red")
+	cache.snapshot.Store(nil)
+	m.wake(m.to)
+	m.awaitTakeover()
+}
+
+func TestSoakObjectWithoutNewOwnerIsPruned(t *testing.T) {
+	t.Parallel()
+	m := newHandover(t)
+	m.source.set(m.to.Name, m.edits()[m.to.Name])
+	m.wake(m.to)
+	m.await(m.to, "it is blocked by the other add-on", blocked)
+	m.source.set(m.to.Name, configMapManifest("other", "red"))
+	m.wake(m.to)
+	m.await(m.to, "it no longer renders the object", synced)
+	m.source.set(m.from.Name, configMapManifest("own", "red"))
+	m.wake(m.from)
+	m.await(m.from, "it has pruned", func(o *addons.Addon) bool {
+		return synced(o) && slices.ContainsFunc(o.Status.History, func(e addons.HistoryEntry) bool { return strings.Contains(e.Message, "prune ConfigMap") })
+	})
+	if live := m.configMap(m.from, "moved"); live.Name != "" {
+		t.Errorf("the ConfigMap was not pruned: %+v", live)
+	}
+}
+
+// TestSoakUninstallRetainsObjectMovedToAnotherAddon reconciles the new owner only after the uninstall.
+func TestSoakUninstallRetainsObjectMovedToAnotherAddon(t *testing.T) {
+	t.Parallel()
+	m := newHandover(t)
+	m.must(m.live.Patch(t.Context(), m.from, merge(uninstall)))
+	m.source.push("c2", m.edits())
+	m.must(m.live.Delete(t.Context(), m.from))
+	m.wake(m.from)
+	m.awaitDeleted(m.from)
+	m.checkOwner(m.from, "red")
+	m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`)
+	m.awaitTakeover()
+}
+
+func TestSoakLostRenderAndPlanAreRecomputed(t *testing.T) {
+	w := newAddonWorld(t)
+	w.run()
+	var group sync.WaitGroup
+	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // a lost render or plan is recomputed, and the approval still applies
+		r := racer{w, nil, w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
+		group.Go(func() {
+			pending := r.await(r.o, "a plan is pending", awaitingApproval)
+			r.deleteSets(r.o, kind)
+			r.patch(r.o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
+			h := r.await(r.o, "it is Synced without its "+string(kind), synced).Status.History
+			if len(h) != 1 || h[0].PlanHash != pending.Status.Plan.Hash || h[0].Who != "somebody" {
+				t.Errorf("the history is %+v, want the plan %s", h, pending.Status.Plan.Hash)
+			}
+		})
+	}
+	o := w.create(configMapManifest("shop", "blue") + job("bye", "pre-delete"))
+	group.Go(func() {
+		w.await(o, "it is Synced", synced)
+		w.deleteSets(o, setstore.Render)
+		w.patchAndReconcile(o, notePatch)
+		w.uninstall(o)
+		w.completeJob(o, "bye") // the new render has restored the hook
+		w.awaitDeleted(o)
+	})
+	group.Wait()
+}
+
+func TestSoakSuspendedSyncResumesWhereItStopped(t *testing.T) {
+	t.Parallel()
+	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
+	w.before = created.before
+	w.run()
+	var group sync.WaitGroup
+	for how, json := range pauses {
+		for event, applied := range map[string]string{"pre-install": "", "post-install": "blue"} {
+			o := w.create(job("first", event) + configMapManifest("shop", "blue"))
+			group.Go(func() {
+				w.awaitJob(o, "first")
+				w.patch(o, json[0])
+				w.await(o, how+" in "+event, func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
+				w.completeJob(o, "first")
+				w.patchAndReconcile(o, notePatch)
+				if got := w.configMap(o, "shop").Data["color"]; got != applied {
+					t.Errorf("%s in %s: the object is %q, want %q", how, event, got, applied)
+				}
+				w.patch(o, json[1])
+				after := w.await(o, "it is Synced after "+how+" in "+event, synced)
+				if got := w.configMap(o, "shop").Data["color"]; got != "blue" || created.count(o.Name) != 1 || len(after.Status.History) != 1 {
+					t.Errorf("%s in %s: the object is %q, %d Jobs were created, the history is %+v", how, event, got, created.count(o.Name), after.Status.History)
+				}
+			})
+		}
+	}
+	group.Wait()
 }

@@ -19,12 +19,30 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestReleases covers the release history, rollback and handovers with the real binary.
+// TestReleases covers the release history, rollback and handovers with the real binary. TestSoakReleaseVariants has
+// further variants of its scenarios.
 func TestReleases(t *testing.T) {
+	run := startReleases(t)
+	// This scenario runs alone because it stops its chart repository. The prunes of concurrent scenarios would
+	// wait until its add-on renders again.
+	run("rollback", false, rollsBackWithoutSource)
+	run("import", false, importsRunningApps) // before the parallel scenarios, because it adds CRDs
+	for name, scenario := range map[string]func(operator){
+		"recreated": resumesRecreatedAddon, "eject": ejectsToHelm, "orphans": adoptsHelmOrphans, "failed-hook": remediatesFailedHook,
+		"rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
+		"git": survivesRevertsInGit, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
+		"protection": protectsFromTheOldToolOnly, "lost-objects": reportsRecreatedObjects, "lost-inventory": refusesUninstallWithoutInventory,
+	} {
+		run(name, true, scenario)
+	}
+}
+
+// startReleases starts Fairlead with its API, and returns a function that runs a scenario as a subtest.
+func startReleases(t *testing.T) func(name string, parallel bool, scenario func(operator)) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
 	api := e.withAPI().apiURL
-	run := func(name string, parallel bool, scenario func(operator)) {
+	return func(name string, parallel bool, scenario func(operator)) {
 		t.Run(name, func(t *testing.T) {
 			if parallel {
 				t.Parallel()
@@ -34,21 +52,6 @@ func TestReleases(t *testing.T) {
 			o.finishJobs()
 			scenario(o)
 		})
-	}
-	// This scenario runs alone because it stops its chart repository. The prunes of concurrent scenarios would
-	// wait until its add-on renders again.
-	run("rollback", false, rollsBackWithoutSource)
-	run("import", false, importsRunningApps) // before the parallel scenarios, because it adds CRDs
-	for name, scenario := range map[string]func(operator){
-		"recreated": resumesRecreatedAddon, "no-history": gatesLabelledObjects, "eject": ejectsToHelm,
-		"failed-helm": blocksFailedHelmRelease, "orphans": adoptsHelmOrphans, "namespace": reinstallsDeletedNamespace,
-		"folder": rollsBackFolder, "failed-hook": remediatesFailedHook, "unhealthy": remediatesUnhealthyUpgrade,
-		"revert": revertsWithHooks, "rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "rename": gatesRenamedRelease,
-		"becomes-hook": keepsObjectThatBecomesHook, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
-		"git": survivesRevertsInGit, "one-way-auto": remediatesPastOneWayChanges, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
-		"forbidden-test": failsForbiddenTest, "protection": protectsFromTheOldToolOnly, "lost-objects": reportsRecreatedObjects, "lost-inventory": refusesUninstallWithoutInventory,
-	} {
-		run(name, true, scenario)
 	}
 }
 

@@ -32,3 +32,22 @@ func TestSoakAddonVariants(t *testing.T) {
 		"recreated":  keepsPasswordsOfRecreatedAddon, // TestReleases/recreated
 	})
 }
+
+// TestSoakReleaseVariants runs further variants of the scenarios of TestReleases. Each comment names the one that it has.
+func TestSoakReleaseVariants(t *testing.T) {
+	run := startReleases(t)
+	for name, scenario := range map[string]func(operator){
+		"no-history":     gatesLabelledObjects,        // recreated
+		"namespace":      reinstallsDeletedNamespace,  // recreated
+		"failed-helm":    blocksFailedHelmRelease,     // orphans
+		"folder":         rollsBackFolder,             // rollback
+		"revert":         revertsWithHooks,            // git
+		"unhealthy":      remediatesUnhealthyUpgrade,  // failed-hook
+		"one-way-auto":   remediatesPastOneWayChanges, // failed-hook
+		"rename":         gatesRenamedRelease,         // range
+		"becomes-hook":   keepsObjectThatBecomesHook,  // rollout
+		"forbidden-test": failsForbiddenTest,          // tests
+	} {
+		run(name, true, scenario)
+	}
+}
