@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,6 +51,14 @@ func isolated(t *testing.T) bool {
 // newArgoCluster starts a cluster with a garbage collector, Fairlead and Argo CD's controllers, which use the
 // namespace argocd and their default cache lifetimes.
 func newArgoCluster(t *testing.T) operator {
+	o, startArgoCD := newClusterForArgoCD(t)
+	o.start(localtest.Fairlead(t))
+	startArgoCD()
+	return o
+}
+
+// newClusterForArgoCD returns the cluster alone, and a function that starts Argo CD with its controller's flags.
+func newClusterForArgoCD(t *testing.T) (operator, func(flags ...string) (stop func())) {
 	dir, must := t.TempDir(), env{T: t}.must
 	free, err := ports.Reserve(3)
 	must(err)
@@ -62,27 +71,32 @@ func newArgoCluster(t *testing.T) operator {
 	must(controlplane.Apply(t.Context(), plane.Config, os.DirFS("testdata/handover"), "argocd-crds.yaml"))
 	must(plane.StartControllers(append(controlplane.EssentialControllers(), "persistentvolumeclaim-protection-controller")...))
 	o := operator{env: envOf(t, plane.Config).subtest(t, "argocd")}
-	o.start(localtest.Fairlead(t))
 	o.createAll(argoSettings)
 
 	// The controllers take their namespace from the kubeconfig.
 	o.run("kubectl", "config", "set-context", "--current", "--namespace=argocd")
 	tools := filepath.Join(localtest.Dir(t), "argocd")
+	argo, err := child.NewGroup(filepath.Join(dir, "argocd"))
+	must(err)
+	stop := sync.OnceFunc(func() { must(argo.Stop(context.Background())) })
+	t.Cleanup(stop)
 	start := func(program, component string, args ...string) {
-		_, err := group.Start(child.Spec{
+		_, err := argo.Start(child.Spec{
 			Name: component, Command: append([]string{filepath.Join(tools, program)}, args...), Grace: time.Second, KeepsNothing: true,
 			Env: []string{
 				"ARGOCD_BINARY_NAME=argocd-" + component, "ARGOCD_FAKE_IN_CLUSTER=true", "ARGOCD_GPG_ENABLED=false",
 				"KUBECONFIG=" + o.kubeconfig, "PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + o.home, "TMPDIR=" + t.TempDir(),
 				"ARGOCD_TLS_DATA_PATH=" + o.home, "ARGOCD_SSH_DATA_PATH=" + o.home, "ARGOCD_PLUGINSOCKFILEPATH=" + o.home,
-				"ARGOCD_ASK_PASS_SOCK=" + filepath.Join(o.home, "askpass"),
+				"ARGOCD_ASK_PASS_SOCK=" + filepath.Join(o.home, "askpass"), "ARGOCD_K8S_CLIENT_QPS=500", "ARGOCD_K8S_CLIENT_BURST=1000",
 			},
 		})
 		must(err)
 	}
-	start("redis-server", "redis", "--save", "")
-	start("argocd", "repo-server", "--redis=127.0.0.1:6379")
-	start("argocd", "application-controller", "--redis=127.0.0.1:6379", "--repo-server=127.0.0.1:8081", "--commit-server=127.0.0.1:8086")
-	start("argocd", "applicationset-controller", "--argocd-repo-server=127.0.0.1:8081", "--metrics-addr=127.0.0.1:8090", "--probe-addr=127.0.0.1:8091")
-	return o
+	return o, func(flags ...string) func() {
+		start("redis-server", "redis", "--save", "")
+		start("argocd", "repo-server", "--redis=127.0.0.1:6379")
+		start("argocd", "application-controller", append(flags, "--redis=127.0.0.1:6379", "--repo-server=127.0.0.1:8081", "--commit-server=127.0.0.1:8086")...)
+		start("argocd", "applicationset-controller", "--argocd-repo-server=127.0.0.1:8081", "--metrics-addr=127.0.0.1:8090", "--probe-addr=127.0.0.1:8091")
+		return stop
+	}
 }

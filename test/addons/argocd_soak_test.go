@@ -121,10 +121,7 @@ func resumesParentWithValuesInGit(m *migration) {
 // resumesApplicationSet removes a file of a git generator, whose listing Argo CD has cached for 3 minutes.
 func resumesApplicationSet(m *migration) {
 	m.repo.Push("Add the apps", map[string]string{"list/db.yaml": "app: db", "list/web.yaml": "app: web"})
-	_, template, _ := strings.Cut(m.leaf("{{ app }}"), "kind: Application\n")
-	m.handOver(fmt.Sprintf("apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: %s-root, namespace: argocd}\n"+
-		"spec:\n  generators: [{git: {repoURL: '%s', revision: main, files: [{path: list/*.yaml}]}}]\n  template:\n    %s",
-		m.name, m.url, strings.ReplaceAll(template, "\n", "\n    ")))
+	m.handOver(m.set("root"))
 	m.repo.Push("Remove the app", map[string]string{"list/db.yaml": ""})
 	started := time.Now()
 	m.shell(uncomment(m.steps["Resume"]))
@@ -161,6 +158,14 @@ spec:
   source: {%s}
   syncPolicy: {automated: {prune: true, selfHeal: true}}
 `, m.name, name, namespace, source)
+}
+
+// set returns an ApplicationSet that generates an app for each file in the folder list.
+func (m *migration) set(name string) string {
+	_, template, _ := strings.Cut(m.leaf("{{ app }}"), "kind: Application\n")
+	return fmt.Sprintf("apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: %s-%s, namespace: argocd}\n"+
+		"spec:\n  generators: [{git: {repoURL: '%s', revision: main, files: [{path: list/*.yaml}]}}]\n  template:\n    %s",
+		m.name, name, m.url, strings.ReplaceAll(template, "\n", "\n    "))
 }
 
 func (m *migration) leaf(name string) string { return m.app(name, m.name, m.folder(name)) }
@@ -216,7 +221,7 @@ func (m *migration) handOver(root string) {
 	m.awaitApp("web", "Synced", "status", "sync", "status")
 	m.before = m.uids()
 
-	out := filepath.Join(m.repo.Git("rev-parse", "--show-toplevel"), "addons")
+	out := m.out()
 	m.steps = stepsOf(m.shell(fmt.Sprintf("fairlead addon import --out %s argocd/%s-db", out, m.name)))
 	if m.unprotected {
 		m.shell("sed -i /protectFrom/d " + out + "/*.yaml")
@@ -257,8 +262,5 @@ func (m *migration) wantUnharmed() {
 	m.Helper()
 	m.wantEqual("the UIDs", m.uids(), m.before)
 	m.db().refresh(addons.PhaseSynced)
-	eventually.Sees(m, "--verify succeeds", timeout, func() (bool, string) {
-		out, err := m.tryShell(m.steps["Verify"])
-		return err == nil, out
-	})
+	m.verify()
 }

@@ -24,8 +24,9 @@ var (
 	verdict   = regexp.MustCompile(`(?m)^(safe|unsafe|unknown) +[\w ]+ \S+/(\S+):`)
 )
 
-// handOver is an import whose printed commands a test runs. No Argo CD or Flux runs; instead, the test checks the
-// conditions under which their sources sync or delete, and names the function that has each.
+// handOver is an import whose printed commands a test runs. Flux's controllers are not packaged, so the test checks
+// the conditions under which their source syncs or deletes, and names the function that has each. The soak tests run
+// a real Argo CD, except for its progressive syncs.
 type handOver struct {
 	operator
 	out   string
@@ -122,26 +123,10 @@ func (h handOver) annotation(kind, name, key string) string {
 }
 
 func (h handOver) checkPaused() {
-	for _, name := range []string{"of-part", "of-whole", "of-helm"} {
-		// Argo CD's finalizeApplicationDeletion deletes objects and runs hooks only for a finalizer. A refresh restores
-		// the finalizers of hooks, unless canProcessApp is false.
-		h.wantEqual(name+": finalizers", h.field(application, name, "metadata", "finalizers"), "absent")
-		h.wantEqual(name+": skipped", h.annotation(application, name, "argocd.argoproj.io/skip-reconcile"), "true")
-		h.wantEqual(name+": automated", h.field(application, name, "spec", "syncPolicy", "automated"), "absent")
-	}
 	h.wantEqual("the sibling", h.field(application, "sibling", "spec", "syncPolicy"), "map[automated:map[]]")
-
-	// createOrUpdateInCluster gives an Application the template's finalizers, or without preserveResourcesOnDeletion
-	// the default one. It replaces annotations that are not preserved, and spec fields that are not ignored.
-	// SyncDesiredApplications starts syncs for a RollingSync strategy.
-	spec := func(path ...string) string {
-		return h.field(applicationSet, "part", append([]string{"spec"}, path...)...)
-	}
-	h.wantEqual("the template's finalizers", spec("template", "metadata", "finalizers"), "absent")
-	h.wantEqual("preserveResourcesOnDeletion", spec("syncPolicy", "preserveResourcesOnDeletion"), "true")
-	h.wantEqual("preserved annotations", spec("preservedFields", "annotations"), "[argocd.argoproj.io/skip-reconcile]")
-	h.contains(spec("ignoreApplicationDifferences"), `mine")]] map[jsonPointers:[/spec/syncPolicy /metadata/finalizers]]]`)
-	h.wantEqual("strategy", spec("strategy"), "absent")
+	h.contains(h.field(applicationSet, "part", "spec", "ignoreApplicationDifferences"), `mine")]] map[jsonPointers:[/spec/syncPolicy /metadata/finalizers]]]`)
+	// Argo CD's SyncDesiredApplications starts syncs for a RollingSync strategy.
+	h.wantEqual("strategy", h.field(applicationSet, "part", "spec", "strategy"), "absent")
 
 	// Flux's finalizerShouldDeleteResources and reconcileDelete, and the operator's IsDisabled.
 	for name, kind := range map[string]string{"folder": kustomization, "sync": kustomization, "of-folder": helmRelease, "of-operator": helmRelease} {

@@ -111,6 +111,10 @@ func envOf(t *testing.T, config *rest.Config) env {
 
 // start runs a worker and a starter. Sweeps are effectively off, so only watches find drift.
 func (e env) start(binary string) (stop func()) {
+	return e.startWith(binary, "--addon-sweep-interval=24h")
+}
+
+func (e env) startWith(binary string, starterFlags ...string) (stop func()) {
 	var running []*exec.Cmd
 	stop = sync.OnceFunc(func() {
 		for _, cmd := range running {
@@ -118,7 +122,7 @@ func (e env) start(binary string) (stop func()) {
 			_ = cmd.Wait()
 		}
 	})
-	commands := [][]string{{"worker", "--cache-dir", e.TempDir()}, {"starter", "--addon-sweep-interval=24h"}}
+	commands := [][]string{{"worker", "--cache-dir", e.TempDir()}, append([]string{"starter"}, starterFlags...)}
 	e.Cleanup(stop)
 	for _, args := range commands {
 		cmd := exec.Command(binary, append(args, e.flags...)...)
