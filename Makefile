@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp soak compat bench chaos chaos-ec2 chaos-gcp chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -97,9 +97,13 @@ test-gcp: ## run the provider tests in the real GCP project PROJECT; this create
 	$(if $(PROJECT),,$(error set PROJECT to a GCP project ID))
 	go test -tags gcp -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/gcp -args -project=$(PROJECT) -zone=$(ZONE)
 
+test-hetzner: ## run the provider tests in LOCATION of the real Hetzner project of HCLOUD_TOKEN; this creates billable servers
+	$(if $(LOCATION),,$(error set LOCATION to a Hetzner location, such as fsn1))
+	go test -tags hetzner -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/internal/hetzner -args -location=$(LOCATION) $(ARGS)
+
 soak compat: export FROM_SOURCE = 1
 soak: ## run the slow, random and timed tests on the newest servers; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak devserver soak-devserver node soak-node race-all fuzz chaos chaos-ec2 chaos-gcp chaos-lease chaos-addon)
+	@deploy/tools/test.sh $(or $(STAGES),compat soak devserver soak-devserver node soak-node race-all fuzz chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon)
 
 compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat
@@ -130,6 +134,10 @@ chaos-ec2: ## run N=200 Proxy lifecycles on moto, an EC2 emulator
 chaos-gcp: N ?= 200
 chaos-gcp: ## run N=200 Proxy lifecycles on the Compute Engine emulator
 	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=gcp
+
+chaos-hetzner: N ?= 200
+chaos-hetzner: ## run N=200 Proxy lifecycles on the fake of Hetzner Cloud
+	@$(MAKE) --no-print-directory chaos N=$(N) ARGS=-cloud=hetzner
 
 chaos-lease: N ?= 50
 chaos-lease: M ?= 20

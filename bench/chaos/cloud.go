@@ -32,8 +32,9 @@ var (
 
 // cloudKinds describes the fake of each provider type that the -cloud flag accepts.
 var cloudKinds = map[string]cloudKind{
-	"ec2": ec2Kind,
-	"gcp": gcpKind,
+	"ec2":     ec2Kind,
+	"gcp":     gcpKind,
+	"hetzner": hetznerKind,
 }
 
 // cloudKind adapts the test to one cloud.

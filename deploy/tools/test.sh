@@ -120,6 +120,7 @@ fuzz_time_ended() { grep -qx '    context deadline exceeded' "$reports/fuzz.log"
 stage_chaos() { run_make chaos; }
 stage_chaos-ec2() { run_make chaos-ec2; }
 stage_chaos-gcp() { run_make chaos-gcp; }
+stage_chaos-hetzner() { run_make chaos-hetzner; }
 stage_chaos-lease() {
   require_root && run_make chaos-lease | tee "$reports/$stage.log" || return
   if grep -q 'linearizability undecided' "$reports/$stage.log"; then result=UNDECIDED; fi

@@ -5,12 +5,14 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/internal/ec2"
+	"example.com/fairlead/activities/provider/internal/hetzner"
 )
 
 // Builders returns the builder of each cloud's provider type, for a cluster.
 func Builders(clusterID string) map[string]provider.Builder {
 	return map[string]provider.Builder{
-		ec2.Type: ec2.Builder(clusterID),
-		gcp.Type: gcp.Builder(clusterID),
+		ec2.Type:     ec2.Builder(clusterID),
+		gcp.Type:     gcp.Builder(clusterID),
+		hetzner.Type: hetzner.Builder(clusterID),
 	}
 }

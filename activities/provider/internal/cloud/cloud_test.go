@@ -39,9 +39,9 @@ func TestConcurrentCallersShareOneFetch(t *testing.T) {
 		}
 		round(time.Minute, 1)
 		round(time.Minute, 1)
-		round(0, 2)
+		round(time.Second/2, 2)
 		failure = errors.New("unavailable")
-		round(0, 3)
+		round(time.Second/2, 3)
 		failure = nil
 		round(time.Second, 4)
 	})

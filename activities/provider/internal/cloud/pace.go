@@ -62,6 +62,9 @@ func (p *Pacer) Wait(ctx context.Context) error {
 	return provider.Overdue(ctx)
 }
 
+// Charge counts a request that is sent without waiting. Later requests wait longer instead.
+func (p *Pacer) Charge() { p.limiter.Reserve() }
+
 // NewTransport returns a transport that traces requests and logs them at the debug level.
 func NewTransport(providerType string) http.RoundTripper {
 	base := &http.Transport{

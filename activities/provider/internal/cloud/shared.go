@@ -21,7 +21,7 @@ type Shared[T any] struct {
 	started, failed time.Time
 }
 
-// Get returns the result of a Fetch that started at or after notBefore. An error is returned to the callers that
+// Get returns the result of a Fetch that started after notBefore. An error is returned to the callers that
 // were waiting for that Fetch, and is not cached.
 func (s *Shared[T]) Get(ctx context.Context, notBefore time.Time) (T, error) {
 	var none T
@@ -33,7 +33,7 @@ func (s *Shared[T]) Get(ctx context.Context, notBefore time.Time) (T, error) {
 	case <-ctx.Done():
 		return none, ctx.Err()
 	}
-	if !s.started.IsZero() && !s.started.Before(notBefore) {
+	if s.started.After(notBefore) {
 		return s.value, nil
 	}
 	if s.failed.After(arrived) {

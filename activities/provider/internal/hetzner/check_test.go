@@ -1,0 +1,97 @@
+package hetzner
+
+import (
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/api/crawl/secrets"
+	fake "example.com/fairlead/test/fakes/hetzner"
+)
+
+func TestCheckNamesWhatIsMissing(t *testing.T) {
+	t.Setenv(tokenVariable, "")
+	token := func(text string) func(*settings) {
+		path := tokenFile(t, text)
+		return func(s *settings) { s.TokenFile = path }
+	}
+	for want, change := range map[string]func(*settings){
+		"Ready: ":                               func(s *settings) { s.SSHKeys = []string{"admin"} },
+		"PermissionDenied: Read & Write":        token(fake.ReadOnlyToken),
+		"InvalidCredentials: unauthorized":      token("revoked"),
+		"InvalidCredentials: only the token":    token("token: dummy"),
+		"InvalidCredentials: HCLOUD_TOKEN":      func(s *settings) { s.TokenFile = "" },
+		"InvalidSettings: unknown location ber": func(s *settings) { s.Locations = []string{"ber"} },
+		`InvalidSettings: no SSH key "lost"`:    func(s *settings) { s.SSHKeys = []string{"lost"} },
+	} {
+		inWorld(t, fake.Options{}, func(w world) {
+			reason, message, _ := strings.Cut(want, ": ")
+			if got := w.restart(change).Check(w.t.Context())[0]; got.Reason != reason || !strings.Contains(got.Message, message) {
+				w.t.Errorf("Check = %+v, want %s", got, want)
+			}
+			w.has("")
+		})
+	}
+}
+
+func TestFirewallAdmitsOnlyAllowedClientsAndFollowsThem(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		admits := func(want ...string) {
+			w.t.Helper()
+			firewalls, err := w.listFirewalls(w.t.Context())
+			w.must(err)
+			if got := flatten(firewalls[0].Rules); !slices.Equal(got, want) || len(firewalls[0].AppliedTo) != 1 {
+				w.t.Errorf("rules = %q for %d servers, want %q for one", got, len(firewalls[0].AppliedTo), want)
+			}
+		}
+		req := request("a", 1)
+		req.UserData = []byte("#cloud-config")
+		w.create(req)
+		admits("in tcp 3128 192.0.2.1/32\n")
+		for range 2 {
+			w.restart(func(s *settings) { s.AllowedClients = []string{"2001:db8::/32", "198.51.100.7/24"} }).Check(w.t.Context())
+		}
+		admits("in tcp 3128 198.51.100.0/24\n", "in tcp 3128 2001:db8::/32\n")
+		if n := w.cloud.Calls()["POST /firewalls/{id}/actions/set_rules"]; n != 1 {
+			w.t.Errorf("the rules were set %d times, want once", n)
+		}
+	})
+}
+
+func TestSquidStaysClosedWithoutTheFirewall(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		for want, login := range map[string]*secrets.Credentials{"src 192.0.2.1/32": nil, "deny !known_users": {Username: "crawler", Password: "canary"}} {
+			if data, err := w.userData(w.t.Context(), provider.Request{Credentials: login}); !strings.Contains(data, want) {
+				w.t.Errorf("user data = %s, %v, want %q in it", data, err, want)
+			}
+		}
+	})
+}
+
+func TestInvalidSettingsAreRefused(t *testing.T) {
+	for block, want := range map[string]string{
+		`{}`:                           "hetzner.locations is required",
+		`{"locations": ["fsn1-dc14"]}`: "is not a location",
+		`{"locations": ["fsn1"], "allowedClients": ["0.0.0.0/0"]}`: "must not contain a /0",
+		`{"locations": ["fsn1"], "allowedClients": ["192.0.2.1"]}`: "is not a CIDR",
+		`{"locations": ["fsn1"], "requestsPerHour": 0}`:            "at least 600",
+	} {
+		if _, err := Builder("cluster")("hetzner", []byte(block)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error = %v, want %q", block, err, want)
+		}
+	}
+}
+
+func TestWrongEndpointDoesNotMakeServersLookDeleted(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		for _, status := range []int{http.StatusOK, http.StatusNotFound} {
+			b := newBackend(w.settings, w.marks, inMemory{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })})
+			if _, err := b.Get(w.t.Context(), request("a", 1).ID); !errors.Is(provider.Class(err), provider.ErrTransient) {
+				w.t.Errorf("status %d: Get = %v, want a transient error", status, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,92 @@
+package hetzner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hetznercloud/hcloud-go/v2/hcloud"
+
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
+	"example.com/fairlead/internal/pkg/squid"
+)
+
+const (
+	maxUserData = 32 << 10
+	// namePart is how much of a long Proxy name one label holds. A label value has at most 63 characters, and must
+	// start and end with a letter or digit, so each part is enclosed in two letters x.
+	namePart = 61
+)
+
+// definition returns the create request, without its firewall. The server records the chosen type and image; they
+// are not part of the spec's hash, so a new default replaces no server.
+func (b *backend) definition(ctx context.Context, req provider.Request) (opts hcloud.ServerCreateOpts, err error) {
+	c, err := b.recentCatalog(ctx)
+	if err != nil {
+		return opts, err
+	}
+	spec := block(&req.Spec)
+	serverType, err := b.chooseType(c, req.Place, spec.ServerType)
+	if err != nil {
+		return opts, err
+	}
+	image := &hcloud.Image{Name: cmp.Or(spec.Image, c.debian)}
+	if image.Name == "" {
+		return opts, fmt.Errorf("no Debian image is available; set spec.hetzner.image: %w", provider.ErrPermanent)
+	}
+	image.ID, _ = strconv.ParseInt(image.Name, 10, 64) // Zero for a name.
+	userData, err := b.userData(ctx, req)
+	return hcloud.ServerCreateOpts{
+		Name: req.Name, Location: &hcloud.Location{Name: req.Place}, ServerType: &hcloud.ServerType{Name: serverType}, Image: image,
+		Labels: b.labels(req), UserData: userData, SSHKeys: c.sshKeys,
+		// With IPv6, some sites would see an address other than the one that Fairlead tracks and rotates.
+		PublicNet: &hcloud.ServerCreatePublicNet{EnableIPv4: true},
+	}, err
+}
+
+func (b *backend) userData(ctx context.Context, req provider.Request) (string, error) {
+	clients, err := b.settings.Clients(ctx, b.settings.endpoint())
+	if err != nil {
+		return "", err
+	}
+	// The proxy must stay closed even if someone removes the firewall, so Squid checks either the login or the
+	// client's address. With a login, only the firewall has the addresses, and it can change on a running server.
+	access := squid.Access{DenyDestinations: b.settings.DenyDestinations}
+	if req.Credentials == nil {
+		for _, client := range clients {
+			access.AllowedClients = append(access.AllowedClients, client.String())
+		}
+	}
+	data, err := squid.UserData(req, access, true)
+	if len(data) > maxUserData || !utf8.Valid(data) {
+		return "", fmt.Errorf("spec.cloudInit must be text of at most 32 KiB on Hetzner: %w", provider.ErrPermanent)
+	}
+	return string(data), err
+}
+
+func (b *backend) labels(req provider.Request) map[string]string {
+	labels, name := b.marks.For(req), req.Owner.Name
+	if labelValue.MatchString(name) {
+		labels[cloud.MarkProxy] = name
+		return labels
+	}
+	for i := 0; i*namePart < len(name); i++ {
+		labels[namePartKey(i)] = "x" + name[i*namePart:min((i+1)*namePart, len(name))] + "x"
+	}
+	return labels
+}
+
+// proxyName reverses labels.
+func proxyName(labels map[string]string) string {
+	name := labels[cloud.MarkProxy]
+	for i := 0; labels[namePartKey(i)] != ""; i++ {
+		name += strings.TrimSuffix(labels[namePartKey(i)][1:], "x")
+	}
+	return name
+}
+
+func namePartKey(i int) string { return fmt.Sprint(cloud.MarkProxy, "-", i) }

@@ -1,0 +1,151 @@
+// Package hetzner runs proxies as Hetzner Cloud servers. A server's name is unique in its project, which makes a
+// repeated create request safe. API calls are scarce, so the provider never uses the SDK's retries or waiters.
+package hetzner
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hetznercloud/hcloud-go/v2/hcloud"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/utils/ptr"
+
+	"example.com/fairlead/activities/internal/optional"
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/providertype"
+)
+
+// Type is the type of this provider in the providers file.
+const Type = "hetzner"
+
+// maxSources is the API's limit on the CIDRs of one firewall rule.
+const maxSources = 100
+
+var (
+	locationPattern = regexp.MustCompile(`^[a-z]{3}[0-9]*$`)
+	labelValue      = regexp.MustCompile(`^[[:alnum:]]([-_.[:alnum:]]{0,61}[[:alnum:]])?$`)
+)
+
+// settings is the "hetzner" block of the providers file; see docs/proxies/hetzner.md.
+type settings struct {
+	cloud.Settings
+	TokenFile       string   `json:"tokenFile"`
+	Locations       []string `json:"locations"`
+	SSHKeys         []string `json:"sshKeys"`
+	RequestsPerHour int      `json:"requestsPerHour"`
+}
+
+type backend struct {
+	settings  settings
+	api       *hcloud.Client
+	pacer     *cloud.Pacer
+	marks     cloud.Marks
+	stockouts *cloud.Stockouts
+
+	catalog          cloud.Shared[catalog]
+	servers, booting cloud.Shared[[]*hcloud.Server]
+	held             cloud.Shared[[]*hcloud.PrimaryIP]
+	firewalls        cloud.Shared[[]*hcloud.Firewall]
+}
+
+var _ interface {
+	provider.AddressHolder
+	provider.Reclaimer
+	provider.FieldUser
+	optional.LateLister
+} = (*backend)(nil)
+
+// Builder builds providers of this type for a cluster. The token is not read until the first request.
+func Builder(clusterID string) provider.Builder {
+	return func(name string, block json.RawMessage) (provider.Provider, error) {
+		s := settings{RequestsPerHour: 3600}
+		if err := provider.DecodeSettings(block, &s); err != nil {
+			return nil, fmt.Errorf("settings %q: %w", Type, err)
+		}
+		if err := s.validate(); err != nil {
+			return nil, fmt.Errorf("hetzner.%w", err)
+		}
+		return newBackend(s, cloud.NewMarks(clusterID, name, labelValue), cloud.NewTransport(Type)), nil
+	}
+}
+
+// Places returns the locations of the spec, or else those of the provider. The API does not identify a token's
+// project, so a place cannot name it.
+func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]string, error) {
+	locations := block(spec).Locations
+	if len(locations) == 0 {
+		locations = b.settings.Locations
+	}
+	if err := validateLocations(locations); err != nil {
+		return nil, fmt.Errorf("spec.hetzner.%w: %w", err, provider.ErrPermanent)
+	}
+	return cloud.Places("", locations), nil
+}
+
+func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
+
+func newBackend(s settings, marks cloud.Marks, base http.RoundTripper) *backend {
+	b := &backend{settings: s, marks: marks, pacer: newPacer(s), stockouts: cloud.NewStockouts(s.Cooldown())}
+	b.api = newClient(s, b.pacer, base)
+	b.catalog.Fetch = b.fetchCatalog
+	b.servers.Fetch = b.serverLister()
+	b.booting.Fetch = b.serverLister(bootingStatuses...)
+	b.held.Fetch = b.listHeld
+	b.firewalls.Fetch = b.syncFirewalls
+	return b
+}
+
+func (s settings) validate() error {
+	switch {
+	case len(s.Locations) == 0:
+		return errors.New("locations is required, such as [fsn1, nbg1]")
+	case s.RequestsPerHour < 600:
+		return errors.New("requestsPerHour must be at least 600")
+	case len(s.AllowedClients) > maxSources:
+		return fmt.Errorf("allowedClients has more than the %d entries that a firewall rule can hold", maxSources)
+	case slices.ContainsFunc(s.AllowedClients, func(cidr string) bool { return strings.HasSuffix(cidr, "/0") }):
+		return errors.New("allowedClients must not contain a /0, which opens the proxies to everyone; crawlers without a fixed address can use the gateway")
+	}
+	return cmp.Or(validateLocations(s.Locations), s.Validate())
+}
+
+func (s settings) endpoint() string { return cmp.Or(s.Endpoint, hcloud.Endpoint) }
+
+func (s settings) requestsPerSecond() float64 {
+	return float64(s.RequestsPerHour) / time.Hour.Seconds()
+}
+
+// bootInterval is the time between lists of the booting servers, which then use about a tenth of the requests.
+func (s settings) bootInterval() time.Duration {
+	return min(10*time.Hour/time.Duration(s.RequestsPerHour), bootWait/2)
+}
+
+func validateLocations(locations []string) error {
+	for _, location := range locations {
+		if !locationPattern.MatchString(location) {
+			return fmt.Errorf("locations: %q is not a location such as fsn1", location)
+		}
+	}
+	return nil
+}
+
+func validateID(id provider.ID) error {
+	if !locationPattern.MatchString(id.Place) || len(validation.IsDNS1123Label(id.Name)) > 0 {
+		return fmt.Errorf("invalid server %q in %q: %w", id.Name, id.Place, provider.ErrPermanent)
+	}
+	return nil
+}
+
+func block(spec *crawl.ProxySpec) crawl.HetznerSettings {
+	return ptr.Deref(spec.Hetzner, crawl.HetznerSettings{})
+}
