@@ -179,7 +179,10 @@ func (sim *simulation) crashAndRecover() {
 	sim.check()
 	sim.assertEqual("leases under a stale view", held, idsOf(sim.list()))
 	sim.Sync(sim.fleet)
-	sim.assertEqual("journal state", before, sim.JournalState())
+	// A new engine also passes the rate limits of an exit address to the other proxies that have it.
+	if sim.exits == nil {
+		sim.assertEqual("journal state", before, sim.JournalState())
+	}
 }
 
 // olderView returns a possibly stale view of the fleet.

@@ -166,6 +166,10 @@ func (e *Engine) readUsage(d *decoder) {
 		g.grace, g.share = d.instant(), reservation.Share(d.counter())
 		return
 	}
+	if name == exitRecordSite {
+		e.exits.add(readExitRecord(d))
+		return
+	}
 	e.site(name, noLimits()).addUsage(d.text(), d.instant(), d.counter())
 }
 

@@ -40,6 +40,7 @@ func samples() []Change {
 		(&session{id: sessionID{"c", "s"}, proxy: p.currentSnapshot()}).change(),
 		(&cooldown{proxy: p, target: "shop", result: ResultBanned, until: time.Hour, strikes: 2, trial: "l"}).change(),
 		(&keyedGrant{client: "c", key: "k", fingerprint: "f", records: []*record{r}}).change(),
+		(&exitRecord{address: "203.0.113.7", target: "shop", source: p.identity(), bannedAt: time.Unix(1, 0), until: time.Hour, strikes: 2}).change(),
 		u.change(), ReleasedBudget("shop", 3),
 		{Kind: kindTime, Value: make([]byte, 8)},
 	}
@@ -51,7 +52,7 @@ func TestEveryRecordKindLoads(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close() }()
-	if n := len(e.JournalState()); n != len(samples())-2 { // all but the time and the released budget
+	if n := len(e.JournalState()); n != len(samples())-3 || e.exits.byExpiry.Len() != 1 { // all but the time, the released budget and the exit
 		t.Errorf("%d of %d records were loaded", n, len(samples()))
 	}
 }

@@ -24,6 +24,7 @@ func (c *checker) cooldowns() {
 			c.trial(what, p, cd)
 		}
 	}
+	c.addresses()
 	for name, t := range c.targets {
 		c.equal("proxies in cooldown for "+name, cooling[name], len(t.cooling))
 		c.equal("ends of "+name, ends[name], t.deadlines.Len())
@@ -61,11 +62,45 @@ func (c *checker) trial(what string, p *proxy, cd *cooldown) {
 	}
 	var since []string
 	for r := range p.leases {
-		if r.target == cd.target && cd.strikes > 0 && (r.granted >= cd.until || r.trial && r.granted > cd.since) {
+		// A trial lease can outlast its proxy's exit address, and that address's ban.
+		trial := r.trial && r.granted > cd.since && (r.id == cd.trial || !c.hasExits())
+		if r.target == cd.target && cd.strikes > 0 && (r.granted >= cd.until || trial) {
 			since = append(since, r.id)
 		}
 	}
 	if len(since) > 1 || len(since) == 1 && since[0] != cd.trial {
 		c.errorf("%s has the trial leases %v, want only %q", what, since, cd.trial)
 	}
+}
+
+// addresses checks the indexes of Engine.exits, and that no leasable proxy escapes a ban of its address.
+func (c *checker) addresses() {
+	records := 0
+	for address, byTarget := range c.exits.records {
+		for target, r := range byTarget {
+			records++
+			for p := range c.exits.users[address] {
+				if cd := p.cooldowns[target]; r.strikes > 0 && p.Healthy && (cd == nil || cd.strikes < r.strikes) {
+					c.errorf("%s has the address %s, but not its ban for %q", p.UID, address, target)
+				}
+			}
+		}
+	}
+	c.equal("records by expiry", records, c.exits.byExpiry.Len())
+	for address, users := range c.exits.users {
+		for p := range users {
+			if p.address != address || c.fleet.proxies[p.UID] != p {
+				c.errorf("%s is still listed at the address %s", p.UID, address)
+			}
+		}
+	}
+}
+
+func (c *checker) hasExits() bool {
+	for _, r := range c.exits.byExpiry.Items() {
+		if r.address != r.source {
+			return true
+		}
+	}
+	return false
 }

@@ -63,7 +63,8 @@ func (e *Engine) Rest(_ context.Context, uid, target string, d time.Duration) (C
 	return result, err
 }
 
-// Clear ends the cooldown of a proxy for a target, or all of its cooldowns if target is nil.
+// Clear ends the cooldown of a proxy for a target, or all of its cooldowns if target is nil. They also end for
+// its exit address.
 func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	now, err := e.begin()
 	if err != nil {
@@ -76,6 +77,7 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 		for name, c := range p.cooldowns {
 			if target == nil || *target == name {
 				e.clearCooldown(p, c)
+				e.clearOthers(p, name, now)
 			}
 		}
 		e.serveWaiters(p, now)
@@ -86,8 +88,8 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	return err
 }
 
-// ClearTarget ends the cooldowns of all proxies for a target, and returns how many it ended. It also ends the
-// target's slowdowns.
+// ClearTarget ends the cooldowns of all proxies and remembered addresses for a target, and returns how many it
+// ended. It also ends the target's slowdowns.
 func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err error) {
 	now, err := e.begin()
 	if err != nil {
@@ -97,6 +99,11 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 		if c := p.cooldowns[target]; c != nil {
 			e.clearCooldown(p, c)
 			e.serveWaiters(p, now)
+			cleared++
+		}
+	}
+	for address := range e.exits.records {
+		if e.lift(address, target, now) {
 			cleared++
 		}
 	}
@@ -173,6 +180,13 @@ func (e *Engine) banTime(strikes int) time.Duration {
 }
 
 func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until, now instant) {
+	e.setDeadline(p, c, until)
+	e.remember(c, now)
+	e.divertWaiters(p, c.target, now)
+}
+
+// setDeadline blocks p for the target of c. The caller must then call divertWaiters.
+func (e *Engine) setDeadline(p *proxy, c *cooldown, until instant) {
 	t := e.target(c.target)
 	t.removeDeadline(c)
 	e.updateProxy(p, func() {
@@ -184,8 +198,13 @@ func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until, now instant) {
 	e.feed.recordChange(p)
 	e.schedule(&c.alarm, until)
 	e.stageChange(c.change())
+}
+
+// divertWaiters re-evaluates the requests that wait for p, after it was blocked for a target. That can grant leases,
+// so set all related cooldowns first.
+func (e *Engine) divertWaiters(p *proxy, blocked string, now instant) {
 	e.unreserveProxy(p, now)
-	e.requeueSessions(p, func(target string) bool { return target == c.target || c.target == AllTargets }, now)
+	e.requeueSessions(p, func(target string) bool { return target == blocked || blocked == AllTargets }, now)
 }
 
 // setBlocking sets c.blocking and updates the target's set of proxies in cooldown. Call it only inside
@@ -213,7 +232,9 @@ func (c *cooldown) fire(e *Engine, now instant) {
 	e.serveWaiters(c.proxy, now)
 }
 
+// clearCooldown ends c, for p and for the next proxy at its address.
 func (e *Engine) clearCooldown(p *proxy, c *cooldown) {
+	e.lift(p.addressFor(c.target), c.target, e.now())
 	e.updateProxy(p, func() {
 		e.setBlocking(c, false)
 		delete(p.cooldowns, c.target)

@@ -88,9 +88,7 @@ type Engine struct {
 	// fleet).
 	synced bool
 	fleet  fleet
-	// savedCooldowns holds the cooldowns that a proxy can inherit if it is deleted and recreated at the same
-	// address. The map key is Candidate.Key.
-	savedCooldowns recent.Map[string, *savedCooldowns]
+	exits  exits
 
 	// leases holds the active and recently ended leases by ID.
 	leases map[string]*record
@@ -126,12 +124,11 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 	e := &Engine{
 		Options: o.withDefaults(), journal: j,
 		stopped: make(chan struct{}), wake: make(chan struct{}, 1), commitSignal: make(chan struct{}, 1),
-		open: newGroup(), fleet: newFleet(),
+		open: newGroup(), fleet: newFleet(), exits: newExits(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
 		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{}, gateways: map[string]*gateway{}, recalled: map[*site]struct{}{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, gatewayLeases: map[*proxy]int{},
 	}
-	e.savedCooldowns.Limit = maxSavedCooldowns
 	e.feed.reset()
 	if err := e.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("load the leases: %w", err), j.Close())

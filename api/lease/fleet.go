@@ -64,6 +64,8 @@ type proxy struct {
 	// setAside is the alarm that ends an exclusion by Engine.SetAside. The proxy is excluded while the alarm is
 	// scheduled.
 	setAside alarm
+	// address is the key under which Engine.exits remembers the cooldowns. It is "" until the proxy has a Host.
+	address string
 	// cooldowns is indexed by target, the host that is crawled.
 	cooldowns map[string]*cooldown
 	// bans holds the times of the latest reported bans, at most Bans.Count.

@@ -5,18 +5,6 @@ import (
 	"time"
 )
 
-// maxSavedCooldowns limits the number of proxies whose cooldowns are saved. It matches the largest proxy list
-// that a ProxyPool can import.
-const maxSavedCooldowns = 20_000
-
-// savedCooldowns holds the cooldowns of a proxy for its successor. A successor is a proxy with the same name
-// and address but another UID, for example after a restore from backup. It inherits the cooldowns because a
-// target bans an address, not a Kubernetes object. Saved cooldowns are not journaled.
-type savedCooldowns struct {
-	proxy     Candidate
-	cooldowns []cooldown
-}
-
 // ResumeBan restores a ban: it starts a cooldown of at least d, with strikes as the count of consecutive bans.
 // As with any ban, the first lease after the cooldown is a trial, which tests whether the ban is over.
 func (e *Engine) ResumeBan(_ context.Context, uid, target string, d time.Duration, strikes int) (Cooldown, error) {
@@ -29,60 +17,166 @@ func (e *Engine) ResumeBan(_ context.Context, uid, target string, d time.Duratio
 		e.unlock()
 		return Cooldown{}, ErrUnknownProxy
 	}
-	result := e.cooldownView(e.mergeCooldown(p, &cooldown{target: target, result: ResultBanned, since: now, until: now + d, strikes: strikes}, now))
+	c := e.mergeCooldown(p, &exitRecord{target: target, since: now, until: now + d, strikes: strikes}, now)
+	e.remember(c, now)
+	e.divertWaiters(p, target, now)
+	result := e.cooldownView(c)
 	return result, e.finish()
 }
 
-// saveCooldowns saves the cooldowns of p for a successor.
-func (e *Engine) saveCooldowns(p *proxy) {
-	if len(p.cooldowns) == 0 {
-		return
-	}
-	saved := &savedCooldowns{proxy: p.Candidate}
-	for _, c := range p.cooldowns {
-		saved.cooldowns = append(saved.cooldowns, cooldown{target: c.target, result: c.result, since: c.since, until: c.until, strikes: c.strikes})
-	}
-	e.savedCooldowns.Set(p.Key, saved)
-}
-
-// inherit adds p to fleet.byKey. If p is the successor of another proxy (see savedCooldowns), it also gives p
-// that proxy's cooldowns. It does nothing until p has an address.
-func (e *Engine) inherit(p *proxy, now instant) {
+// locate updates the address of p after its Candidate has changed, and gives p that address's cooldowns.
+func (e *Engine) locate(p *proxy, now instant) {
 	if p.Host == "" {
 		return
 	}
 	e.fleet.byKey[p.Key] = p
-	saved, _ := e.savedCooldowns.Get(p.Key)
-	if saved == nil {
+	identity, address := p.identity(), e.exits.addressOf(p)
+	if address == p.address {
 		return
 	}
-	e.savedCooldowns.Set(p.Key, nil)
-	if saved.proxy.UID == p.UID || !p.sameAddress(saved.proxy) {
-		return
+	// The cooldowns of a known exit address stay with that address.
+	moved := p.address != "" && p.address != identity
+	e.exits.assign(p, "")
+	for target, c := range p.cooldowns {
+		if moved && target != AllTargets {
+			e.clearCooldown(p, c)
+		}
 	}
-	for i := range saved.cooldowns {
-		if c := &saved.cooldowns[i]; c.until > now || c.strikes > 0 && now < c.until+strikeRetention {
-			e.mergeCooldown(p, c, now)
+	e.expireExits(now)
+	e.exits.assign(p, address)
+	for _, key := range []string{identity, address} {
+		for _, r := range e.exits.records[key] {
+			e.inherit(p, r, now)
+		}
+	}
+	e.rekey(identity, address, now)
+	for target, c := range p.cooldowns {
+		e.remember(c, now)
+		e.divertWaiters(p, target, now)
+	}
+}
+
+// linkExits places the journaled proxies at their identities, because the journal does not have their exit
+// addresses. In the journal of release 0.4.0 or earlier, it also creates the records of their cooldowns.
+func (e *Engine) linkExits() {
+	upgrade := len(e.exits.records) == 0
+	for _, p := range e.fleet.proxies {
+		for _, c := range p.cooldowns {
+			e.exits.assign(p, p.identity())
+			if upgrade {
+				e.remember(c, e.now())
+			}
 		}
 	}
 }
 
-// mergeCooldown merges `other` into p's cooldown for the same target. If p has no such cooldown, it creates one
-// first. The result has the later deadline and the higher number of strikes.
-func (e *Engine) mergeCooldown(p *proxy, other *cooldown, now instant) *cooldown {
-	c := p.cooldowns[other.target]
+// rekey moves the records that were stored under a proxy's identity to its exit address, once that is known.
+func (e *Engine) rekey(identity, address string, now instant) {
+	for target, r := range e.exits.records[identity] {
+		if address != identity && target != AllTargets {
+			moved := *r
+			moved.address = address
+			e.deleteExit(r)
+			e.mergeExit(moved, now)
+		}
+	}
+}
+
+// mergeExit stores r and applies it to the proxies at its address, unless the same or a later ban is known.
+func (e *Engine) mergeExit(r exitRecord, now instant) {
+	if old := e.exits.records[r.address][r.target]; old != nil {
+		if r.bannedAt.UnixMilli() <= old.bannedAt.UnixMilli() {
+			return
+		}
+		r.until = max(r.until, old.until)
+	}
+	e.storeExit(r, now)
+	e.share(r.address, r.target, now)
+}
+
+// remember records a cooldown for its proxy's address. A new ban also applies to the other proxies at that address,
+// as behind a NAT. A rate limit does not, because it is too frequent to journal for each of them.
+func (e *Engine) remember(c *cooldown, now instant) {
+	address := c.proxy.addressFor(c.target)
+	r := exitRecord{address: address, target: c.target, source: c.proxy.identity()}
+	if old := e.exits.records[address][c.target]; old != nil {
+		r = *old
+	}
+	newBan := c.strikes > r.strikes
+	if address == "" || !newBan && c.until <= max(r.until, now) {
+		return
+	}
+	r.until = max(r.until, c.until)
+	if newBan {
+		r.source, r.bannedAt, r.since, r.strikes = c.proxy.identity(), e.wallTime(c.since), c.since, c.strikes
+	}
+	e.storeExit(r, now)
+	if newBan {
+		e.share(address, c.target, now)
+	}
+}
+
+// share applies the record for an address and target to the proxies at that address.
+func (e *Engine) share(address, target string, now instant) {
+	r := e.exits.records[address][target]
+	if r == nil {
+		return
+	}
+	for p := range e.exits.users[address] {
+		e.inherit(p, r, now)
+	}
+	for p := range e.exits.users[address] {
+		e.divertWaiters(p, target, now)
+	}
+}
+
+// inherit gives p what remains of r, unless p already has that cooldown.
+func (e *Engine) inherit(p *proxy, r *exitRecord, now instant) {
+	c := p.cooldowns[r.target]
+	if r.pending(now) && (c == nil || r.strikes > c.strikes || r.until > max(c.until, now)) {
+		e.mergeCooldown(p, r, now)
+	}
+}
+
+// mergeCooldown merges r into p's cooldown for the same target. If p has no such cooldown, it creates one
+// first. The result has the later deadline and the higher number of strikes. The caller must call divertWaiters.
+func (e *Engine) mergeCooldown(p *proxy, r *exitRecord, now instant) *cooldown {
+	c := p.cooldowns[r.target]
 	if c == nil {
-		c = e.newCooldown(p, other.target)
+		c = e.newCooldown(p, r.target)
+		c.result = ResultRateLimited
 	}
-	if other.strikes >= c.strikes {
-		c.result, c.since, c.strikes = other.result, other.since, other.strikes
+	if r.strikes >= max(1, c.strikes) {
+		c.result, c.since, c.strikes = ResultBanned, r.since, r.strikes
 	}
-	e.coolDownUntil(p, c, max(c.until, other.until, now), now)
+	e.setDeadline(p, c, max(c.until, r.until, now))
 	return c
 }
 
+// lift ends the remembered cooldown of an address, and reports whether there was one.
+func (e *Engine) lift(address, target string, now instant) bool {
+	r := e.exits.records[address][target]
+	if r == nil || !r.pending(now) {
+		return false
+	}
+	lifted := *r
+	lifted.until, lifted.strikes = min(r.until, now), 0
+	e.storeExit(lifted, now)
+	return true
+}
+
+// clearOthers ends the cooldowns for a target of the other proxies at p's address.
+func (e *Engine) clearOthers(p *proxy, target string, now instant) {
+	for other := range e.exits.users[p.addressFor(target)] {
+		if c := other.cooldowns[target]; c != nil && other != p {
+			e.clearCooldown(other, c)
+			e.serveWaiters(other, now)
+		}
+	}
+}
+
 // current returns the proxy with the UID of c. If that proxy is gone or is known only from the journal, current
-// prefers its successor (see savedCooldowns). It returns nil if it finds no such proxy at the address of c.
+// prefers a proxy with the same identity. It returns nil if it finds no such proxy at the address of c.
 func (f *fleet) current(c Candidate) *proxy {
 	p := f.proxies[c.UID]
 	if next := f.byKey[c.Key]; next != nil && (p == nil || p.unconfirmed != nil) && next.sameAddress(c) {

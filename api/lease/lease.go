@@ -58,6 +58,9 @@ type Candidate struct {
 	// Placeholders names the attributes that are filled into the proxy's credentials, such as a country. For these
 	// attributes, the proxy matches whatever value a request asks for.
 	Placeholders []string
+	// ExitIP is the address that targets see, in canonical form. Bans follow it to other proxies. If it is empty,
+	// the engine assumes that it has not changed.
+	ExitIP string
 }
 
 // Quota limits one client's concurrent usage. Zero means unlimited.

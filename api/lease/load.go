@@ -117,8 +117,8 @@ func (l *loader) link() {
 		for _, c := range p.cooldowns {
 			e.linkCooldown(c)
 		}
-		e.saveCooldowns(p)
 	}
+	e.linkExits()
 	l.linkKeys()
 	e.linkGateways()
 }

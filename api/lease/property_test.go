@@ -40,6 +40,8 @@ type simulation struct {
 	// selectors is the number of selectors that requests choose from.
 	selectors int
 	spare     []lease.Candidate
+	// exits, if set, are the exit addresses that proxies choose from.
+	exits []string
 	// past holds the previous version of each proxy, by UID.
 	past map[string]lease.Candidate
 }
@@ -68,6 +70,9 @@ func (sim *simulation) randomize(c *lease.Candidate) {
 	c.LatencyMillis = oneOf[int64](sim, 5, 10, 50)
 	c.Attributes = map[string]string{"region": oneOf(sim, "eu", "us")}
 	c.Healthy, c.Draining = !sim.chance(15), sim.chance(10)
+	if sim.exits != nil {
+		c.ExitIP = oneOf(sim, sim.exits...)
+	}
 	if sim.chance(50) {
 		c.Bans = lease.BanLimit{Count: 2, Window: time.Hour}
 	}
@@ -88,6 +93,10 @@ func (sim *simulation) run(steps int) {
 			}
 		}
 		sim.check()
+		// A lease that was granted at the instant when its proxy inherits an elapsed ban would look like a trial.
+		if sim.exits != nil {
+			sim.advance(time.Nanosecond)
+		}
 	}
 }
 

@@ -32,7 +32,6 @@ func (e *Engine) Sync(candidates []Candidate) {
 		case p.unconfirmed != nil:
 			e.beginGrace(p.unconfirmed, now)
 		case !present[uid]:
-			e.saveCooldowns(p)
 			e.removeProxy(p, now)
 		}
 	}
@@ -56,7 +55,6 @@ func (e *Engine) Remove(uid string) {
 	e.mu.Lock()
 	defer e.unlock()
 	if p := e.fleet.proxies[uid]; p != nil && e.err == nil {
-		e.saveCooldowns(p)
 		e.removeProxy(p, e.fireDueAlarms())
 	}
 }
@@ -115,7 +113,7 @@ func (e *Engine) put(c Candidate, now instant) {
 		p.Candidate, p.snapshot = c, nil
 		e.fleet.add(p)
 	})
-	e.inherit(p, now)
+	e.locate(p, now)
 	e.feed.recordChange(p)
 	if !p.available() || c.restricts(was) {
 		e.reevaluateWaiters(p, now)
@@ -140,10 +138,12 @@ func (e *Engine) reevaluateWaiters(p *proxy, now instant) {
 	e.requeueSessions(p, anyTarget, now)
 }
 
-// removeProxy ends the leases of p, deletes its cooldowns and bans, and removes it from the fleet.
+// removeProxy ends the leases of p, deletes its cooldowns and bans, and removes it from the fleet. The cooldowns
+// are still remembered for its address.
 func (e *Engine) removeProxy(p *proxy, now instant) {
 	e.updateProxy(p, func() { p.Healthy = false })
 	e.endLeases(p, now)
+	e.exits.assign(p, "")
 	for _, c := range p.cooldowns {
 		e.forgetCooldown(c)
 	}

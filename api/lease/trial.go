@@ -50,6 +50,7 @@ func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	if c == nil || c.strikes == 0 || !r.trial || r.target != target || r.granted <= c.since {
 		return
 	}
+	e.clearOthers(p, target, now)
 	if c.until <= now {
 		e.clearCooldown(p, c)
 		e.serveWaiters(p, now)
@@ -57,4 +58,6 @@ func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	}
 	c.result, c.strikes, c.trial = ResultRateLimited, 0, ""
 	e.stageChange(c.change())
+	e.lift(p.addressFor(target), target, now)
+	e.remember(c, now)
 }

@@ -129,6 +129,22 @@ paths:
       responses:
         "200": {description: The number of cooldowns that were cleared., content: {application/json: {schema: {type: object, properties: {cleared: {type: integer}}}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/bans:
+    get:
+      operationId: exportBans
+      summary: List the latest ban of each exit address and target in the last 7 days, oldest first. Requires scope operator.
+      responses:
+        "200": {description: The bans., content: {application/json: {schema: {$ref: "#/components/schemas/AddressBans"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      operationId: importBans
+      summary: Restore bans. A ban that has expired or is already known is skipped, even if it has been lifted. The body is limited to 2 MiB. Requires scope operator.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/AddressBans"}}}
+      responses:
+        "204": {description: The bans are stored.}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/pools:
     get:
       operationId: listPools
@@ -922,6 +938,25 @@ components:
         until: {type: string, format: date-time, description: "When the cooldown ends. After a ban, a trial lease follows."}
         strikes: {type: integer, description: Consecutive bans.}
         trial: {type: boolean, description: A trial lease is testing whether the ban is over.}
+    AddressBans:
+      type: object
+      additionalProperties: false
+      required: [bans]
+      properties:
+        bans:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [target, proxy, endpoint, bannedAt, until, strikes]
+            properties:
+              exitIP: {type: string, description: "Omitted if it was unknown. The ban then applies only to a proxy with the same name and endpoint."}
+              target: {type: string, description: "A host, or empty for leases without a target."}
+              proxy: {type: string, description: The namespace/name of the proxy on which the ban was reported.}
+              endpoint: {type: string, description: "That proxy's scheme://host:port."}
+              bannedAt: {type: string, format: date-time}
+              until: {type: string, format: date-time, description: When the cooldown ends.}
+              strikes: {type: integer, minimum: 0, maximum: 1000, description: Consecutive bans; 0 once the ban is lifted.}
     RestRequest:
       type: object
       additionalProperties: false

@@ -166,6 +166,8 @@ func (s *server) routes() *chi.Mux {
 		r.Post("/v1/proxies/{namespace}/{name}/cooldowns", s.onLeader(s.startCooldown))
 		r.Delete("/v1/proxies/{namespace}/{name}/cooldowns", s.onLeader(s.clearCooldowns))
 		r.Delete("/v1/cooldowns", s.onLeader(s.clearTarget))
+		r.Get("/v1/bans", s.serveOnLeader(exportBans))
+		r.Put("/v1/bans", s.serveOnLeader(s.importBans))
 		r.Get("/v1/leases", s.onLeader(s.listLeases))
 		r.Post("/v1/leases", s.onLeader(s.acquire))
 		r.Delete("/v1/leases/{id}", s.onLeader(s.loggingRelease(s.release)))

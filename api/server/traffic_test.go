@@ -37,7 +37,7 @@ func TestLeaseReportsShowWhichProxyFailsSinceWhen(t *testing.T) {
 		},
 		Matches: 2, Proxies: []apiclient.SiteProxy{
 			{Proxy: "crawl/a", ExitIP: "127.64.0.1", TrafficCounts: apiclient.TrafficCounts{Requests: 1, Banned: 1, Reported: 1}, FailingSince: banned, Failure: "banned", Cooldown: cooldown},
-			{Proxy: "crawl/b", ExitIP: "127.64.0.1", TrafficCounts: apiclient.TrafficCounts{Requests: 1, Succeeded: 1, Reported: 1}, LastSuccess: start},
+			{Proxy: "crawl/b", ExitIP: "127.64.1.98", TrafficCounts: apiclient.TrafficCounts{Requests: 1, Succeeded: 1, Reported: 1}, LastSuccess: start},
 		},
 	}
 	if diff := cmp.Diff(want, site); diff != "" {

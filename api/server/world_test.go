@@ -3,6 +3,7 @@ package server_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -193,6 +194,10 @@ func proxy(name string, edits ...func(*crawl.Proxy)) *crawl.Proxy {
 				{Type: crawl.ConditionReady, Status: metav1.ConditionTrue, Reason: "Ready"},
 			},
 		},
+	}
+	// Proxies with the same exit address share their bans.
+	if name != "demo" && name != "a" {
+		p.Status.ExitIP = fmt.Sprintf("127.64.%d.%d", len(name), name[len(name)-1])
 	}
 	for _, edit := range edits {
 		edit(p)

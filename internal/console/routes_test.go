@@ -53,6 +53,8 @@ var apiRoutes = []route{
 	{"POST /v1/proxies/{namespace}/{name}/cooldowns", `{"target":"x.test","seconds":1}`, operator(201)},
 	{"DELETE /v1/proxies/{namespace}/{name}/cooldowns?target=x.test", "", operator(204)},
 	{"DELETE /v1/cooldowns?target=x.test", "", operator(200)},
+	{"GET /v1/bans", "", operator(200)},
+	{"PUT /v1/bans", `{"bans":[]}`, operator(204)},
 	{"GET /v1/leases", "", anyToken},
 	{"POST /v1/leases", `{"selector":{"pool":"team-a/vendor"}}`, statuses{401, 201, 403, 201, 201, 409}},
 	{"DELETE /v1/leases/{id}", "", crawlers(204)},

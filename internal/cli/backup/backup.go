@@ -120,6 +120,7 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 		cooldowns = "not saved"
 		cmd.PrintErrln("warning: the backup has no cooldowns:", err)
 	}
+	bans := o.addBans(cmd, f)
 	records := o.addRecords(cmd, c, f)
 	if err := cmp.Or(cmd.Context().Err(), f.checkKey()); err != nil {
 		return err
@@ -131,8 +132,8 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	if len(recipients) > 0 {
 		protection = "It holds secrets and is encrypted."
 	}
-	printLine(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s; %s\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
-		path, host, f.ClusterID, count(f.Objects), cooldowns, records, protection)
+	printLine(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s; bans: %s; %s\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
+		path, host, f.ClusterID, count(f.Objects), cooldowns, bans, records, protection)
 	return nil
 }
 

@@ -41,6 +41,8 @@ type file struct {
 	Objects         []*object `json:"objects"`
 	// Cooldowns is nil if they could not be read from the API, and empty if there were none.
 	Cooldowns []proxyCooldowns `json:"cooldowns"`
+	// Bans holds the bans of the last 7 days by exit address. Version 0.4.0 did not save them.
+	Bans []client.AddressBan `json:"bans,omitempty"`
 	// Timeline holds the entries of each timeline.Store by its name. Version 0.3.0 saved neither it nor Usage.
 	Timeline map[string][]*client.Activity `json:"timeline,omitempty"`
 	Usage    []client.UsageRow             `json:"usage,omitempty"`

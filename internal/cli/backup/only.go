@@ -50,6 +50,7 @@ func (f *file) reduce(selectors []string) error {
 	needed := f.withDependencies(f.only)
 	f.Objects = slices.DeleteFunc(f.Objects, func(o *object) bool { return !needed[idOf(o)] })
 	if !f.selects(partCooldowns) {
+		f.Bans = nil
 		f.Cooldowns = slices.DeleteFunc(f.Cooldowns, func(p proxyCooldowns) bool { return !needed[id{kindProxy, p.Namespace, p.Name}] })
 	}
 	if !f.selects(partTimeline) {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,6 +97,8 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	if proceed, err := o.confirm(cmd, question); !proceed {
 		return err
 	}
+	// The bans come first, so that no restored proxy is leased without them.
+	bansErr := o.restoreBans(cmd, f)
 	if err := p.apply(ctx, c); err != nil {
 		return fmt.Errorf("%w; run the command again to continue", err)
 	}
@@ -104,7 +107,7 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	} else {
 		printLine(cmd, "No objects were created or replaced.")
 	}
-	return errors.Join(o.restoreCooldowns(cmd, p), p.finish(ctx, c), o.restoreRecords(cmd, c, f))
+	return errors.Join(cmp.Or(o.restoreCooldowns(cmd, p), bansErr), p.finish(ctx, c), o.restoreRecords(cmd, c, f))
 }
 
 // plan returns a plan without conflicts, and the question that confirms it.
@@ -138,7 +141,7 @@ func (o *restoreOptions) announce(cmd *cobra.Command, p *plan) {
 	if len(p.Usage) > 0 {
 		parts = append(parts, "the "+partUsage)
 	}
-	if len(p.cooldowns()) > 0 {
+	if len(p.cooldowns())+len(p.Bans) > 0 {
 		parts = append(parts, "the "+partCooldowns)
 	}
 	if len(parts) > 0 {
