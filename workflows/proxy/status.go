@@ -89,7 +89,9 @@ func (s *State) serving(cur *Record) bool {
 // setInstanceFields sets the address, spec hash and credentials version of the serving instance in status.
 func (s *State) setInstanceFields(status *wire.ProxyStatus, want wire.Claim, cur *Record) {
 	status.ProviderID, status.Host, status.Port = cur.Seen.ProviderID, cur.Seen.Host, cur.Seen.Port
+	status.ProviderExitIP = cur.Seen.ExitIP
 	if cur.Seen.State != wire.StateRunning {
+		status.ProviderExitIP = s.Stored.ProviderExitIP
 		status.ProviderID, status.Host, status.Port = s.Stored.ProviderID, s.Stored.Host, s.Stored.Port
 	}
 	status.SpecHash = cur.Hash
@@ -189,6 +191,8 @@ func equal(a, b wire.ProxyStatus) bool {
 	}
 	for _, s := range []*wire.ProxyStatus{&a, &b} { // compare the remaining fields directly
 		s.Sequence, s.ProbedAt, s.Ledger, s.Recreations, s.Conditions = 0, time.Time{}, nil, nil, nil
+		// This field changes only along with Host. Comparing it would add a write to the histories of 0.4.0, which lack it.
+		s.ProviderExitIP = ""
 	}
 	return reflect.DeepEqual(a, b)
 }

@@ -82,6 +82,17 @@ func TestStatus(t *testing.T) {
 			t.Errorf("status = %+v", got)
 		}
 	})
+	t.Run("the provider's exit address is published, but causes no write", func(t *testing.T) {
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
+		w.state.Ledger[0].Seen.ExitIP = "203.0.113.7"
+		if step := Next(w.state, w.claim, now); step.Kind != Park {
+			t.Errorf("step = %v, want Park", step.Kind)
+		}
+		w.state.Health.LatencyMillis++
+		if got := Next(w.state, w.claim, now).Status.ProviderExitIP; got != "203.0.113.7" {
+			t.Errorf("providerExitIP = %q, want 203.0.113.7", got)
+		}
+	})
 	t.Run("a proxy that is being replaced has no address", func(t *testing.T) {
 		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		w.claim.Hash = "v1:cc"
