@@ -10,7 +10,9 @@ import (
 
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/events"
+	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/billing"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -96,9 +98,9 @@ func sameCause(old, now *crawl.ProxyStatus) bool {
 	return !moved && provisioned(old).Reason == provisioned(now).Reason && old.ObservedInputs == now.ObservedInputs
 }
 
-// specEvents returns up to two Events. The first reports that the Proxy was restored from a backup and has just
-// adopted the original Proxy's instance. The second, sent once per generation, lists the spec fields that the
-// Proxy's mode or provider ignores.
+// specEvents returns up to three Events. The first reports that the Proxy was restored from a backup and has just
+// adopted the original Proxy's instance. The others, sent once per generation, list the spec fields that the
+// Proxy's mode or provider ignores, and those that waste paid time.
 func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events.Event {
 	var out []events.Event
 	if p.Status.InstanceUID != "" && old.InstanceUID == "" {
@@ -116,7 +118,27 @@ func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events
 	if len(ignored) > 0 {
 		out = append(out, events.Warning(eventIgnored, ignoredBy+" does not use spec."+strings.Join(ignored, ", spec.")))
 	}
-	return out
+	return append(out, a.billingEvents(p)...)
+}
+
+// providerTypes is an optional interface of Providers. Without it, billing periods are unknown.
+type providerTypes interface {
+	Type(name string) string
+}
+
+var _ providerTypes = (*provider.Registry)(nil)
+
+// billingEvents warns about a maxAge that wastes paid time. A pool warns for all of its members.
+func (a *Activities) billingEvents(p *crawl.Proxy) []events.Event {
+	r := p.Spec.Replacement
+	types, ok := a.Providers.(providerTypes)
+	if !ok || r == nil || p.Spec.Mode == crawl.ModeExternal || p.Labels[crawl.LabelPool] != "" {
+		return nil
+	}
+	if warning := billing.Of(types.Type(p.Spec.Provider)).Warning(crawl.DurationOr(r.MaxAge, 0), 0); warning != "" {
+		return []events.Event{events.Warning(billing.EventReason, warning)}
+	}
+	return nil
 }
 
 // runningInstance returns the current instance if it is provisioned, or else nil.

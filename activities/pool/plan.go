@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -151,7 +152,8 @@ func rolloutLimits(spec crawl.ProxyPoolSpec, replicas int) (surge, unavailable i
 }
 
 // byRemovalOrder returns the members in the order in which to remove them: first the failing ones, then others
-// that are not Ready, then the Ready ones with the fewest leases. Among equals, the newest comes first.
+// that are not Ready, then the Ready ones that are nearest the end of a billing period, if there is one, and have the
+// fewest leases. Among equals, the newest comes first.
 func (s *snapshot) byRemovalOrder() []*crawl.Proxy {
 	rank := func(m *crawl.Proxy) int {
 		switch {
@@ -162,12 +164,13 @@ func (s *snapshot) byRemovalOrder() []*crawl.Proxy {
 		}
 		return s.usage[m.Name].leases
 	}
-	sorted := make([]*crawl.Proxy, len(s.members))
+	sorted, unused := make([]*crawl.Proxy, len(s.members)), map[*crawl.Proxy]time.Duration{}
 	for i := range s.members {
-		sorted[i] = &s.members[i]
+		m := &s.members[i]
+		sorted[i], unused[m] = m, s.unusedTime(m)
 	}
 	slices.SortFunc(sorted, func(a, b *crawl.Proxy) int {
-		return cmp.Or(rank(a)-rank(b), b.CreationTimestamp.Compare(a.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(unused[a], unused[b]), rank(a)-rank(b), b.CreationTimestamp.Compare(a.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 	})
 	return sorted
 }

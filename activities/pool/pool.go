@@ -46,6 +46,8 @@ type Options struct {
 	// matches subdomains.
 	ListHosts []string
 	Clock     clock.PassiveClock
+	// ProviderType returns the type of a provider, which determines its billing period. It may be nil.
+	ProviderType func(name string) string
 }
 
 // Activities reconciles pools. It is safe for concurrent use.
@@ -77,6 +79,8 @@ type snapshot struct {
 	now   time.Time
 	// restoring is set if the pool was restored from a backup and is waiting for its members to be restored too.
 	restoring bool
+	// providerType is Options.ProviderType.
+	providerType func(name string) string
 }
 
 type usage struct {
@@ -93,7 +97,7 @@ func (a *Activities) gather(ctx context.Context, ref wire.PoolRef, load loader) 
 	if pool == nil {
 		return nil, err
 	}
-	s := &snapshot{pool: pool, now: a.Clock.Now(), secrets: map[string]*corev1.Secret{}}
+	s := &snapshot{pool: pool, now: a.Clock.Now(), secrets: map[string]*corev1.Secret{}, providerType: a.ProviderType}
 	if err := a.readMembers(ctx, s); err != nil {
 		return nil, fmt.Errorf("read the members of ProxyPool %s: %w", ref, err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/billing"
 	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/internal/pkg/proxylist"
 	"example.com/fairlead/internal/pkg/text"
@@ -53,6 +54,9 @@ func (a *Activities) publish(ctx context.Context, s *snapshot, p *plan, applyErr
 	if err := a.Client.Status().Update(ctx, s.pool); err != nil {
 		return fmt.Errorf("write the status of ProxyPool %s: %w", s.pool.Name, err)
 	}
+	if warning := s.billingWarning(); warning != "" && before.ObservedGeneration != s.pool.Generation {
+		a.Events.Tell(s.pool, events.Warning(billing.EventReason, warning))
+	}
 	for _, c := range s.pool.Status.Conditions {
 		old := meta.FindStatusCondition(before.Conditions, c.Type)
 		if slices.Contains(warnings, c.Reason) && (old == nil || old.Reason != c.Reason) {
@@ -94,6 +98,9 @@ func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 		set(crawl.ConditionListLoaded, false, reasonListUnavailable, s.source.err.Error())
 	}
 	reason, message := s.readiness(status, p, applyErr)
+	if warning := s.billingWarning(); warning != "" {
+		message += "; warning: " + warning
+	}
 	set(crawl.ConditionReady, reason == reasonReady, reason, message)
 	return status
 }

@@ -30,22 +30,26 @@ const (
 	maxReplacingFraction = 0.1
 )
 
-// expired returns the Proxies whose instance is past maxAge, most overdue first. It returns only as many as may
-// start a replacement now (the replacement budget).
+// expired returns the Proxies whose instance is past maxAge: first those nearest the end of a billing period, if
+// there is one, and then the most overdue. It returns only as many as may start a replacement now (the replacement
+// budget).
 func (v view) expired() []*crawl.Proxy {
 	type due struct {
-		proxy *crawl.Proxy
-		since time.Time
+		proxy  *crawl.Proxy
+		since  time.Time
+		unused time.Duration
 	}
 	var all []due
 	budget, instances := v.replacementBudget(), v.instances()
 	for _, p := range v.managed() {
 		if since := v.expiresAt(p, instances); !since.IsZero() && !since.After(v.now) {
-			all = append(all, due{p, since})
+			entry := v.current(p)
+			age := v.now.Sub(instances[provider.ID{Place: entry.Place, Name: entry.Name}].CreatedAt)
+			all = append(all, due{p, since, v.billing.Unused(age, 0)})
 		}
 	}
 	slices.SortFunc(all, func(a, b due) int {
-		return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.proxy.UID, b.proxy.UID))
+		return cmp.Or(cmp.Compare(a.unused, b.unused), a.since.Compare(b.since), cmp.Compare(a.proxy.UID, b.proxy.UID))
 	})
 	var selected []*crawl.Proxy
 	for _, d := range all[:min(len(all), budget)] {
@@ -65,7 +69,7 @@ func (v view) expiresAt(p *crawl.Proxy, instances map[provider.ID]*provider.Inst
 		return time.Time{}
 	}
 	early := time.Duration(float64(r.MaxAge.Duration) * ageJitter * jitterFraction(string(p.UID), entry.Incarnation))
-	return inst.CreatedAt.Add(r.MaxAge.Duration - early)
+	return inst.CreatedAt.Add(v.billing.ExpiryAge(r.MaxAge.Duration-early, r.MaxAge.Duration, p.DrainTimeout()))
 }
 
 // replacementBudget returns how many more replacements may start now.

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/billing"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )
@@ -107,7 +108,7 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 // Unless Checks.Separate is set, gather also checks the provider's health while the instances are listed.
 // healthErr is the error from writing the outcome of that check to the ProviderHealth object.
 func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
-	v = view{provider: p.Name, now: p.now(), isConfigured: func(proxy *crawl.Proxy, place string) bool {
+	v = view{provider: p.Name, now: p.now(), billing: billing.Of(p.Type), isConfigured: func(proxy *crawl.Proxy, place string) bool {
 		places, err := p.Provider.Places(ctx, proxy.Namespace, &proxy.Spec)
 		return err == nil && slices.Contains(places, place)
 	}}

@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/billing"
 )
 
 // view is a snapshot of a provider's instances and of all Proxies. A sweep makes its decisions from one view.
@@ -19,6 +20,7 @@ type view struct {
 	targets  []provider.TargetStatus
 	proxies  []crawl.Proxy
 	now      time.Time
+	billing  billing.Period
 	// isConfigured reports whether the provider's current settings allow p to run in the given place, such as a
 	// zone or host. The listing does not cover places that were removed from the settings, so an instance there
 	// may exist without being listed.

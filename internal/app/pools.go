@@ -26,9 +26,12 @@ func (s *settings) addPoolFlags(f *pflag.FlagSet) {
 }
 
 func (r *runner) managePools(work *worker.Options) error {
-	o := pool.Options{Client: r.live, Cache: r.mgr.GetClient(), ListHosts: r.poolListHosts, Clock: clock.RealClock{}}
+	providers, err := r.providers()
+	if err != nil {
+		return err
+	}
+	o := pool.Options{Client: r.live, Cache: r.mgr.GetClient(), ListHosts: r.poolListHosts, Clock: clock.RealClock{}, ProviderType: providers.Type}
 	if r.leaseAPI.URL != "" {
-		var err error
 		if o.API, err = apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1}); err != nil {
 			return cmp.Or(r.leaseAPI.Check(), err) // prefer the error from Check, which names the flag
 		}
