@@ -36,7 +36,7 @@ func (s SiteDetails) Notes() (notes []string) {
 		}
 		notes = append(notes, fmt.Sprintf("Limits of %s: %s.", target, l.describe()))
 		if s.Tunnels > 0 {
-			notes = append(notes, "Each opaque tunnel counts as one request, however many it carries, so the site may get more than the limits allow. "+
+			notes = append(notes, "The requests in opaque tunnels can only be estimated, so the site may get more than the limits allow. "+
 				"Add intercept to the crawlers' user names, and set requireIntercept for the target.")
 		}
 	}

@@ -34,17 +34,17 @@ type usage struct {
 	alarm  alarm
 }
 
-// perProxy returns how many grants each proxy may have within the window.
-func (s *site) perProxy() int {
+// perProxy returns how many grants p may have within the window.
+func (s *site) perProxy(p *proxy) int {
 	if s.limits.perProxy <= 0 {
 		return 0
 	}
-	return int(min(max(1, s.available(s.limits.perProxy, true)), math.MaxInt32))
+	return int(min(max(1, s.available("", p).perProxy), math.MaxInt32))
 }
 
 // remaining returns how many more grants the limit per proxy allows on p.
 func (s *site) remaining(p *proxy) int {
-	n := s.perProxy()
+	n := s.perProxy(p)
 	if u := s.usage[p.UID]; u != nil {
 		n -= u.total
 	}
@@ -67,7 +67,7 @@ func (s *site) appendDelays(delays []time.Duration, p *proxy, n int, now instant
 		entries = u.entries
 	}
 	free, delay := s.remaining(p), time.Duration(0)
-	for range min(n, s.perProxy()) {
+	for range min(n, s.perProxy(p)) {
 		for ; free <= 0 && len(entries) > 0; entries = entries[1:] {
 			free, delay = free+entries[0].grants, entries[0].alarm.at-now
 		}
@@ -163,7 +163,7 @@ func (e *Engine) readUsage(d *decoder) {
 	name := d.text()
 	if name == shareRecord {
 		g := e.addGateway(d.text())
-		g.grace, g.share = d.instant(), reservation.Share(d.counter())
+		g.grace, g.share = d.instant(), reservation.Share(d.number())&reservation.AllGateways // #nosec G115 -- a set of bits
 		return
 	}
 	if name == exitRecordSite {

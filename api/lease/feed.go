@@ -159,11 +159,12 @@ func (e *Engine) update(since reservation.Cursor) reservation.Update {
 }
 
 func (e *Engine) addSnapshot(u *reservation.Update) {
-	u.Limits = e.limitsForGateways()
+	u.Limits = map[string]reservation.Limit{}
 	for _, p := range e.fleet.proxies {
 		u.Proxies = append(u.Proxies, p.state())
 	}
 	for pattern, l := range e.budgets {
+		u.Limits[pattern] = l.forGateways()
 		if l.any() {
 			u.Budgeted = append(u.Budgeted, pattern)
 		}

@@ -1,36 +1,64 @@
 package lease_test
 
 import (
+	"fmt"
+	"math/bits"
 	"testing"
 	"time"
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/team"
+)
+
+var (
+	crawlerToken = reservation.Caller{Client: "crawler"}
+	shopID       = reservation.IDOf("shop")
 )
 
 // member plays a gateway's part in the heartbeats.
 type member struct {
 	w    *fixture
+	who  reservation.Caller
 	last reservation.Allowance
 	next reservation.Heartbeat
 }
 
-func (w *fixture) join(id string) *member {
-	m := &member{w: w, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120}}
+func (w *fixture) join(id string, who reservation.Caller) *member {
+	m := &member{w: w, who: who, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120}}
 	m.beat()
 	m.beat()
 	return m
 }
 
-func (m *member) beat(uses ...reservation.SiteUse) reservation.Allowance {
+// beat confirms the previous response, and returns the number of parts in the new share.
+func (m *member) beat() (parts int) {
 	m.w.t.Helper()
+	m.next.Confirms = m.next.Sequence
 	m.next.Sequence++
-	m.next.Confirms, m.next.Holds, m.next.Sites = m.last.Stamp, m.last.Share, uses
+	h := m.next
+	if !h.Leave {
+		h.Holds |= m.last.Share
+	}
 	var err error
-	m.last, err = m.w.Heartbeat(m.w.t.Context(), m.next)
+	m.last, err = m.w.Heartbeat(m.w.t.Context(), m.who, h)
 	m.w.must(err)
-	return m.last
+	return bits.OnesCount64(uint64(m.last.Share))
 }
+
+// settle lets the members hand over their parts, and returns how many each has then.
+func settle(members ...*member) (parts []int) {
+	for range 3 {
+		parts = nil
+		for _, m := range members {
+			parts = append(parts, m.beat())
+		}
+	}
+	return parts
+}
+
+// asGateway keeps a request from waiting for a recall, which would block the test.
+func asGateway(r *lease.Request) { r.Reservation = true }
 
 // grantsWithin counts the leases for shop that the engine grants in a time, while the given members stay in contact.
 func (w *fixture) grantsWithin(d time.Duration, inContact ...*member) (n int) {
@@ -38,7 +66,7 @@ func (w *fixture) grantsWithin(d time.Duration, inContact ...*member) (n int) {
 		for _, m := range inContact {
 			m.beat()
 		}
-		g, err := w.Acquire(w.t.Context(), request(target("shop"), func(r *lease.Request) { r.Reservation = true }))
+		g, err := w.Acquire(w.t.Context(), request(target("shop"), byClient("crawler"), asGateway))
 		if err == nil {
 			w.release(g.Leases[0].ID)
 			n++
@@ -48,23 +76,50 @@ func (w *fixture) grantsWithin(d time.Duration, inContact ...*member) (n int) {
 	return n
 }
 
+// fill acquires leases for shop until one is refused, and returns their number.
+func (w *fixture) fill() (n int) {
+	for ; ; n++ {
+		if _, err := w.Acquire(w.t.Context(), request(target("shop"), byClient("crawler"), asGateway)); err != nil {
+			return n
+		}
+	}
+}
+
 func TestGatewayGetsItsShareOnlyOnceAnotherHasGivenItUp(t *testing.T) {
 	w := newWithLimits(t)
-	a := w.join("a/1")
+	a := w.join("a/1", crawlerToken)
 	w.assertEqual("share of the only gateway", reservation.AllGateways, a.last.Share)
-	b := w.join("b/1")
-	half := reservation.AllGateways / 2
-	w.assertEqual("shares before the confirmation", []reservation.Share{half, 0}, []reservation.Share{a.beat().Share, b.beat().Share})
-	w.assertEqual("shares after it", []reservation.Share{half, half}, []reservation.Share{a.beat().Share, b.beat().Share})
+	b := w.join("b/1", crawlerToken)
+	w.assertEqual("parts before the confirmation", []int{24, 0}, []int{a.beat(), b.beat()})
+	w.assertEqual("parts after it", []int{24, 24}, []int{a.beat(), b.beat()})
 	b.next.Leave = true
 	b.beat()
-	w.assertEqual("share after the other left", reservation.AllGateways, a.beat().Share)
+	w.assertEqual("parts after the other left", 48, a.beat())
+}
+
+func TestTwoGatewaysDivideSmallRatesWithoutRoundingThemAway(t *testing.T) {
+	w := newWithLimits(t)
+	a, b := w.join("a/1", crawlerToken), w.join("b/1", crawlerToken)
+	settle(a, b)
+	got := map[float64][2]float64{}
+	for _, perMinute := range []float64{0.5, 1, 2, 3, 4, 5, 10, 600} {
+		l := reservation.Limit{PerMinute: perMinute, PerProxy: reservation.Unlimited, Concurrent: reservation.Unlimited}
+		got[perMinute] = [2]float64{a.last.Share.Of(l).PerMinute, b.last.Share.Of(l).PerMinute}
+	}
+	w.assertEqual("shares", map[float64][2]float64{0.5: {0.5, 0}, 1: {1, 0}, 2: {1, 1}, 3: {1, 1}, 4: {2, 1}, 5: {2, 2}, 10: {4, 4}, 600: {240, 240}}, got)
+}
+
+func TestRateThatAGatewayHoldsWhollyIsGrantedOnlyAfterItsRecall(t *testing.T) {
+	w := newWithLimits(t, lease.Budget{Target: "shop", PerMinute: 1})
+	g := w.join("a/1", crawlerToken)
+	w.assertEqual("grants before the confirmation", 0, w.fill())
+	w.assertEqual("grants in a minute", 1, w.grantsWithin(time.Minute, g))
 }
 
 func TestShareOfACutOffGatewayIsWithheldAcrossARestart(t *testing.T) {
 	budget := lease.Budget{Target: "shop", PerMinute: 300}
 	w := newWithLimits(t, budget)
-	g := w.join("a/1")
+	g := w.join("a/1", crawlerToken)
 	w.grantsWithin(time.Second, g)
 	w.assertEqual("grants in 10 s while recalled", 50, w.grantsWithin(10*time.Second, g))
 	w.grantsWithin(3 * time.Second)
@@ -78,41 +133,94 @@ func TestShareOfACutOffGatewayIsWithheldAcrossARestart(t *testing.T) {
 
 func TestRecallCountsWhatTheGatewayHasSpent(t *testing.T) {
 	for name, tt := range map[string]struct {
-		budget lease.Budget
-		use    reservation.SiteUse
+		budget        lease.Budget
+		use           reservation.Limit
+		before, after int
 	}{
-		"in progress": {lease.Budget{Target: "shop", MaxConcurrent: 10}, reservation.SiteUse{Site: "shop", Open: 3}},
-		"per proxy":   {lease.Budget{Target: "shop", PerProxyPerMinute: 5}, reservation.SiteUse{Site: "shop", Spent: true, ByProxy: map[string]int{"uid-a": 3}}},
+		"in progress": {lease.Budget{Target: "shop", MaxConcurrent: 10}, reservation.Limit{Concurrent: 3}, 3, 4},
+		"per proxy":   {lease.Budget{Target: "shop", PerProxyPerMinute: 5}, reservation.Limit{PerProxy: 1}, 2 * 2, 2 * 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWithLimits(t, tt.budget)
-			g := w.join("a/1")
-			fill := func() (n int) {
-				for ; ; n++ {
-					if _, err := w.Acquire(t.Context(), request(target("shop"), func(r *lease.Request) { r.Reservation = true })); err != nil {
-						return n
-					}
-				}
-			}
-			w.assertEqual("grants from the engine's own part", 2, fill())
-			w.assertEqual("recalled", []reservation.SiteID{reservation.IDOf("shop")}, g.beat().Recalled)
-			w.assertEqual("grants before the confirmation", 0, fill())
-			g.beat(tt.use)
-			w.assertEqual("grants after it", 5, fill())
+			g := w.join("a/1", crawlerToken)
+			w.assertEqual("grants from the engine's own part", tt.before, w.fill())
+			g.beat()
+			w.assertEqual("recalled", map[reservation.SiteID]bool{shopID: false}, g.last.Recalled)
+			w.assertEqual("grants before the confirmation", 0, w.fill())
+			g.next.Sites = map[reservation.SiteID]reservation.SiteUse{shopID: {Limit: tt.use}}
+			g.beat()
+			w.assertEqual("grants after it", tt.after, w.fill())
 		})
 	}
 }
 
-func TestRestartedGatewayFreesItsPredecessorsLeases(t *testing.T) {
+func TestTokenGainsNoShareFromMoreGateways(t *testing.T) {
 	w := newWithLimits(t)
-	for _, id := range []string{"here/1", "elsewhere/1"} {
-		w.join(id)
-		w.acquire(ttl(time.Hour), byClient(id), func(r *lease.Request) { r.Reservation, r.Gateway = true, id })
+	var members []*member
+	for i := range 10 {
+		members = append(members, w.join(fmt.Sprint("many", i, "/1"), reservation.Caller{Client: "another"}))
 	}
-	successor := w.join("here/2")
-	w.assertEqual("leases while the predecessor may be shutting down", 2, len(w.list()))
+	w.assertEqual("parts of the token with one gateway", 24, settle(append(members, w.join("a/1", crawlerToken))...)[10])
+}
+
+func TestWaitingClientGetsItsTurnAgainstAShare(t *testing.T) {
+	w := newWithLimits(t, lease.Budget{Target: "shop", PerMinute: 300})
+	g := w.join("a/1", reservation.Caller{Client: "another"})
+	// The gateway claims to be using all that it ever had.
+	g.next.Holds = reservation.AllGateways
+	g.next.Sites = map[reservation.SiteID]reservation.SiteUse{shopID: {Limit: reservation.Limit{PerMinute: 300}}}
+	for range 4 {
+		w.grantsWithin(time.Second, g)
+		w.advance(50 * time.Second)
+	}
+	w.grantsWithin(time.Second, g)
+	// The two tokens halve the gateways' 80 %, and the engine spends the rest.
+	if n := w.grantsWithin(10*time.Second, g); n < 25 || n > 30 {
+		t.Errorf("%d grants in 10 s, want 25 to 30 of the limit's 50", n)
+	}
+}
+
+func TestShareIsWithheldOnlyAsFarAsItsTokenCouldLease(t *testing.T) {
+	for name, tt := range map[string]struct {
+		who    reservation.Caller
+		budget lease.Budget
+		grants int
+	}{
+		"quota":           {reservation.Caller{Client: "another", Quota: 1}, lease.Budget{Target: "shop", MaxConcurrent: 20}, 19},
+		"other namespace": {reservation.Caller{Client: "another", Namespaces: team.Namespaces{"elsewhere"}}, lease.Budget{Target: "shop", PerProxyPerMinute: 20}, 2 * 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWithLimits(t, tt.budget)
+			w.join("a/1", tt.who)
+			w.join("b/1", tt.who)
+			w.advance(10 * time.Second)
+			w.assertEqual("grants while the gateways are silent", tt.grants, w.fill()+w.fill())
+		})
+	}
+}
+
+func TestDeadGatewaysLeasesEndEarlyOnlyWithProof(t *testing.T) {
+	w := newWithLimits(t)
+	for _, id := range []string{"here/1", "elsewhere/1", "stopping/1"} {
+		m := w.join(id, reservation.Caller{Client: id})
+		w.acquire(ttl(time.Hour), byClient(id), asGateway, func(r *lease.Request) { r.Gateway = id })
+		if id == "stopping/1" {
+			m.next.Stopping, m.next.GraceSeconds = true, 20
+			m.beat()
+		}
+	}
+	holders := func() map[string]bool {
+		clients := map[string]bool{}
+		for _, l := range w.list() {
+			clients[l.Client] = true
+		}
+		return clients
+	}
+	successor := w.join("here/2", crawlerToken)
+	w.assertEqual("while the predecessor may be shutting down", map[string]bool{"here/1": true, "elsewhere/1": true, "stopping/1": true}, holders())
 	w.advance(5 * time.Second)
 	successor.beat()
-	left := w.list()
-	w.assertEqual("clients with leases", []any{1, "elsewhere/1"}, []any{len(left), left[0].Client})
+	w.assertEqual("after a restart in place", map[string]bool{"elsewhere/1": true, "stopping/1": true}, holders())
+	w.advance(16 * time.Second)
+	w.assertEqual("after the announced exit", map[string]bool{"elsewhere/1": true}, holders())
 }

@@ -30,11 +30,18 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 	for _, id := range sync.Renew {
 		if _, err := e.renew(id, own, 0, now); err != nil {
 			lost = append(lost, id)
-		} else {
-			// Neither the mark nor the gateway is journaled, so a restart may have cleared them.
-			e.markReservation(e.leases[id])
-			e.leases[id].setGateway(sync.Gateway, now)
+			continue
 		}
+		// Neither the mark nor the gateway is journaled, so a restart may have cleared them. A site counts its leases
+		// by gateway, so the gateway of such a lease must not change.
+		r := e.leases[id]
+		e.markReservation(r)
+		if r.site == nil {
+			r.gateway = sync.Gateway
+		}
+	}
+	if g := e.gateways[sync.Gateway]; g != nil {
+		g.tokens[client] = gatewayToken{sync.Caller, now}
 	}
 	if sync.Move != nil {
 		e.move(*sync.Move, own, now)
@@ -67,16 +74,6 @@ func (e *Engine) markReservation(r *record) {
 		e.gatewayLeases[p]++
 		if e.queue.waiting > 0 {
 			e.feed.wake()
-		}
-	}
-}
-
-func (r *record) setGateway(id string, now instant) {
-	if s := r.site; r.gateway == "" && id != "" {
-		r.gateway = id
-		if s != nil {
-			s.ordered[id]++
-			s.wake(now)
 		}
 	}
 }

@@ -234,7 +234,7 @@ func (s *site) spend(r *record, p *proxy, c *client, now instant) {
 	r.joinSite(s)
 	s.grants++
 	s.lastGrant[c] = s.grants
-	pause := interval(s.available(s.limits.perMinute, false))
+	pause := s.pause()
 	s.turn.take(s.engine, pause, now)
 	s.lastTurn = s.turn.next - pause
 	r.undo.usage = s.countUsage(p, now)

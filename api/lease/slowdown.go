@@ -162,7 +162,7 @@ func (s *slowdown) spend(e *Engine, now instant) {
 	if s.pace == reservation.Recovering {
 		s.grants++
 	}
-	s.turn.take(e, time.Duration(float64(s.interval(now))/e.unsilenced(now)), now)
+	s.turn.take(e, s.interval(now), now)
 }
 
 func (s *slowdown) interval(now instant) time.Duration {

@@ -22,7 +22,11 @@ func (s *site) fire(e *Engine, now instant) {
 
 // open reports whether the site allows another grant for w, in addition to n that are reserved.
 func (s *site) open(w *waiter, n int) bool {
-	return !s.turn.pending() && s.concurrentLoad(w.req.Gateway)+float64(n) < s.limits.concurrent
+	if s.turn.pending() {
+		return false
+	}
+	available := s.available(w.req.Gateway, nil)
+	return available.perMinute > 0 && float64(s.active+n) < available.concurrent
 }
 
 // serveNext finishes the first request, in fair order, for which there is a proxy.
@@ -114,7 +118,7 @@ func (e *Engine) limitError(w *waiter, now instant) *BudgetError {
 		err.Limit, err.RetryAfter = limitSlowdown, max(slowed, delays[n-1])
 	case delays[n-1] > 0:
 		err.RetryAfter = delays[n-1]
-	case s.turn.next > now:
+	case s.turn.next > now || s.available("", nil).perMinute == 0:
 		err.Limit, err.RetryAfter = limitPerMinute, s.turn.next-now
 	case !s.open(w, w.minCount-1):
 		err.Limit, err.RetryAfter = limitConcurrent, 0

@@ -17,7 +17,6 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
@@ -154,6 +153,9 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 		ID: l.ID, Proxy: state, Endpoint: reservation.Endpoint{Scheme: l.Proxy.Scheme, Address: state.Address},
 		SessionMoved: g.Moved, Exit: l.Exit, Trial: l.Trial, ExitIP: s.exitIP(l.Proxy),
 	}
+	grant.Autoscaled = l.Proxy.Managed && slices.ContainsFunc(s.fleet.Pools(team.Namespaces{team.NamespaceOf(l.Proxy.Key)}), func(pool *crawl.ProxyPool) bool {
+		return pool.Name == l.Proxy.Attributes[poolAttribute] && pool.Spec.Autoscale != nil
+	})
 	if c := g.credentials[0]; c != nil {
 		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password
 	}
@@ -168,10 +170,9 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 
 func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	sync, err := readSync(r)
-	who := httpapi.CallerOf(r)
-	synced := reservation.Synced{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(team.ScopeCrawler)}
+	synced := reservation.Synced{Caller: sync.Caller}
 	if err == nil {
-		err = s.usage.AddByteLimits(r.Context(), e, who, &synced)
+		err = s.usage.AddByteLimits(r.Context(), e, httpapi.CallerOf(r), &synced)
 	}
 	if err == nil {
 		synced.Lost, err = s.syncLogged(r, e, sync)
@@ -187,7 +188,7 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 }
 
 func readSync(r *http.Request) (sync reservation.Sync, err error) {
-	sync.Gateway = r.Header.Get(reservation.HeaderGateway)
+	sync.Gateway, sync.Caller = r.Header.Get(reservation.HeaderGateway), gatewayCaller(r)
 	err = cmp.Or(httpapi.Decode(r, &sync), httpapi.CheckName("gateway", sync.Gateway))
 	if m := sync.Move; err == nil && m != nil {
 		m.Target, err = targetOf(m.Target)
@@ -205,12 +206,17 @@ func readSync(r *http.Request) (sync reservation.Sync, err error) {
 	return sync, err
 }
 
+func gatewayCaller(r *http.Request) reservation.Caller {
+	who := httpapi.CallerOf(r)
+	return reservation.Caller{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(team.ScopeCrawler)}
+}
+
 func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var h reservation.Heartbeat
 	var allowance reservation.Allowance
 	err := httpapi.Decode(r, &h)
 	if err = cmp.Or(err, checkHeartbeat(h)); err == nil {
-		allowance, err = e.Heartbeat(r.Context(), h)
+		allowance, err = e.Heartbeat(r.Context(), gatewayCaller(r), h)
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -224,8 +230,9 @@ func checkHeartbeat(h reservation.Heartbeat) error {
 		return httpapi.BadRequest("invalid_body", "a heartbeat requires a gateway, and graceSeconds between 0 and %d", longest)
 	}
 	for _, use := range h.Sites {
-		if _, err := hostname.NormalizePattern(use.Site); err != nil {
-			return httpapi.BadRequest("invalid_body", "site %v", err)
+		// A negative amount would raise the site's limit.
+		if min(use.PerMinute, use.PerProxy, use.Concurrent) < 0 {
+			return httpapi.BadRequest("invalid_body", "the amounts of a site must not be negative")
 		}
 	}
 	return httpapi.CheckName("gateway", h.Gateway)

@@ -27,7 +27,7 @@ type pin struct {
 }
 
 // movable reports whether the request may be repeated from another address after the target may have received it.
-func (x *exchange) movable() bool { return x.repeatable() && !x.tiedToAddress() }
+func (x *exchange) movable() bool { return x.opaque || x.repeatable() && !x.tiedToAddress() }
 
 // tiedToAddress reports whether the request has credentials that a site may revoke when it sees them from a second
 // address.

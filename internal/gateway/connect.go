@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"time"
 
 	"example.com/fairlead/internal/pkg/traffic"
 )
@@ -27,117 +25,61 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		return false
 	}
 	t.header = string(appendFields(nil, &p.request, "Host"))
-	f := &failover{peer: p, target: t}
-	r, err := f.openTunnel(ctx, nil, nil)
+	x := &exchange{failover: failover{peer: p, target: t}, opaque: true, needsAttempt: true}
+	r, err := x.openTunnel(ctx)
 	if err != nil {
 		p.unread = p.conn.Buffered()
-		return p.refuse(err, f)
+		return p.refuse(err, &x.failover)
 	}
-	reply := f.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &r.conn.Established), r.attempt)
-	f.serveTunnel(ctx, r, append(reply, "\r\n"...))
+	reply := x.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &r.conn.Established), r.attempt)
+	x.serveTunnel(ctx, r, append(reply, "\r\n"...))
 	return false
 }
 
-// openTunnel tries proxies until one opens a tunnel to the target. If hello is set, the target must also respond to
-// it. The first attempt is r, unless that is nil. The caller must pass the result to serveTunnel or monitor.relay.
-func (f *failover) openTunnel(ctx context.Context, r *response, hello []byte) (*response, error) {
-	o := &opener{failover: f, hello: hello, retry: true}
-	for previous := r; r != nil || o.retry && f.attempts < maxAttempts; r = nil {
-		if r == nil {
-			a, err := f.next(ctx, false)
-			if err != nil {
-				return nil, f.finalError(err)
-			}
-			r = &response{attempt: a, usage: usage{started: time.Now()}}
-		}
-		if winner := f.connectFirst(ctx, o, r); winner != nil {
-			if winner != previous {
-				o.moveSession(ctx, winner.attempt)
-			}
-			return winner, nil
+// openTunnel tries proxies until one opens a tunnel to the target. If x.body holds a ClientHello, the target must also
+// respond to it. The caller must pass the result to serveTunnel.
+func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
+	err := x.run(ctx)
+	x.dropPending()
+	r := x.final
+	if r == nil {
+		return nil, cmp.Or(err, context.Canceled)
+	}
+	x.final, x.latest = nil, r.attempt
+	if r.detour {
+		r.detour, x.moved = false, x.cause
+		x.slots.MoveSession(ctx, x.slotRequest(), r.Slot)
+		// After a ClientHello, the client already has its reply, so the session's next response reports the move.
+		if x.body != nil {
+			x.slots.AnnounceMove(x.slotRequest(), r.Slot, x.cause)
 		}
 	}
-	return nil, cmp.Or(f.err, context.Canceled)
+	return r, nil
 }
 
 // serveTunnel sends the client the reply that accepts its tunnel, and relays until the tunnel ends. If the proxy
 // returns nothing for a ClientHello, the tunnel moves to another proxy, which the client does not notice.
-func (f *failover) serveTunnel(ctx context.Context, r *response, reply []byte) {
-	f.metrics.of(r.Slot).requests.Inc()
-	m := f.newMonitor(ctx, r, false)
-	_, _ = f.conn.Write(reply) // if this fails, so does the relay
-	if hello := f.awaitHello(r.conn); hello != nil {
+func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
+	m := x.newMonitor(ctx, false)
+	_, _ = x.conn.Write(reply) // if this fails, so does the relay
+	x.body = x.awaitHello(r.conn)
+	if x.body != nil {
+		first := r
+		x.write(ctx, first)
 		var err error
-		r, err = m.greet(r, hello)
-		if err != nil {
-			// Only the log and the statistics can name the cause, because the client has its reply.
-			if !errors.Is(err, context.Canceled) {
-				f.options.Log.InfoContext(ctx, "no proxy reached the target", "target", f.target.host, "reason", f.refusalOf(err, f).Code, "error", err)
-			}
+		r, err = x.openTunnel(ctx)
+		// Only the log and the statistics can name the outcome, because the client has its reply.
+		switch {
+		case errors.Is(err, context.Canceled):
 			return
+		case err != nil:
+			x.options.Log.InfoContext(ctx, "no proxy reached the target", "target", x.target.host, "reason", x.refusalOf(err, &x.failover).Code, "error", err)
+			return
+		case r != first:
+			x.options.Log.InfoContext(ctx, "a tunnel returned no data; another proxy carries it", "target", x.target.host, "proxy", r.Proxy.Name, "failed", first.Proxy.Name)
 		}
 	}
-	r.result = traffic.Tunnel
-	f.count(r.attempt, &r.usage)
-	m.relay(r)
-}
-
-// opener is the connector of an opaque tunnel.
-type opener struct {
-	*failover
-	hello []byte
-	// retry is false once no other proxy can help.
-	retry bool
-}
-
-func (o *opener) connect(ctx context.Context, r *response) (err error) {
-	if r.conn == nil {
-		route := o.route(r.attempt)
-		route.Target, route.Header = o.target.authority, o.target.header
-		r.conn, err = o.pool.Dial(ctx, &r.Proxy, route, o.wireMeter(r.Slot))
-		r.latency = time.Since(r.started)
-	}
-	if err != nil || o.hello == nil {
-		return err
-	}
-	if err := o.pool.Greet(ctx, r.conn, o.hello); err != nil {
-		return fmt.Errorf("the tunnel returned no data: %w", err)
-	}
-	return nil
-}
-
-// moveSession moves the session to the proxy that opened its tunnel, if that is not its own. If the client already
-// has its reply, the session's next response reports the move.
-func (o *opener) moveSession(ctx context.Context, a attempt) {
-	if !a.detour {
-		return
-	}
-	o.moved = o.cause
-	o.slots.MoveSession(ctx, o.slotRequest(), a.Slot)
-	if o.hello != nil {
-		o.slots.AnnounceMove(o.slotRequest(), a.Slot, o.cause)
-	}
-}
-
-func (o *opener) connectFailed(ctx context.Context, r *response, err error) bool {
-	r.result = traffic.Failed
-	o.retry = o.fail(ctx, r.attempt, err) && !o.Gone()
-	return o.retry
-}
-
-func (o *opener) finish(r *response) {
-	if r.conn != nil {
-		o.pool.Discard(r.conn)
-	}
-	o.slots.Put(r.Slot)
-	if r.result == traffic.Failed {
-		r.result = traffic.TunnelFailed
-	}
-	o.count(r.attempt, &r.usage)
-	o.logAccess("tunnel", r.Slot, &r.usage, 0)
-}
-
-func (o *opener) obsolete() bool {
-	o.retry = !o.Gone()
-	return !o.retry
+	x.metrics.of(r.Slot).requests.Inc()
+	x.count(r.attempt, &usage{started: r.started, latency: r.latency, result: traffic.Tunnel})
+	m.relay(r, x.body)
 }

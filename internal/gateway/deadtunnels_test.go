@@ -3,16 +3,25 @@ package gateway
 import (
 	"bufio"
 	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 // brokenProxies lists the ways in which a proxy fails to carry a tunnel.
@@ -73,6 +82,36 @@ func TestSessionLearnsOfAMoveBehindItsReply(t *testing.T) {
 		check(tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake())
 		equal(t, "proxy and move", []string{resp.Header.Get(headerProxy), resp.Header.Get(headerMoved)}, want)
 	}
+}
+
+func TestMovedTunnelIsLoggedAndCountedForTheProxyThatCarriedIt(t *testing.T) {
+	s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
+	s.addBroken("broken", brokenProxies["closes after CONNECT"])
+	path, registry := filepath.Join(t.TempDir(), "access.log"), prometheus.NewRegistry()
+	log := must(accesslog.Open(path, slog.New(slog.DiscardHandler)))
+	g := s.replica(func(o *Options) { o.AccessLog, o.Metrics, o.ShutdownGrace = log, registry, time.Minute })
+	_, conn := g.send("pool=first>test:crawler-token", http.MethodConnect, "example.com:443", "\r\n")
+	check(tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).Handshake())
+	check(conn.Close())
+	g.stop()
+	log.Close()
+
+	var logged []string
+	for line := range strings.Lines(string(must(os.ReadFile(path)))) {
+		var entry struct{ Event, Proxy, Result string }
+		check(json.Unmarshal([]byte(line), &entry))
+		logged = append(logged, fmt.Sprint(entry))
+	}
+	equal(t, "access log", logged, []string{fmt.Sprintf("{tunnel ns/broken %s}", traffic.TunnelFailed), fmt.Sprintf("{tunnel ns/a %s}", traffic.Tunnel)})
+	served := map[string]float64{}
+	for _, family := range must(registry.Gather()) {
+		for _, m := range family.GetMetric() {
+			if family.GetName() == "fairlead_gateway_requests_total" {
+				served[m.GetLabel()[1].GetValue()] = m.GetCounter().GetValue()
+			}
+		}
+	}
+	equal(t, "served tunnels by pool", served, map[string]float64{"first": 0, "test": 1})
 }
 
 func TestDeadTunnelThatCannotBeRepeatedSteersLaterOnes(t *testing.T) {

@@ -242,7 +242,10 @@ func (w *testEnv) advanceClockUntil(what string, holds func() bool) {
 // awaitLeases lets idle leases expire until n are left.
 func (w *testEnv) awaitLeases(n int) {
 	w.t.Helper()
-	w.advanceClockUntil(fmt.Sprint(n, " active leases"), func() bool { return len(must(w.api.List(w.t.Context()))) == n })
+	eventually.Until(w.t, fmt.Sprint(n, " active leases"), func() bool {
+		w.clock.Step(time.Minute)
+		return len(must(w.api.List(w.t.Context()))) == n
+	})
 }
 
 // cooldowns lists the cooldowns of proxies as "proxy target result".

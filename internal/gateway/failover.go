@@ -149,7 +149,8 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 	_, invalid := errors.AsType[upstream.CertificateError](err)
 	_, invalidBefore := errors.AsType[upstream.CertificateError](f.err)
 	if !invalidBefore {
-		f.err = &proxyError{a.Proxy.Name, err}
+		// The headers of a refusal name f.latest, and its body names the proxy of f.err.
+		f.latest, f.err = a, &proxyError{a.Proxy.Name, err}
 	}
 	if invalid && invalidBefore || ctx.Err() != nil {
 		return false

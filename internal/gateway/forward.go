@@ -39,9 +39,11 @@ type responseError struct{ error }
 
 func (e responseError) Unwrap() error { return e.error }
 
-// exchange is one HTTP request, with all attempts to obtain its response.
+// exchange is one HTTP request or the opening of a tunnel, with all attempts to obtain its response.
 type exchange struct {
 	failover
+	// opaque is true for a tunnel that is not intercepted. Its request is only the ClientHello in body, if any.
+	opaque bool
 	// body is the buffered request body. A body that is chunked or larger than maxReplay is not buffered. It is
 	// read from the stream field, and can be sent only once.
 	body    []byte
@@ -59,7 +61,7 @@ type exchange struct {
 
 	// needsAttempt is true if another attempt should start.
 	needsAttempt bool
-	// pending holds the attempts that await a response.
+	// pending holds the attempts that await a connection or a response, oldest first.
 	pending []*response
 	// final is the response to send to the client. fallback is an earlier error response, such as a 429, which is
 	// sent instead if no retry succeeds.
@@ -176,7 +178,7 @@ func (x *exchange) newResponse(a attempt) *response {
 	return &x.first
 }
 
-// await returns nil once an attempt has a response or has failed, or it is time to hedge. It returns an error
+// await returns nil once an attempt has connected, has a response or has failed, or it is time to hedge. It returns an error
 // if the request is canceled or exceeds the idle timeout.
 func (x *exchange) await(ctx context.Context) error {
 	poll := pollSingle
@@ -188,13 +190,13 @@ func (x *exchange) await(ctx context.Context) error {
 		case ctx.Err() != nil || !x.uploading() && x.Gone():
 			x.suspectHung()
 			return context.Canceled
-		case time.Since(time.Unix(0, x.lastProgress.Load())) > x.options.IdleTimeout:
+		case x.silence() > x.options.IdleTimeout:
 			for _, hung := range x.pending {
 				hung.result = traffic.Failed
 			}
 			x.suspectHung()
 			return errIdle
-		case x.attempts < maxAttempts && x.movable() && waited > x.overdueAfter()<<(len(x.pending)-1):
+		case x.mustHedge(waited):
 			x.markTried(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
 			x.needsAttempt = true
 			return nil
@@ -203,33 +205,62 @@ func (x *exchange) await(ctx context.Context) error {
 	return nil
 }
 
+// silence returns the time since the request was sent or its upload advanced. It is 0 until then.
+func (x *exchange) silence() time.Duration {
+	if at := x.lastProgress.Load(); at != 0 {
+		return time.Since(time.Unix(0, at))
+	}
+	return 0
+}
+
 // suspectHung steers later requests away from the proxy of an overdue request that no other proxy could be given.
 func (x *exchange) suspectHung() {
-	if !x.movable() && time.Since(time.Unix(0, x.lastProgress.Load())) > x.overdueAfter() {
+	if !x.movable() && x.silence() > x.overdueAfter() {
 		x.slots.Unanswered(x.pending[0].Slot, x.target.host)
 	}
 }
 
-// poll waits up to timeout for each pending attempt in turn. It handles the first one that has a response or
-// has failed, and reports whether there was one.
+// poll waits up to timeout for each pending attempt in turn. It handles the first one that has advanced, and reports
+// whether there was one.
 func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
-	for i, r := range x.pending {
-		arrived, err := x.receive(r, timeout)
-		if !arrived && err == nil {
-			continue
+	return slices.ContainsFunc(x.pending, func(r *response) bool {
+		if r.dialed != nil {
+			return x.pollDial(ctx, r, timeout)
 		}
-		if x.pending = slices.Delete(x.pending, i, i+1); err != nil {
-			x.connectionFailed(ctx, r, err)
-			return true
-		}
-		for _, hung := range x.pending[:i] {
-			x.suspects, hung.result = append(x.suspects, hung.Slot), traffic.Failed
-		}
-		x.recordLatency(time.Since(r.started))
-		x.judge(ctx, r)
+		return x.pollResponse(ctx, r, timeout)
+	})
+}
+
+func (x *exchange) pollResponse(ctx context.Context, r *response, timeout time.Duration) bool {
+	arrived, err := x.receive(r, timeout)
+	if !arrived && err == nil {
+		return false
+	}
+	x.removePending(r)
+	if err != nil {
+		x.connectionFailed(ctx, r, err)
 		return true
 	}
-	return false
+	for _, other := range x.pending {
+		x.suspectIfOvertaken(other, r)
+	}
+	if x.opaque {
+		x.final = r
+		return true
+	}
+	x.recordLatency(time.Since(r.started))
+	x.judge(ctx, r)
+	return true
+}
+
+func (x *exchange) removePending(r *response) {
+	x.pending = slices.DeleteFunc(x.pending, func(other *response) bool { return other == r })
+}
+
+func (x *exchange) suspectIfOvertaken(r, winner *response) {
+	if r.started.Before(winner.started) {
+		x.suspects, r.result = append(x.suspects, r.Slot), traffic.Failed
+	}
 }
 
 // connectionFailed handles a connection that failed after the request may have been sent.
@@ -263,6 +294,10 @@ func (x *exchange) finish(r *response) {
 		return
 	}
 	r.finished = true
+	if r.dialed != nil {
+		r.cancelDial()
+		<-r.dialed
+	}
 	if r.conn != nil && r.poolable && r.body.Complete() && !r.head.Close && x.uploaded() {
 		x.pool.Put(r.conn)
 		r.conn = nil

@@ -127,6 +127,7 @@ func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
 	err := g.accept(ctx, work, l)
 	_ = l.Close()
 	g.draining.Store(true)
+	g.slots.Drain(g.options.ShutdownGrace)
 	g.closePeers(func(p *peer) bool { return p.idle.Load() })
 	defer time.AfterFunc(g.options.ShutdownGrace, abort).Stop()
 	g.serving.Wait()

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -49,6 +50,26 @@ func TestPerMinuteHoldsAcrossGatewaysAndTheLeaseAPI(t *testing.T) {
 	equal(t, "limit", w.site("other.example").Notes()[0], "Limits of *: 0.1 requests per minute.")
 }
 
+func TestFurtherRequestInAnOpaqueTunnelWaitsForItsTurn(t *testing.T) {
+	var requests atomic.Int32
+	s := newSite(t, "targets: [{target: example.com, perMinute: 6}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+		// Two small responses of one size would pass for session tickets.
+		w.Header().Set("Padding", strings.Repeat("x", int(requests.Add(1))))
+	})
+	g := s.replica(func(o *Options) { o.Wait = 3 * time.Second })
+	_, conn := g.send(anyProxy, http.MethodConnect, "example.com:443", "\r\n")
+	tunnel := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+	var served []bool
+	for _, pause := range []time.Duration{0, 10 * time.Second, 0} {
+		s.clock.Step(pause)
+		must(io.WriteString(tunnel, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n"))
+		_, err := http.ReadResponse(bufio.NewReader(tunnel), nil)
+		served = append(served, err == nil)
+	}
+	equal(t, "served at once, after the interval, and 10 s too early", served, []bool{true, true, false})
+	equal(t, "requests at the site", requests.Load(), 2)
+}
+
 func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {
 	w := newTestEnvWith(t, `targets: [{target: "*.example", maxConcurrent: 1}]`)
 	arrived, finish := make(chan string, 2), make(chan struct{})
@@ -66,11 +87,16 @@ func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {
 }
 
 func TestIdleTunnelDoesNotHoldALimitedSite(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: shop.example, maxConcurrent: 1}]")
-	w.stub("a", 10)
-	w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
-	w.clock.Step(6 * time.Second)
-	w.expect(anyProxy, shop, "a")
+	for _, host := range []string{"shop.example", "img.shop.example"} {
+		t.Run(host, func(t *testing.T) {
+			w := newTestEnvWith(t, "targets: [{target: shop.example, includeSubdomains: true, maxConcurrent: 1}]")
+			// Without a body, the tunnel carries no byte after the clock has advanced.
+			w.add("a", serveRaw(t, always("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")), 10)
+			w.send(anyProxy, http.MethodConnect, host+":443", "\r\n")
+			w.clock.Step(6 * time.Second)
+			w.expect(anyProxy, shop, "")
+		})
+	}
 }
 
 func TestSiteThatRefusesSeveralAddressesIsSlowedDown(t *testing.T) {

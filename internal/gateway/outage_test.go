@@ -115,7 +115,7 @@ func TestOwnCooldownReachesTheAPIAfterAnOutage(t *testing.T) {
 }
 
 func TestCutOffGatewaySpendsOnlyItsShare(t *testing.T) {
-	w := newTestEnvWith(t, `targets: [{target: "*", perProxyPerMinute: 5}, {target: rare.example, perMinute: 1}]`)
+	w := newTestEnvWith(t, `targets: [{target: "*", perProxyPerMinute: 5}, {target: rare.example, maxConcurrent: 1}]`)
 	w.stub("a", 10)
 	g := w.link(false)
 	g.expect(anyProxy, "http://first.example/", "a")
@@ -123,15 +123,59 @@ func TestCutOffGatewaySpendsOnlyItsShare(t *testing.T) {
 	g.expect(anyProxy, "http://second.example/", "a")
 	g.cutOff()
 	w.clock.Step(3 * time.Second)
-	g.expect(anyProxy, shop, "a", "a", "a", "a")
+	g.expect(anyProxy, shop, "a", "a", "a")
 	g.expectRefusal(anyProxy, shop,
 		"budget_exceeded: fairlead gateway: target shop.example is at this gateway's share of its perProxyPerMinute limit while the lease API is unavailable")
 	g.expectRefusal(anyProxy, "http://rare.example/",
 		"api_unavailable: fairlead gateway: the lease API is unavailable, and this gateway has no share of the limits of target rare.example")
-	check(must(w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})).Close(t.Context()))
+	for range 2 {
+		check(must(w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})).Close(t.Context()))
+	}
 	if _, err := w.api.Acquire(t.Context(), client.Request{Target: "shop.example"}); err == nil {
 		t.Error("the API granted a sixth request within the minute")
 	}
+}
+
+// The API grants each request to such a site, so the gateway has no reusable lease unless it orders a spare.
+func TestSmallRateIsServedDuringAnOutage(t *testing.T) {
+	for _, perMinute := range []int{1, 2, 10} {
+		t.Run(fmt.Sprint(perMinute), func(t *testing.T) {
+			w := newTestEnvWith(t, fmt.Sprintf(`targets: [{target: "*", perMinute: %d}]`, perMinute))
+			w.stub("a", 10)
+			g := w.link(false)
+			g.expect(anyProxy, "http://first.example/", "a")
+			g.cutOff()
+			w.clock.Step(3 * time.Second)
+			g.expect(anyProxy, shop, "a")
+			g.expectRefusal(anyProxy, shop,
+				"budget_exceeded: fairlead gateway: target shop.example is at this gateway's share of its perMinute limit while the lease API is unavailable")
+			w.clock.Step(time.Minute)
+			g.expect(anyProxy, shop, "a")
+			g.expect(anyProxy, "http://first.example/", "a")
+		})
+	}
+}
+
+func TestQuietTokenIsServedDuringAnOutage(t *testing.T) {
+	w := newTestEnv(t)
+	w.stub("a", 10)
+	w.stub("b", 10)
+	g := w.link(false)
+	g.expect(anyProxy, shop, "a", "b")
+	w.clock.Step(9 * time.Minute)
+	eventually.Until(t, "one lease is left", func() bool { return len(must(w.api.List(t.Context()))) == 1 })
+	left := must(w.api.List(t.Context()))[0].Proxy.Name
+	g.cutOff()
+	g.expect(anyProxy, shop, left)
+}
+
+func TestSparesLeaveHalfOfAProxyFree(t *testing.T) {
+	w := newTestEnv(t)
+	w.stub("a", 3)
+	w.expect(anyProxy, shop, "a")
+	w.expect("any:operator-token", shop, "a")
+	operator := w.api.WithToken("operator-token")
+	w.advanceClockUntil("one lease is left", func() bool { return len(must(operator.List(t.Context()))) == 1 })
 }
 
 func TestLimitedHostsNeedNoOrders(t *testing.T) {

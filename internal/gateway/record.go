@@ -45,8 +45,15 @@ func resultOf(r *response) traffic.Result {
 
 // recordRequest counts and logs an attempt that has ended.
 func (x *exchange) recordRequest(r *response) {
+	event := "request"
+	if x.opaque {
+		event = "tunnel"
+	}
+	if x.opaque && r.result == traffic.Failed {
+		r.result = traffic.TunnelFailed
+	}
 	x.count(r.attempt, &r.usage)
-	x.logAccess("request", r.Slot, &r.usage, r.head.Status)
+	x.logAccess(event, r.Slot, &r.usage, r.head.Status)
 }
 
 func (f *failover) count(a attempt, u *usage) {

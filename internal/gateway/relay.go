@@ -28,43 +28,24 @@ type monitor struct {
 	answered bool
 }
 
-// newMonitor takes ownership of r's slot and connection, which monitor.relay frees. While the tunnel is idle, the
-// broker may take the slot for another request (see slots.Hold), unless the tunnel is an upgraded HTTP connection.
-func (f *failover) newMonitor(ctx context.Context, r *response, upgraded bool) *monitor {
+// newMonitor returns the monitor of a tunnel that opens now. While the tunnel is idle, the broker may take its slot for
+// another request (see slots.Hold), unless the tunnel is an upgraded HTTP connection.
+func (f *failover) newMonitor(ctx context.Context, upgraded bool) *monitor {
 	m := &monitor{ctx: ctx, failover: f, answered: upgraded, activity: activity{clock: f.options.Clock, last: f.options.Clock.Now(), pinned: upgraded}}
 	m.usage = tunnelUsage{usage: usage{started: time.Now(), result: traffic.Tunnel}, failover: f}
-	m.attach(r)
 	return m
 }
 
-func (m *monitor) attach(r *response) {
+// relay copies bytes in both directions until the tunnel ends, and then frees r's slot and connection. hello is what
+// the client has already sent through r, or nil.
+func (m *monitor) relay(r *response, hello []byte) {
+	f := m.failover
 	m.upstream, m.usage.slot = r.conn.TCP, r.Slot
-	m.hold = m.failover.slots.Attach(m.failover.slotRequest(), r.Slot, m)
-}
-
-// greet sends the ClientHello through r and, if need be, through other proxies. It returns the attempt on which the
-// target responded. After an error, there is nothing left to relay or free.
-func (m *monitor) greet(r *response, hello []byte) (*response, error) {
-	f := m.failover
-	m.Writing(true, hello)
-	defer m.Written()
-	s := m.hold.Detach()
-	if s == nil {
-		f.pool.Discard(r.conn)
-		return nil, context.Canceled
+	m.hold = f.slots.Attach(f.slotRequest(), r.Slot, m)
+	if hello != nil {
+		m.Writing(true, hello)
+		m.Written()
 	}
-	r.Slot = s
-	r, err := f.openTunnel(m.ctx, r, hello)
-	if err == nil {
-		f.metrics.of(r.Slot).sent.Add(float64(len(hello)))
-		m.attach(r)
-	}
-	return r, err
-}
-
-// relay copies bytes in both directions until the tunnel ends.
-func (m *monitor) relay(r *response) {
-	f := m.failover
 	defer m.usage.finish()
 	counters := f.metrics.of(r.Slot)
 	defer m.hold.Release()
@@ -82,7 +63,7 @@ func (m *monitor) relay(r *response) {
 }
 
 // Writing implements tunnel.Monitor. If the tunnel gave up its slot while idle (see slots.Hold), Writing blocks
-// until the tunnel has a slot again.
+// until the tunnel has a slot again. It also holds back a further HTTPS request to a limited site until its turn.
 func (m *monitor) Writing(toTarget bool, data []byte) {
 	f := m.failover
 	m.activity.Writing(toTarget, data)
@@ -91,10 +72,19 @@ func (m *monitor) Writing(toTarget bool, data []byte) {
 		m.answered = true
 		f.slots.Served(m.usage.slot, f.target.host, f.suspects)
 	}
-	if len(data) <= maxAlert && m.tls {
-		return
+	if len(data) > maxAlert || !m.tls {
+		m.awaitSlot(toTarget)
 	}
-	waited, err := m.hold.Resume(m.ctx)
+}
+
+// awaitSlot aborts the tunnel if it cannot continue within Options.Wait.
+func (m *monitor) awaitSlot(toTarget bool) {
+	f := m.failover
+	resume := m.hold.Resume
+	if toTarget && m.tls && m.followUp {
+		resume, m.followUp = m.hold.AwaitTurn, false
+	}
+	waited, err := resume(m.ctx)
 	if waited > 0 {
 		f.addTraffic(m.usage.slot, &traffic.Event{Wait: waited})
 	}

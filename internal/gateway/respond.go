@@ -17,9 +17,9 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		if x.uploaded() {
 			r.finished = true
 			x.recordRequest(r)
-			m := x.newMonitor(ctx, r, true)
+			m := x.newMonitor(ctx, true)
 			_, _ = x.conn.Write(append(appendUpgrade(b, &r.head), "\r\n"...)) // if this fails, so does the relay
-			m.relay(r)
+			m.relay(r, nil)
 		}
 		return false
 	}

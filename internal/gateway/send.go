@@ -27,8 +27,12 @@ type response struct {
 	usage
 	route upstream.Route
 	conn  *upstream.Conn
-	head  http1.Head
-	body  http1.Body
+	// While a goroutine connects, it owns the route and the connection. dialed receives its result, and is nil
+	// otherwise. cancelDial interrupts it.
+	dialed     chan error
+	cancelDial context.CancelFunc
+	head       http1.Head
+	body       http1.Body
 	// tunneled is true if the connection is a CONNECT or SOCKS tunnel. Any response on it comes from the target,
 	// not from the proxy.
 	tunneled bool
@@ -43,24 +47,67 @@ type response struct {
 	rule int
 }
 
-// send connects to r's proxy, writes the request and adds r to x.pending, the attempts that await a response. If
-// it cannot connect, it ends the attempt, and sets x.needsAttempt if another proxy could help.
+// send writes the request to an idle connection, or starts to connect to r's proxy. It adds r to x.pending.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
 	r.redial = !mayReuse
 	x.plan(r)
-	if !x.reuse(r) {
-		r = x.connectFirst(ctx, x, r)
-		if r == nil {
-			return
+	if x.reuse(r) {
+		x.write(ctx, r)
+		return
+	}
+	dialed := make(chan error, 1)
+	dialing, cancel := context.WithCancel(ctx)
+	r.dialed, r.cancelDial = dialed, cancel
+	x.pending = append(x.pending, r)
+	go func() { dialed <- x.dial(dialing, r) }()
+}
+
+// pollDial waits up to timeout for r's connection, and continues with the result. It reports whether there was one.
+func (x *exchange) pollDial(ctx context.Context, r *response, timeout time.Duration) bool {
+	var err error
+	select {
+	case err = <-r.dialed:
+	case <-time.After(timeout):
+		return false
+	}
+	r.cancelDial()
+	r.dialed = nil
+	x.removePending(r)
+	if err != nil {
+		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
+		x.retryOwnProxy(err)
+		x.finish(r)
+		return true
+	}
+	r.latency = time.Since(r.started)
+	x.write(ctx, r)
+	return true
+}
+
+// write sends the request on r's connection, and adds r to x.pending. A tunnel without a ClientHello is complete
+// instead.
+func (x *exchange) write(ctx context.Context, r *response) {
+	// The other attempts must not send the request once they have connected, because it may not be repeatable.
+	for _, other := range slices.Clone(x.pending) {
+		if other.dialed != nil {
+			x.suspectIfOvertaken(other, r)
+			x.removePending(other)
+			x.finish(other)
 		}
 	}
-	x.needsAttempt = false
+	if x.opaque && x.body == nil {
+		x.final = r
+		return
+	}
 	if x.pinned {
 		x.storePin(r)
 	}
 	x.lastProgress.CompareAndSwap(0, time.Now().UnixNano())
-	x.scratch = x.appendRequest(x.scratch[:0], &r.route)
+	x.scratch = x.scratch[:0]
+	if !x.opaque {
+		x.scratch = x.appendRequest(x.scratch, &r.route)
+	}
 	if x.stream != nil {
 		x.startUpload(r, x.scratch)
 		x.scratch = nil
@@ -85,7 +132,7 @@ func (x *exchange) plan(r *response) {
 	}
 	// A rotating proxy changes its exit address only on a new connection. Reuse its connections only for a
 	// client that is meant to keep one address.
-	r.poolable = !x.upgrade && (!r.Proxy.Rotating || r.route.Session != "" || x.pinned)
+	r.poolable = !x.upgrade && !x.opaque && (!r.Proxy.Rotating || r.route.Session != "" || x.pinned)
 	// Outside a tunnel, a proxy may drop the Upgrade header, share an authenticated connection, or replace the Host
 	// header of a request that the client sent through a tunnel.
 	r.tunneled = x.mustTunnel(r) || x.upgrade || x.pinned || x.intercepted != nil
@@ -97,7 +144,9 @@ func (x *exchange) plan(r *response) {
 	}
 }
 
-func (x *exchange) mustTunnel(r *response) bool { return x.target.secure || r.route.Scheme == "socks5" }
+func (x *exchange) mustTunnel(r *response) bool {
+	return x.opaque || x.target.secure || r.route.Scheme == "socks5"
+}
 
 // reuse sets r.conn to an idle connection with r's route, and reports whether there was one.
 func (x *exchange) reuse(r *response) bool {
@@ -113,14 +162,8 @@ func (x *exchange) reuse(r *response) bool {
 	return r.reused
 }
 
-func (x *exchange) connect(ctx context.Context, r *response) (err error) {
-	// An attempt that the race has added has no route yet.
-	if r.route.Address == "" {
-		x.plan(r)
-		if x.reuse(r) {
-			return nil
-		}
-	}
+// dial sets r.conn. Calls for different attempts run concurrently.
+func (x *exchange) dial(ctx context.Context, r *response) (err error) {
 	r.conn, err = x.pool.Dial(ctx, &r.Proxy, r.route, x.wireMeter(r.Slot))
 	if x.mustTunnel(r) || !forbidsTunnel(err) {
 		return err
@@ -132,25 +175,6 @@ func (x *exchange) connect(ctx context.Context, r *response) (err error) {
 	}
 	r.conn, err = x.pool.Dial(ctx, &r.Proxy, r.route, x.wireMeter(r.Slot))
 	return err
-}
-
-func (x *exchange) connectFailed(ctx context.Context, r *response, err error) bool {
-	x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
-	x.retryOwnProxy(err)
-	return x.needsAttempt
-}
-
-// obsolete reports whether the client has left, or an earlier attempt has its response after all.
-func (x *exchange) obsolete() bool {
-	responded := func(r *response) bool {
-		_, err := r.conn.Await(time.Millisecond)
-		return err == nil
-	}
-	if x.Gone() || slices.ContainsFunc(x.pending, responded) {
-		x.needsAttempt = false
-		return true
-	}
-	return false
 }
 
 // forbidsTunnel reports whether a proxy refused a CONNECT by policy. After any other failure, another proxy is the
@@ -216,13 +240,17 @@ func (x *exchange) forwardsRequestField(f http1.Field, tunneled bool) bool {
 	return x.forwards(&x.request, f, tunneled)
 }
 
-// receive waits up to timeout for the head of the final response, skipping interim ones.
+// receive waits up to timeout for the head of the final response, skipping interim ones. In an opaque tunnel, any
+// byte is a response.
 func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, err error) {
 	for {
 		if _, err := r.conn.Await(timeout); errors.Is(err, os.ErrDeadlineExceeded) {
 			return false, nil
 		} else if err != nil {
 			return false, fmt.Errorf("no response: %w", err)
+		}
+		if x.opaque {
+			return true, nil
 		}
 		if r.head.Fields == nil {
 			r.head.Fields, x.response = x.response, nil

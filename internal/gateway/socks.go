@@ -26,21 +26,21 @@ func (p *peer) serveSOCKS(ctx context.Context) {
 		_, _ = p.conn.Write(socksReply(socks.CommandNotSupported))
 		return
 	}
-	f := &failover{peer: p}
-	err = p.socksConnect(ctx, f, address)
+	x := &exchange{failover: failover{peer: p}, opaque: true, needsAttempt: true}
+	err = p.socksConnect(ctx, x, address)
 	if err != nil && !errors.Is(err, context.Canceled) {
 		// Log the reason, because a SOCKS reply carries only a code.
 		p.options.Log.InfoContext(ctx, "SOCKS request failed", "error", err)
-		_, _ = p.conn.Write(socksReply(socksCode(err, p.refusalOf(err, f))))
+		_, _ = p.conn.Write(socksReply(socksCode(err, p.refusalOf(err, &x.failover))))
 	}
 }
 
-func (p *peer) socksConnect(ctx context.Context, f *failover, address string) error {
+func (p *peer) socksConnect(ctx context.Context, x *exchange, address string) error {
 	t, err := tunnelTarget(address)
 	if err != nil {
 		return err
 	}
-	f.target = t
+	x.target = t
 	intercepts, err := p.intercepts(ctx, t.host)
 	if err != nil {
 		return err
@@ -49,9 +49,9 @@ func (p *peer) socksConnect(ctx context.Context, f *failover, address string) er
 		p.intercept(ctx, t, socksReply(socks.Succeeded))
 		return nil
 	}
-	r, err := f.openTunnel(ctx, nil, nil)
+	r, err := x.openTunnel(ctx)
 	if err == nil {
-		f.serveTunnel(ctx, r, socksReply(socks.Succeeded))
+		x.serveTunnel(ctx, r, socksReply(socks.Succeeded))
 	}
 	return err
 }

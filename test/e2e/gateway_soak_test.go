@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -72,56 +73,84 @@ func TestSoakScrapyLosesNoPageWhileAProxyDiesAndThePoolRolls(t *testing.T) {
 	}
 }
 
-// A restart at the same address frees the capacity long before the grace period ends.
+// The bounds are those of "When a gateway crashes" in the manual, with 3 s for a loaded machine.
 func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
-	const capacity, limit = 10, 15 * time.Second
+	const capacity, margin = 10, 3 * time.Second
 	s := newStack(t)
 	s.flags = append(s.flags, "--only=proxies")
 	s.start()
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", "replicas: 1", "maxLeases: 100", fmt.Sprint("maxLeases: ", capacity))
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
-	proxy := s.gatewayURL("any")
-	proxy.Host = porttest.Address(t)
-	start := func() *exec.Cmd {
-		gateway := exec.CommandContext(t.Context(), program, "gateway", "--gateway-address", proxy.Host, "--api-url", s.http) // #nosec G204 -- the program under test
-		if err := gateway.Start(); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
-		awaitStatus(t, "http://"+proxy.Host, http.StatusBadRequest)
-		return gateway
-	}
-	gateway := start()
-
-	// Responses that never end use up the proxy's capacity.
 	site := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	}))[0]
-	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(proxy), ResponseHeaderTimeout: time.Minute}}
-	for range capacity {
-		resp, err := client.Get(site)
-		if err != nil || resp.StatusCode != http.StatusOK {
-			t.Fatalf("GET through the gateway: %+v, %v", resp, err)
+	start := func(address, grace string) *exec.Cmd {
+		gateway := exec.CommandContext(t.Context(), program, "gateway", "--gateway-address", address, "--api-url", s.http, "--gateway-wait=1m", "--gateway-grace", grace) // #nosec G204 -- the program under test
+		if err := gateway.Start(); err != nil {
+			t.Fatal(err)
 		}
-		t.Cleanup(func() { _ = resp.Body.Close() })
+		t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
+		awaitStatus(t, "http://"+address, http.StatusBadRequest)
+		return gateway
 	}
-	s.wantNoMatch(`{}`, noMatch{AtCapacity: 1})
+	// occupy starts n responses that never end. The returned function closes them.
+	occupy := func(address string, n int) (release func()) {
+		proxy := s.gatewayURL("any")
+		proxy.Host = address
+		client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(proxy)}}
+		ctx, cancel := context.WithCancel(t.Context())
+		for range n {
+			req, _ := http.NewRequestWithContext(ctx, http.MethodGet, site, nil)
+			resp, err := client.Do(req)
+			if err != nil || resp.StatusCode != http.StatusOK {
+				t.Fatalf("GET through the gateway: %+v, %v", resp, err)
+			}
+			t.Cleanup(func() { _ = resp.Body.Close() })
+		}
+		return cancel
+	}
 
-	if err := gateway.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
-	killed := time.Now()
-	_ = gateway.Wait() // It reports the kill.
-	start()
-	resp, err := client.Get(site)
-	if err != nil || resp.StatusCode != http.StatusOK {
-		t.Fatalf("GET through the restarted gateway: %+v, %v", resp, err)
-	}
-	_ = resp.Body.Close()
-	held := time.Since(killed)
-	t.Logf("the killed gateway held capacity for %.1f s", held.Seconds())
-	if held > limit {
-		t.Errorf("want at most %s", limit)
+	for _, tt := range []struct {
+		name, grace string
+		// busy is the number of requests that the killed gateway carried, and wanted that of its successor.
+		busy, wanted            int
+		terminated, sameAddress bool
+		bound                   time.Duration
+	}{
+		{name: "restarted in place", grace: "2m", busy: capacity, wanted: capacity, sameAddress: true, bound: 5 * time.Second},
+		{name: "killed after SIGTERM", grace: "2m", busy: capacity, wanted: capacity, terminated: true, bound: 21 * time.Second},
+		{name: "killed, the capacity in use", grace: "5s", busy: capacity, wanted: capacity, bound: 17 * time.Second},
+		{name: "killed, the other capacity", grace: "2m", busy: 3, wanted: capacity - 3, bound: 2 * time.Second},
+	} {
+		address := porttest.Address(t)
+		gateway := start(address, tt.grace)
+		release := occupy(address, tt.busy)
+		if tt.terminated {
+			_ = gateway.Process.Signal(syscall.SIGTERM) // if this fails, the bound is missed
+			time.Sleep(time.Second)
+		}
+		if err := gateway.Process.Kill(); err != nil {
+			t.Fatal(err)
+		}
+		killed := time.Now()
+		_ = gateway.Wait() // It reports the kill.
+		release()
+
+		if !tt.sameAddress {
+			address = porttest.Address(t)
+		}
+		successor := start(address, tt.grace)
+		release = occupy(address, tt.wanted)
+		held := time.Since(killed)
+		t.Logf("%s: the successor carried %d requests after %.1f s", tt.name, tt.wanted, held.Seconds())
+		if held > tt.bound+margin {
+			t.Errorf("%s: want at most %s", tt.name, tt.bound)
+		}
+		release()
+		_ = successor.Process.Signal(syscall.SIGTERM)
+		if err := successor.Wait(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -99,7 +99,7 @@ func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
 			b.setNamespaces(a, synced.Namespaces)
 			b.applyByteLimits(a, &synced)
 			b.tasks.Go(func() { b.maintain(a) })
-			notify(b.loggedIn)
+			notify(b.beatNow)
 		}
 	}
 	return b.accounts[token], nil

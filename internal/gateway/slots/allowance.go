@@ -10,9 +10,6 @@ import (
 )
 
 const (
-	// minLocalRate, per minute, is the lowest limit whose share is spent while the API is available. The requests of
-	// two gateways can coincide, which a site that expects long pauses would notice.
-	minLocalRate = 60
 	// spillAfter is how long the share of a site must have been too small before requests are ordered from the API.
 	spillAfter = time.Second
 	// catchUp is how late a turn may be taken without delaying the following ones, because timers fire late.
@@ -21,47 +18,46 @@ const (
 
 // allowance tracks the gateway's use of one site's limits. The methods in this file require b.mu.
 type allowance struct {
-	name  string
 	id    reservation.SiteID
 	limit reservation.Limit
-	// next is the earliest time of the next request, and used the time of the latest.
+	// next is the earliest time of the share's next request, at the given rate. used is the time of the latest
+	// request of any kind, which is in the future if a tunnel has booked it.
 	next, used time.Time
+	rate       float64
 	// open counts the requests in progress, and local those of them that the share paid for.
 	open, local int
 	// byProxy holds the times of the share's recent requests by proxy UID, if there is a limit per proxy.
 	byProxy map[string][]time.Time
-	// spent counts the share's requests. The API knows of the first `reported`.
-	spent, reported int
 
 	// queued is true while a timer will serve the waiting requests. A new request must not overtake them.
 	queued bool
 	// shortSince is when requests began to wait for the share. It is zero once one did not have to.
 	shortSince time.Time
-	// lastServed holds, for the accounts that had to wait, the value of spent after their latest request.
+	// lastServed holds, for the accounts that had to wait, the number of their latest turn.
 	lastServed map[*account]int
+	turns      int
 }
 
 // terms is what the gateway may spend of a site now.
 type terms struct {
 	*allowance
-	// from is the earliest time of the next request, and interval the pause after it.
-	from     time.Time
-	interval time.Duration
-	// free is how many more requests may be in progress, and perProxy how many each proxy may have in the window.
-	free, perProxy float64
+	// own is the gateway's amount of the limits, less the requests in progress.
+	own reservation.Limit
+	// from is the earliest time of the next request.
+	from time.Time
 }
 
 // termsFor returns the terms for a limited host. ok is false if only the API can grant its requests.
 func (b *Broker) termsFor(host string, now time.Time) (t terms, ok bool) {
 	a, s := b.allowanceOf(host), &b.share
-	limit, slowed := b.fleet.pacedRate(host, a.limit.PerMinute)
-	rate, recalled := s.fraction.Of(limit), s.recalled[a.id]
-	t = terms{allowance: a, from: a.next, free: s.fraction.Of(a.limit.Concurrent), perProxy: s.fraction.Of(a.limit.PerProxy)}
-	if min(rate, t.free, t.perProxy) < 1 || now.After(s.until) {
+	limit, slowed := b.fleet.paced(host, a.limit)
+	t = terms{allowance: a, own: s.Share.Of(limit), from: a.next}
+	if t.own.PerMinute == 0 || now.After(s.until) {
 		return t, false
 	}
-	t.interval, t.free = time.Duration(float64(time.Minute)/rate), t.free-float64(a.local)
-	if !recalled && !slowed && limit >= minLocalRate {
+	t.own.Concurrent -= float64(a.local)
+	_, recalled := s.Recalled[a.id]
+	if !recalled && !slowed && limit.PerMinute >= reservation.MinLocalRate {
 		return t, true
 	}
 	standby := s.received.Add(reservation.StandbyAfter)
@@ -73,17 +69,23 @@ func (b *Broker) termsFor(host string, now time.Time) (t terms, ok bool) {
 
 // afterRecall adapts the terms to a site whose whole limits the API may have been spending until the given time.
 func (t *terms) afterRecall(s *share, until time.Time) {
-	pause := t.interval
-	if s.recalled[t.id] && t.limit.PerProxy < reservation.Unlimited {
-		pause = reservation.UsageWindow
+	pause := interval(t.own.PerMinute)
+	kept, recalled := s.Recalled[t.id]
+	if recalled && t.limit.PerProxy < reservation.Unlimited {
+		pause = max(pause, reservation.UsageWindow)
 	}
 	t.from = later(t.from, until.Add(pause))
-	if s.recalled[t.id] && t.limit.Concurrent < reservation.Unlimited {
-		t.free = 0
-		if s.kept[t.id] {
-			t.free = float64(1 - t.open)
+	if recalled && t.limit.Concurrent < reservation.Unlimited {
+		t.own.Concurrent = 0
+		if kept {
+			t.own.Concurrent = float64(1 - t.open)
 		}
 	}
+}
+
+// interval returns the spacing of requests at a rate per minute, up to a day.
+func interval(perMinute float64) time.Duration {
+	return time.Duration(min(float64(time.Minute)/perMinute, float64(24*time.Hour)))
 }
 
 func (b *Broker) allowanceOf(host string) *allowance {
@@ -94,7 +96,7 @@ func (b *Broker) allowanceOf(host string) *allowance {
 	name := cmp.Or(limit.Site, host)
 	a := b.allowances[name]
 	if a == nil {
-		a = &allowance{name: name, id: reservation.IDOf(name)}
+		a = &allowance{id: reservation.IDOf(name)}
 		b.allowances[name] = a
 	}
 	a.limit = limit
@@ -104,9 +106,9 @@ func (b *Broker) allowanceOf(host string) *allowance {
 // exceeded names the limit that keeps a request from being sent now, on any proxy, or returns "".
 func (t terms) exceeded(now time.Time) string {
 	switch {
-	case t.free < 1:
+	case t.own.Concurrent < 1:
 		return "maxConcurrent"
-	case t.limit.PerProxy < reservation.Unlimited && t.from.Sub(now) > t.interval:
+	case t.limit.PerProxy < reservation.Unlimited && t.from.Sub(now) > interval(t.own.PerMinute):
 		return "perProxyPerMinute"
 	case t.queued || now.Before(t.from):
 		return "perMinute"
@@ -114,7 +116,7 @@ func (t terms) exceeded(now time.Time) string {
 	return ""
 }
 
-func (t terms) allowsOn(p *proxy) bool { return float64(len(t.byProxy[p.UID])) < t.perProxy }
+func (t terms) allowsOn(p *proxy) bool { return float64(len(t.byProxy[p.UID])) < t.own.PerProxy }
 
 // admits reports whether the limits of w's host allow the gateway to send it through p now.
 func (b *Broker) admits(w *waiter, p *proxy, now time.Time) bool {
@@ -129,26 +131,43 @@ func (b *Broker) admits(w *waiter, p *proxy, now time.Time) bool {
 func (b *Broker) spend(w *waiter, s *Slot, now time.Time) {
 	t, _ := b.termsFor(w.Host, now)
 	a := t.allowance
-	s.allowance, a.used = a, now
+	s.allowance, a.used = a, later(a.used, now)
 	a.open++
 	if s.counted {
-		a.next = later(a.next, now.Add(t.interval))
 		return
 	}
 	if now.Sub(a.next) > catchUp {
 		a.next = now
 	}
-	a.next = a.next.Add(t.interval)
+	a.next, a.rate = a.next.Add(interval(t.own.PerMinute)), t.own.PerMinute
 	a.local++
-	a.spent++
 	if a.limit.PerProxy < reservation.Unlimited {
 		a.byProxy = with(a.byProxy, s.Proxy.UID, append(a.byProxy[s.Proxy.UID], now))
 	}
 	if w.throttledBy == nil {
 		a.shortSince = time.Time{}
 	} else {
-		a.lastServed = with(a.lastServed, w.account, a.spent)
+		a.turns++
+		a.lastServed = with(a.lastServed, w.account, a.turns)
 	}
+}
+
+// bookTurn reserves the site's next turn for a request in an opaque tunnel, and returns the time until then. If that
+// turn does not come within `within`, or the site is paused, it returns the time to try again. It locks b.mu.
+func (b *Broker) bookTurn(host string, within time.Duration) (pause time.Duration, booked bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.fleet.limits == nil || !b.fleet.limited(host) {
+		return 0, true
+	}
+	a, now := b.allowanceOf(host), b.options.Clock.Now()
+	limit, _ := b.fleet.paced(host, a.limit)
+	at := later(now, a.used.Add(interval(limit.PerMinute*b.share.Share.Portion())))
+	if limit.PerMinute == 0 || at.Sub(now) > within {
+		return retryPause, false
+	}
+	a.used = at
+	return at.Sub(now), true
 }
 
 // endUse frees a slot after a request or tunnel.
@@ -156,6 +175,9 @@ func (b *Broker) endUse(s *Slot, now time.Time) {
 	a := s.allowance
 	s.allowance = nil
 	b.offer(s, now)
+	if s.counted {
+		b.orderSpare(s, now)
+	}
 	if a == nil {
 		return
 	}
@@ -199,35 +221,24 @@ func (b *Broker) serveSite(a *allowance, now time.Time) {
 		next := slices.MinFunc(waiting, func(v, w *waiter) int { return cmp.Compare(a.lastServed[v.account], a.lastServed[w.account]) })
 		waiting = slices.DeleteFunc(waiting, func(w *waiter) bool { return w == next })
 		b.advance(next, now)
-		if t, ok := b.termsFor(next.Host, now); !ok || t.free < 1 {
+		if t, ok := b.termsFor(next.Host, now); !ok || t.own.Concurrent < 1 {
 			return
 		}
 	}
 }
 
-// expire forgets the requests that no longer count, and reports whether the whole allowance can be forgotten.
-func (a *allowance) expire(now time.Time) bool {
+// occupied returns the amount of the site's limits that the share's requests occupy at the given time. It forgets the
+// requests that no longer count.
+func (a *allowance) occupied(now time.Time) reservation.Limit {
+	amount := reservation.Limit{Concurrent: float64(a.local)}
+	if now.Before(a.next) {
+		amount.PerMinute = a.rate
+	}
 	for uid, times := range a.byProxy {
 		a.byProxy[uid] = slices.DeleteFunc(times, func(at time.Time) bool { return now.Sub(at) > reservation.UsageWindow })
-		if len(a.byProxy[uid]) == 0 {
-			delete(a.byProxy, uid)
-		}
+		amount.PerProxy = max(amount.PerProxy, float64(len(a.byProxy[uid])))
 	}
-	retention := reservation.StandbyAfter
-	if a.limit.Concurrent < reservation.Unlimited {
-		retention = keepFor
-	}
-	return a.open+len(a.byProxy) == 0 && !a.queued && now.Sub(a.next) > retention
-}
-
-// fits reports whether the share's recent requests are within a fraction of the limits.
-func (a *allowance) fits(fraction reservation.Share) bool {
-	for _, times := range a.byProxy {
-		if float64(len(times)) > fraction.Of(a.limit.PerProxy) {
-			return false
-		}
-	}
-	return a.limit.Concurrent >= reservation.Unlimited || float64(a.local) <= fraction.Of(a.limit.Concurrent)
+	return amount
 }
 
 func later(a, b time.Time) time.Time {

@@ -65,6 +65,10 @@ var (
 	}
 )
 
+func budgetExceeded(host, limit string) *Refusal {
+	return &Refusal{Status: http.StatusServiceUnavailable, Code: codeBudget, Message: "target " + host + " is at its " + limit + " limit"}
+}
+
 // api is the HTTP client with which the gateway's Broker calls the lease API.
 type api struct {
 	base   string

@@ -61,12 +61,14 @@ type Broker struct {
 	// b.orders, and all others in b.tasks.
 	ctx           context.Context
 	tasks, orders sync.WaitGroup
-	// verifying is a semaphore, and loggedIn triggers a heartbeat.
-	verifying, loggedIn chan struct{}
+	// verifying is a semaphore, and beatNow triggers a heartbeat.
+	verifying, beatNow chan struct{}
 
 	// mu also guards the mutable fields of every account, proxy, slot and waiter.
 	mu       sync.Mutex
 	stopping bool
+	// exitBy is set by Drain.
+	exitBy   time.Time
 	accounts map[string]*account
 	fleet    fleet
 	// feeds has an entry for each distinct set of namespaces among the accounts.
@@ -106,7 +108,7 @@ func New(o Options) (*Broker, error) {
 	a, err := newAPI(o)
 	return &Broker{
 		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
-		allowances: map[string]*allowance{}, verifying: make(chan struct{}, maxVerifying), loggedIn: make(chan struct{}, 1),
+		allowances: map[string]*allowance{}, verifying: make(chan struct{}, maxVerifying), beatNow: make(chan struct{}, 1),
 		parked:   map[string]map[*Hold]struct{}{},
 		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
 		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
@@ -140,7 +142,16 @@ func (b *Broker) Start(ctx context.Context, listener net.Addr) (stop func()) {
 	}
 }
 
-// placeOf identifies a listener among all machines and network namespaces, so that the API can tell that a restarted
+// Drain announces that the process exits within d. If it is killed meanwhile, the API frees its leases and its share
+// after d instead of the grace period.
+func (b *Broker) Drain(d time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.exitBy = time.Now().Add(d)
+	notify(b.beatNow)
+}
+
+// placeOf identifies a listener among all machines and network namespaces, so that the API can detect that a restarted
 // gateway's predecessor is gone. Without Linux's /proc, the result is random.
 func placeOf(listener net.Addr) string {
 	boot, bootErr := os.ReadFile("/proc/sys/kernel/random/boot_id")

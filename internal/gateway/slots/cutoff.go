@@ -60,10 +60,7 @@ func (b *Broker) applyByteLimits(a *account, synced *reservation.Synced) {
 
 // checkByteLimits applies the limits of which the gateway has used up its part during an outage.
 func (b *Broker) checkByteLimits(a *account) {
-	known, part := &a.bytes.known, 1.0
-	if b.share.fraction > 0 {
-		part = float64(b.share.fraction) / float64(reservation.AllGateways)
-	}
+	known, part := &a.bytes.known, b.share.Share.Portion()
 	for _, l := range known.BytesLeft {
 		switch {
 		case float64(b.bytesSinceSync(a, l.Pool)) < part*float64(l.Bytes):

@@ -122,8 +122,8 @@ func (b *Broker) reject(p *proxy, r reservation.Rejection) {
 		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {
 			s.retired = true
 		}
-		if h := s.hold; h != nil && r.Banned && h.request.Host == r.Target && s.exit(h.session) == r.Exit {
-			h.close(true)
+		if s.hold != nil && s.hold.bannedBy(r) {
+			s.hold.close(true)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -186,7 +185,7 @@ func (b *Broker) timedOut(w *waiter) *Refusal {
 	case w.refused != nil && w.refused != errUnavailable:
 		return w.refused
 	case w.exceeded != "":
-		return &Refusal{Status: http.StatusServiceUnavailable, Code: codeBudget, Message: "target " + w.Host + " is at its " + w.exceeded + " limit"}
+		return budgetExceeded(w.Host, w.exceeded)
 	case w.refused != nil || w.order == ordered || b.outage(now):
 		return errUnavailable
 	}

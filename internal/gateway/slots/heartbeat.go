@@ -3,6 +3,7 @@ package slots
 import (
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"time"
 
@@ -13,7 +14,7 @@ const (
 	heartbeatEvery = 500 * time.Millisecond
 	// confirmAfter replaces heartbeatEvery when the API is waiting for a confirmation.
 	confirmAfter = 20 * time.Millisecond
-	// probeTimeout limits the calls that tell whether the API is available.
+	// probeTimeout limits the calls that test whether the API is available.
 	probeTimeout = 2500 * time.Millisecond
 	// keepFor is how long after its last request to a recalled site the gateway asks for reservation.SiteUse.Keep.
 	keepFor = 10 * time.Second
@@ -21,14 +22,13 @@ const (
 
 // share is what the API has granted the gateway of every site limit; see reservation.Share.
 type share struct {
-	fraction reservation.Share
-	// holds is the fraction, or an earlier and larger one that recent requests still occupy.
-	holds    reservation.Share
-	stamp    reservation.Stamp
-	sequence int
+	reservation.Allowance
+	// holds is the granted share, with the parts of earlier ones that recent requests still occupy.
+	holds reservation.Share
+	// sequence counts the heartbeats, and answered is the latest one that got a response.
+	sequence, answered int
 	// received is when the latest allowance arrived, and until is when it expires.
 	received, until time.Time
-	recalled, kept  map[reservation.SiteID]bool
 }
 
 // sendHeartbeats renews the share while the broker has accounts, and returns it otherwise. The gateway has no token
@@ -54,7 +54,7 @@ func (b *Broker) awaitHeartbeat(pause time.Duration) bool {
 	select {
 	case <-b.ctx.Done():
 		return false
-	case <-b.loggedIn:
+	case <-b.beatNow:
 	case <-time.After(pause):
 	}
 	return true
@@ -64,7 +64,7 @@ func (b *Broker) awaitHeartbeat(pause time.Duration) bool {
 func (b *Broker) heartbeat(ctx context.Context, token string, leave bool) time.Duration {
 	b.mu.Lock()
 	sent := b.options.Clock.Now()
-	h, reported := b.newHeartbeat(leave, sent)
+	h := b.newHeartbeat(leave, sent)
 	b.expectResponse(sent)
 	b.mu.Unlock()
 
@@ -85,81 +85,60 @@ func (b *Broker) heartbeat(ctx context.Context, token string, leave bool) time.D
 		}
 		return retryPause
 	}
-	for a, spent := range reported {
-		a.reported = spent
+	s, pause := &b.share, heartbeatEvery
+	if b.down || granted.Share != s.Share || !maps.Equal(granted.Recalled, s.Recalled) {
+		pause = confirmAfter
 	}
-	changed := b.down || granted.Share != b.share.fraction || granted.Stamp.Recalls != b.share.stamp.Recalls
-	b.share.apply(granted, b.options.Clock.Now(), sent.Add(max(b.options.Grace, reservation.StandbyAfter)))
+	s.Allowance, s.holds, s.answered = granted, s.holds|granted.Share, h.Sequence
+	s.received, s.until = b.options.Clock.Now(), sent.Add(max(b.options.Grace, reservation.StandbyAfter))
 	b.endOutage()
-	if changed {
-		return confirmAfter
-	}
-	return heartbeatEvery
+	return pause
 }
 
-// The methods below require b.mu.
-
-// newHeartbeat reports on the allowances, and drops those that no longer matter. It also returns the value of
-// allowance.spent that each report covers.
-func (b *Broker) newHeartbeat(leave bool, now time.Time) (reservation.Heartbeat, map[*allowance]int) {
+// newHeartbeat requires b.mu.
+func (b *Broker) newHeartbeat(leave bool, now time.Time) reservation.Heartbeat {
 	s := &b.share
 	s.sequence++
 	h := reservation.Heartbeat{Gateway: b.api.gateway, Sequence: s.sequence, GraceSeconds: seconds(b.options.Grace), Leave: leave}
+	// After the last heartbeat, the broker releases its leases itself, so that they enter the API's access log.
+	if !b.exitBy.IsZero() && !leave {
+		h.Stopping, h.GraceSeconds = true, seconds(min(max(time.Until(b.exitBy), 0), reservation.MaxGrace))
+	}
 	// While the broker is cut off it may still be spending, so it confirms nothing.
-	confirms := leave || !b.down
-	if confirms {
-		h.Confirms = s.stamp
+	if !b.down {
+		h.Confirms = s.answered
 	}
 	if leave {
-		s.fraction = 0
+		// The last turn at a fast site is not worth withholding the share from a successor.
+		s.Share, now = 0, now.Add(reservation.SilentAfter)
 	}
-	reported, fits := map[*allowance]int{}, true
-	for name, a := range b.allowances {
-		if a.expire(now) {
-			delete(b.allowances, name)
-			continue
-		}
-		if !leave && !s.recalled[a.id] {
-			fits = fits && a.fits(s.fraction)
-		} else if use, needed := a.use(s, now); confirms && needed {
-			h.Sites, reported[a] = append(h.Sites, use), a.spent
-		}
-	}
+	var fits bool
+	h.Sites, fits = b.reviewAllowances(now)
 	if fits {
-		s.holds = s.fraction
+		s.holds = s.Share
 	}
 	h.Holds = s.holds
-	return h, reported
+	return h
 }
 
-// use returns the report on a recalled site, and whether it has any content.
-func (a *allowance) use(s *share, now time.Time) (use reservation.SiteUse, needed bool) {
-	use = reservation.SiteUse{Site: a.name, Spent: a.spent != a.reported}
-	if a.limit.Concurrent < reservation.Unlimited {
-		use.Open, use.Keep = a.local, now.Sub(a.used) < keepFor && s.fraction.Of(a.limit.Concurrent) > 0
-	}
-	if !use.Keep {
-		delete(s.kept, a.id)
-	}
-	if use.Spent {
-		use.ByProxy = map[string]int{}
-		for uid, times := range a.byProxy {
-			use.ByProxy[uid] = len(times)
+// reviewAllowances returns the use of the recalled sites, and whether the use of all sites fits the granted share. It
+// drops the allowances that no longer matter, and requires b.mu.
+func (b *Broker) reviewAllowances(now time.Time) (uses map[reservation.SiteID]reservation.SiteUse, fits bool) {
+	uses, fits = map[reservation.SiteID]reservation.SiteUse{}, true
+	for name, a := range b.allowances {
+		use, own := reservation.SiteUse{Limit: a.occupied(now)}, b.share.Share.Of(a.limit)
+		use.Keep = a.limit.Concurrent < reservation.Unlimited && now.Sub(a.used) < keepFor && own.Concurrent > 0
+		fits = fits && own.Covers(use.Limit)
+		kept, recalled := b.share.Recalled[a.id]
+		if recalled {
+			b.share.Recalled[a.id] = kept && use.Keep
+		}
+		switch unused := use == (reservation.SiteUse{}); {
+		case unused && a.open == 0 && !a.queued && now.Sub(a.used) > reservation.StandbyAfter+interval(a.limit.PerMinute):
+			delete(b.allowances, name)
+		case recalled && !unused:
+			uses[a.id] = use
 		}
 	}
-	return use, use.Spent || use.Keep || use.Open > 0
-}
-
-func (s *share) apply(granted reservation.Allowance, now, until time.Time) {
-	s.fraction, s.holds, s.stamp = granted.Share, max(s.holds, granted.Share), granted.Stamp
-	s.received, s.until = now, until
-	s.recalled, s.kept = setOf(granted.Recalled), setOf(granted.Kept)
-}
-
-func setOf(ids []reservation.SiteID) map[reservation.SiteID]bool {
-	set := make(map[reservation.SiteID]bool, len(ids))
-	for _, id := range ids {
-		set[id] = true
-	}
-	return set
+	return uses, fits
 }

@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -61,6 +62,25 @@ func (h *Hold) Resume(ctx context.Context) (time.Duration, error) {
 	return time.Since(started), err
 }
 
+// AwaitTurn is like Resume, before a further request in an opaque tunnel. The API cannot count such a request without
+// another lease, so each gateway spaces them at its portion of the site's rate.
+func (h *Hold) AwaitTurn(ctx context.Context) (time.Duration, error) {
+	// A parked tunnel takes a turn with its new slot.
+	if h.parked.Load() {
+		return h.Resume(ctx)
+	}
+	for waited := time.Duration(0); waited < h.broker.options.Wait; waited += retryPause {
+		pause, booked := h.broker.bookTurn(h.request.Host, h.broker.options.Wait-waited)
+		if pause > 0 && !sleep(ctx, pause) {
+			return waited, context.Canceled
+		}
+		if booked {
+			return waited + pause, nil
+		}
+	}
+	return h.broker.options.Wait, budgetExceeded(h.request.Host, "perMinute")
+}
+
 // Release ends the claim and frees the tunnel's slot, if any. Call it only after the last Resume has returned.
 func (h *Hold) Release() {
 	b := h.broker
@@ -72,27 +92,25 @@ func (h *Hold) Release() {
 	}
 }
 
-// Detach ends the claim like Release, but returns the slot for the caller to Put. The slot is nil if the tunnel is
-// parked.
-func (h *Hold) Detach() *Slot {
-	h.broker.mu.Lock()
-	defer h.broker.mu.Unlock()
-	h.unpark()
-	return h.detach()
-}
-
 func (h *Hold) attach(s *Slot) {
 	b := h.broker
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h.unpark()
 	h.slot, s.hold, b.tunnels[s] = s, h, struct{}{}
-	if _, held := s.account.slots[s]; !held || !s.Trial && s.proxy.Cooldowns[h.request.Host] == reservation.Banned {
+	// The lease may have ended, or the address may have been banned, while the tunnel was opening.
+	_, held := s.account.slots[s]
+	banned := !s.Trial && s.proxy.Cooldowns[h.request.Host] == reservation.Banned
+	if !held || banned || s.retired && slices.ContainsFunc(s.proxy.Rejections, h.bannedBy) {
 		h.close(true)
 	}
 }
 
 // The methods below require the broker's mutex.
+
+func (h *Hold) bannedBy(r reservation.Rejection) bool {
+	return r.Banned && r.Target == h.request.Host && r.Exit == h.slot.exit(h.session)
+}
 
 func (h *Hold) detach() *Slot {
 	s := h.slot

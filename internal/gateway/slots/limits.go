@@ -12,12 +12,12 @@ import (
 
 func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted || f.paces[host] != nil }
 
-// pacedRate lowers a host's limit per minute to that of its slowdowns, and reports whether it has any.
-func (f *fleet) pacedRate(host string, perMinute float64) (rate float64, slowed bool) {
+// paced lowers a host's limit per minute to that of its slowdowns, and reports whether it has any.
+func (f *fleet) paced(host string, limit reservation.Limit) (_ reservation.Limit, slowed bool) {
 	for _, t := range f.paces[host] {
-		perMinute, slowed = min(perMinute, t.PerMinute), true
+		limit.PerMinute, slowed = min(limit.PerMinute, t.PerMinute), true
 	}
-	return perMinute, slowed
+	return limit, slowed
 }
 
 // setPaces applies the paces of an update. A snapshot replaces those of its namespaces.
@@ -55,7 +55,7 @@ func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
 	t, local := b.termsFor(w.Host, now)
 	if local {
 		w.exceeded = t.exceeded(now)
-		if w.exceeded == "" && len(t.byProxy) > 0 && b.exhaustsProxies(w, t) {
+		if w.exceeded == "" && b.exhaustsProxies(w, t) {
 			w.exceeded = "perProxyPerMinute"
 		}
 		if w.exceeded == "" {
@@ -63,8 +63,8 @@ func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
 		}
 		b.throttle(w, t, now)
 	}
-	if w.exceeded == "maxConcurrent" {
-		b.evictTunnelTo(w.Host, now)
+	if w.exceeded == "maxConcurrent" || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
+		b.evictTunnelTo(w.Host, t.allowance, now)
 	}
 	switch {
 	case !b.down && (!local || w.Hurry || time.Since(t.shortSince) > spillAfter):
@@ -77,6 +77,9 @@ func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
 
 // exhaustsProxies reports whether the share of the limit per proxy is spent on every proxy that w could use.
 func (b *Broker) exhaustsProxies(w *waiter, t terms) bool {
+	if len(t.byProxy) == 0 {
+		return false
+	}
 	if p := b.boundProxy(w); p != nil {
 		return !t.allowsOn(p)
 	}
@@ -90,9 +93,6 @@ func (b *Broker) awaitTurn(w *waiter, now time.Time) {
 		b.deliver(w, nil, ErrNoOther)
 		return
 	}
-	if w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
-		b.evictTunnelTo(w.Host, now)
-	}
 	if w.mayOrder() {
 		b.freeCapacity(w.account, nil, now)
 		// Options that match no proxy are refused at once, so the first order for those does not queue.
@@ -100,10 +100,20 @@ func (b *Broker) awaitTurn(w *waiter, now time.Time) {
 	}
 }
 
-// evictTunnelTo frees the slot of an idle tunnel, which counts against the host's limit of concurrent requests.
-func (b *Broker) evictTunnelTo(host string, now time.Time) {
-	if idle := b.evictionCandidate(func(s *Slot) bool { return s.hold.request.Host == host }, now); idle != nil {
+// evictTunnelTo frees the slot of an idle tunnel to any host of a site, because it counts against the site's limit of
+// concurrent requests.
+func (b *Broker) evictTunnelTo(host string, site *allowance, now time.Time) {
+	if idle := b.evictionCandidate(func(s *Slot) bool { return s.allowance == site || s.hold.request.Host == host }, now); idle != nil {
 		b.evict(idle, now)
+	}
+}
+
+// orderSpare replaces the slot of a request that the API counted, which cannot be reused. A crawl of such requests
+// would otherwise hold no slot when an outage begins.
+func (b *Broker) orderSpare(s *Slot, now time.Time) {
+	if p := s.proxy; s.spare(now) && p.Available && p.ordering == 0 && !p.wanted && !b.down {
+		request := Request{Selection: &Selection{}, only: p.UID}
+		b.order(&waiter{Request: request, account: s.account, finished: true}, p, false, true)
 	}
 }
 

@@ -124,9 +124,10 @@ func proxyForSession(w *waiter, candidates []*proxy) *proxy {
 func (b *Broker) offlineRefusal(w *waiter, now time.Time) *Refusal {
 	refusal := *errUnavailable
 	ring := b.fleet.ring(w.Selection)
+	_, hasShare := b.termsFor(w.Host, now)
 	cooling := func(p *proxy) bool { return p.Cooldowns[w.Host] != "" }
 	switch {
-	case b.options.Grace > 0 && now.After(b.share.until) && b.share.fraction > 0:
+	case b.options.Grace > 0 && now.After(b.share.until) && b.share.Share > 0:
 		refusal.Message += ", and --gateway-grace has passed"
 	case len(b.heldProxies(w)) == 0 && slices.ContainsFunc(ring, cooling) && !slices.ContainsFunc(ring, w.allows):
 		return &Refusal{
@@ -136,15 +137,10 @@ func (b *Broker) offlineRefusal(w *waiter, now time.Time) *Refusal {
 	case w.exceeded != "":
 		refusal.Code = codeBudget
 		refusal.Message = "target " + w.Host + " is at this gateway's share of its " + w.exceeded + " limit while the lease API is unavailable"
-	case b.fleet.limited(w.Host) && !b.hasShareOf(w.Host, now):
+	case b.fleet.limited(w.Host) && !hasShare:
 		refusal.Message += ", and this gateway has no share of the limits of target " + w.Host
 	default:
 		refusal.Message += ", and this gateway has no free lease for the request"
 	}
 	return &refusal
-}
-
-func (b *Broker) hasShareOf(host string, now time.Time) bool {
-	_, ok := b.termsFor(host, now)
-	return ok
 }

@@ -87,16 +87,12 @@ type site struct {
 func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) reservation.Pace {
 	b.mu.Lock()
 	pace, observation := b.observe(r, s, o, b.options.Clock.Now())
-	down := b.down
 	b.mu.Unlock()
-	if observation == nil || down {
+	if observation == nil {
 		return pace
 	}
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	if _, err := post[reservation.Synced](ctx, b.api, r.Token, reservation.PathSync, reservation.Sync{Observation: observation}); err != nil {
-		b.options.Log.WarnContext(ctx, "cannot report a target's response", "target", r.Host, "error", err)
-	} else if observation.SlowDown {
+	err := report(ctx, b, s, "report a target's response", reservation.PathSync, reservation.Sync{Observation: observation})
+	if err == nil && observation.SlowDown {
 		b.options.Log.InfoContext(ctx, "slowing down for a target that refuses requests", "target", r.Host, "status", o.Status)
 	}
 	return pace

@@ -44,7 +44,7 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	if !b.applyLocally(s, r) {
 		return
 	}
-	if !b.isDown() && b.sendReport(ctx, s, r) {
+	if b.sendReport(ctx, s, r) {
 		b.unbind(s.binding)
 		return
 	}
@@ -55,20 +55,32 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 
 // sendReport reports whether the API has responded.
 func (b *Broker) sendReport(ctx context.Context, s *Slot, r client.Report) bool {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
 	body := reportBody{r.Result, r.Target, seconds(r.RetryAfter)}
-	_, err := post[struct{}](ctx, b.api, s.account.token, "/v1/leases/"+url.PathEscape(s.ID)+"/report", body)
-	if err == nil {
-		return true
-	}
-	b.options.Log.WarnContext(ctx, "cannot report on a lease", "proxy", s.Proxy.Name, "error", err)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return errors.Is(err, errNotFound) || b.refusal(err) != errUnavailable
+	return !errors.Is(report(ctx, b, s, "report on a lease", "/v1/leases/"+url.PathEscape(s.ID)+"/report", body), errUnavailable)
 }
 
-// deferredReport is a ban or rate limit that the gateway applies by itself until the API can be told.
+// report sends what the gateway has learned on the slot s to the API, and logs a failure. During an outage it
+// returns errUnavailable at once.
+func report[In any](ctx context.Context, b *Broker, s *Slot, action, path string, body In) error {
+	if b.isDown() {
+		return errUnavailable
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	_, err := post[struct{}](ctx, b.api, s.account.token, path, body)
+	if err == nil {
+		return nil
+	}
+	b.options.Log.WarnContext(ctx, "cannot "+action, "proxy", s.Proxy.Name, "error", err)
+	if errors.Is(err, errNotFound) {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.refusal(err)
+}
+
+// deferredReport is a ban or rate limit that the gateway applies by itself until it can report it to the API.
 type deferredReport struct {
 	slot   *Slot
 	report client.Report
@@ -191,21 +203,16 @@ func (b *Broker) IsLast(r Request, s *Slot) bool {
 	return b.isOutOfProxies(&waiter{Request: r})
 }
 
-// MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host.
+// MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host. Without the API,
+// the session moves at this gateway only.
 func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
 	move := reservation.Sync{Move: &reservation.Move{ID: s.ID, Session: r.Session, Target: r.Host}}
-	var err error = errUnavailable
-	if !b.isDown() {
-		_, err = post[reservation.Synced](ctx, b.api, r.Token, reservation.PathSync, move)
-	}
+	err := report(ctx, b, s, "move a session", reservation.PathSync, move)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	key := bindingKey{s.account, s.account.confine(r.Selection).key, r.Session, r.Host}
 	b.bindings.Set(key, nil)
 	if err != nil {
-		b.options.Log.WarnContext(ctx, "cannot move a session at the API; moving it at this gateway only", "proxy", s.Proxy.Name, "error", err)
 		b.bind(&binding{key: key, proxy: s.proxy, offline: true})
 	}
 }

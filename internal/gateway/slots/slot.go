@@ -29,6 +29,8 @@ const (
 	keepSpare        = 30 * time.Second
 	maxSpares        = 256
 	minSpareCapacity = 4
+	// keepLast is how long after its last request an account retains one slot, for a job that runs periodically.
+	keepLast = 15 * time.Minute
 	// yieldSpareAfter is how long a spare slot is withheld from requests that need its capacity. Another gateway's
 	// surplus usually serves them sooner.
 	yieldSpareAfter = 300 * time.Millisecond
@@ -167,10 +169,18 @@ func (b *Broker) reusable(s *Slot, now time.Time) bool {
 func (s *Slot) grace() time.Duration { return time.Duration(s.GraceSeconds) * time.Second }
 
 // spare reports whether the idle slot s is worth holding for an outage. A token with a quota may need it elsewhere.
+// Spares take at most half of a proxy, because they stay reserved for the grace period if the gateway crashes.
 func (s *Slot) spare(now time.Time) bool {
-	a := s.account
-	return s.GraceSeconds > 0 && a.quota == 0 && now.Sub(s.idleSince) < keepSpare && len(a.slots) <= maxSpares &&
-		(s.proxy.MaxLeases >= minSpareCapacity || len(a.slots) == 1) && !s.proxy.slotOf(a, s)
+	a, p := s.account, s.proxy
+	switch {
+	case s.GraceSeconds == 0 || a.quota > 0 || p.slotOf(a, s) || slices.Index(p.idle, s) >= max(p.MaxLeases/2, 1):
+		return false
+	case len(a.slots) > 1:
+		return now.Sub(s.idleSince) < keepSpare && len(a.slots) <= maxSpares && p.MaxLeases >= minSpareCapacity
+	case s.Autoscaled:
+		return now.Sub(a.used) < keepSpare
+	}
+	return now.Sub(a.used) < keepLast
 }
 
 // yields reports whether the idle slot s is released if its capacity is needed.

@@ -97,32 +97,16 @@ func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route, mete
 	}
 	p.proxies[c.uid].open[c] = struct{}{}
 	p.mu.Unlock()
-	if err := c.interruptible(ctx, func() error { return p.handshake(ctx, c) }); err != nil {
+	stop := context.AfterFunc(ctx, func() { _ = c.TCP.Close() })
+	err = p.handshake(ctx, c)
+	if !stop() {
+		err = ctx.Err()
+	}
+	if err != nil {
 		p.Discard(c)
 		return nil, err
 	}
 	return c, nil
-}
-
-// Greet sends a client's first message through the tunnel c, and waits until the target's response begins.
-func (p *Pool) Greet(ctx context.Context, c *Conn, message []byte) error {
-	return c.interruptible(ctx, func() error {
-		_, err := c.Write(message)
-		if err == nil {
-			_, err = c.Await(min(handshakeTimeout, p.options.IdleTimeout))
-		}
-		return err
-	})
-}
-
-// interruptible runs an exchange on c, and closes c if ctx is canceled meanwhile.
-func (c *Conn) interruptible(ctx context.Context, exchange func() error) error {
-	stop := context.AfterFunc(ctx, func() { _ = c.TCP.Close() })
-	err := exchange()
-	if !stop() {
-		return ctx.Err()
-	}
-	return err
 }
 
 // takeSurplus removes and returns the proxy's oldest idle connection, if the proxy has at least MaxLeases open

@@ -66,6 +66,8 @@ type Grant struct {
 	Trial bool `json:"trial,omitempty"`
 	// GraceSeconds is what the API added to the TTL, for HeaderGrace.
 	GraceSeconds int64 `json:"graceSeconds,omitempty"`
+	// Autoscaled means that the proxy's pool would retain a member for this lease.
+	Autoscaled bool `json:"autoscaled,omitempty"`
 }
 
 // Endpoint is how to connect to a proxy.
@@ -119,8 +121,9 @@ type Sync struct {
 	Release     []string     `json:"release,omitempty"`
 	Move        *Move        `json:"move,omitempty"`
 	Observation *Observation `json:"observation,omitempty"`
-	// Gateway is the value of HeaderGateway.
+	// The API sets these. Gateway is the value of HeaderGateway.
 	Gateway string `json:"-"`
+	Caller  Caller `json:"-"`
 }
 
 // Move rebinds a session for one target, after the session's own proxy has failed. ID is the reservation that
@@ -131,14 +134,19 @@ type Move struct {
 	Target  string `json:"target"`
 }
 
-// Synced is the response to a Sync.
-type Synced struct {
+// Caller describes the token of a call.
+type Caller struct {
 	// Client is the name of the caller's token. Quota is the number of leases that the token may hold, or 0 for
 	// no limit.
 	Client string `json:"client"`
 	Quota  int    `json:"quota,omitempty"`
 	// Namespaces limits the proxies that the token may lease.
 	Namespaces team.Namespaces `json:"namespaces,omitzero"`
+}
+
+// Synced is the response to a Sync.
+type Synced struct {
+	Caller
 	// Lost lists the reservations that could not be renewed.
 	Lost []string `json:"lost,omitempty"`
 	// TokenLimit is the error message if the token has reached its byte limit. PoolLimits has the messages of the
@@ -184,8 +192,8 @@ type Update struct {
 	Removed  []string `json:"removed,omitempty"`
 	// Budgeted lists the targets that have a budget, which is a limit on leases per minute. Each request to such a
 	// target must count against the budget. Limits has the figures, for a gateway that holds a Share.
-	Limits   map[string]Limit     `json:"limits,omitzero"`
 	Budgeted []string             `json:"budgeted,omitempty"`
+	Limits   map[string]Limit     `json:"limits,omitzero"`
 	Bans     map[string][]BanRule `json:"bans,omitempty"`
 	Rules    map[string]Rules     `json:"rules,omitempty"`
 	// Paces lists the targets whose pace changed. In a snapshot, it lists all that are slowed down.

@@ -2,7 +2,7 @@ package reservation
 
 import (
 	"hash/fnv"
-	"math"
+	"math/bits"
 	"time"
 )
 
@@ -18,7 +18,10 @@ const (
 	// UsageWindow is how long a request counts against a limit per proxy.
 	UsageWindow = time.Minute + time.Second/2
 	// MaxGrace limits how long a gateway may serve without the API.
-	MaxGrace = time.Hour
+	MaxGrace = 10 * time.Minute
+	// MinLocalRate, per minute, is the lowest limit whose share is spent while the API is available. The requests of
+	// two gateways can coincide, which a site that expects long pauses would notice.
+	MinLocalRate = 60
 )
 
 // PathHeartbeat takes a Heartbeat by PUT. An API of release 0.4.0 lacks it.
@@ -26,35 +29,70 @@ const PathHeartbeat = "/v1/gateway/heartbeat"
 
 // These headers extend orders and renewals. They are not fields, because an older API rejects unknown fields.
 const (
-	// HeaderGateway holds Heartbeat.Gateway, and HeaderGrace Heartbeat.GraceSeconds.
+	// HeaderGateway holds Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
 	HeaderGateway = "Fairlead-Gateway"
 	HeaderGrace   = "Fairlead-Grace"
 	// HeaderPrepaid marks an order whose requests the gateway counts against its own share of the target's limits.
 	HeaderPrepaid = "Fairlead-Prepaid"
 )
 
-// Share is a fraction of every limit, in millionths.
-type Share int
-
-// Whole is all of a limit, and AllGateways the part that the gateways divide among themselves.
-const (
-	Whole       Share = 1_000_000
-	AllGateways Share = Whole * 4 / 5
-)
-
-// Of returns the share of a finite limit. It rounds down, so the shares never add up to more within any minute.
-func (s Share) Of(limit float64) float64 { return math.Floor(limit * float64(s) / float64(Whole)) }
-
 // Unlimited stands for a missing limit, because JSON has no infinity.
 const Unlimited = 1e18
 
-// Limit holds the limits of a target pattern.
+// Limit holds the limits of a site, or an amount of them.
 type Limit struct {
-	// Site names what the matching hosts share. It is empty if each host has its own limits.
+	// Site names what the hosts of a target pattern share. It is empty if each host has its own limits.
 	Site       string  `json:"site,omitempty"`
-	PerMinute  float64 `json:"perMinute"`
-	PerProxy   float64 `json:"perProxy"`
-	Concurrent float64 `json:"concurrent"`
+	PerMinute  float64 `json:"perMinute,omitempty"`
+	PerProxy   float64 `json:"perProxy,omitempty"`
+	Concurrent float64 `json:"concurrent,omitempty"`
+}
+
+// Covers reports whether an amount is within l.
+func (l Limit) Covers(amount Limit) bool {
+	return amount.PerMinute <= l.PerMinute && amount.PerProxy <= l.PerProxy && amount.Concurrent <= l.Concurrent
+}
+
+// Share is a set of parts, with one bit for each. The requests that a limit allows are dealt to the parts in turn,
+// like cards, so rounding loses nothing: disjoint shares of even the smallest limit add up to that limit.
+type Share uint64
+
+// Parts is the number of parts. AllGateways holds four of every five; the API retains the others.
+const (
+	Parts             = 60
+	AllGateways Share = 0b11011 * ((1<<Parts - 1) / 0b11111)
+)
+
+// Of returns the amount of l that s may spend. It is zero if that would allow no request.
+func (s Share) Of(l Limit) Limit {
+	// The first concurrent request, and the first on each proxy, stay with the API. A crashed gateway would otherwise
+	// stop a site whose limit is 1.
+	own := Limit{PerMinute: s.units(l.PerMinute), PerProxy: s.units(l.PerProxy - 1), Concurrent: s.units(l.Concurrent - 1)}
+	if l.PerMinute < 1 && s&1 != 0 {
+		own.PerMinute = l.PerMinute
+	}
+	if s == 0 || min(own.PerMinute, own.PerProxy, own.Concurrent) <= 0 {
+		return Limit{}
+	}
+	return own
+}
+
+// Portion returns s as a fraction of AllGateways, for dividing what the API does not spend itself. It is 1 for a
+// gateway without a share, which knows of no other gateway.
+func (s Share) Portion() float64 {
+	if s == 0 {
+		return 1
+	}
+	return s.units(Parts) / AllGateways.units(Parts)
+}
+
+func (s Share) units(limit float64) float64 {
+	if limit >= Unlimited {
+		return Unlimited
+	}
+	n := int64(max(limit, 0))
+	rounds, rest := n/Parts, s&(1<<(n%Parts)-1)
+	return float64(rounds)*float64(bits.OnesCount64(uint64(s))) + float64(bits.OnesCount64(uint64(rest)))
 }
 
 // SiteID identifies a site without showing one team the hosts that another crawls.
@@ -71,45 +109,32 @@ func IDOf(site string) SiteID {
 type Heartbeat struct {
 	// Gateway is "place/process". Both parts are opaque. Two processes never listen at one place at the same time.
 	Gateway string `json:"gateway"`
-	// Sequence increases with each heartbeat.
+	// Sequence increases with each heartbeat. Confirms is that of the latest heartbeat that got a response, or 0 while
+	// the gateway is cut off. The API knows when it sent that response, so no clocks need to agree.
 	Sequence int `json:"sequence"`
-	// GraceSeconds is how long the gateway spends its share without a response.
+	Confirms int `json:"confirms,omitempty"`
+	// GraceSeconds is how long the gateway spends its share without a response. If Stopping is true, the process exits
+	// within that time, so its leases end then too.
 	GraceSeconds int64 `json:"graceSeconds"`
-	// Holds is the share that the gateway's recent requests may still occupy.
-	Holds Share `json:"holds"`
-	// Confirms is zero while the gateway is cut off. Sites is then empty.
-	Confirms Stamp `json:"confirms,omitzero"`
-	// Sites reports what the gateway uses of the recalled sites.
-	Sites []SiteUse `json:"sites,omitempty"`
-	// Leave returns the share. Sites then covers all sites.
+	Stopping     bool  `json:"stopping,omitempty"`
+	// Holds is the share that the gateway's recent requests may still occupy. Sites has the exact amounts for the
+	// recalled sites.
+	Holds Share              `json:"holds"`
+	Sites map[SiteID]SiteUse `json:"sites,omitempty"`
+	// Leave means that the gateway has stopped spending its share.
 	Leave bool `json:"leave,omitempty"`
 }
 
-// SiteUse is what a gateway has spent of its share of one site.
+// SiteUse is the amount of a site's limits that a gateway's recent requests occupy.
 type SiteUse struct {
-	Site string `json:"site"`
-	// Open counts the requests in progress.
-	Open int `json:"open,omitempty"`
+	Limit
 	// Keep asks the API to reserve one concurrent request, which the gateway can use if it is cut off.
 	Keep bool `json:"keep,omitempty"`
-	// Spent means that the gateway took a turn since its last report. ByProxy then counts its requests within
-	// UsageWindow, by proxy UID.
-	Spent   bool           `json:"spent,omitempty"`
-	ByProxy map[string]int `json:"byProxy,omitempty"`
 }
 
 // Allowance is the response to a Heartbeat.
 type Allowance struct {
-	Stamp Stamp `json:"stamp"`
 	Share Share `json:"share"`
-	// Recalled lists the recalled sites, and Kept those for which SiteUse.Keep is in effect.
-	Recalled []SiteID `json:"recalled,omitempty"`
-	Kept     []SiteID `json:"kept,omitempty"`
-}
-
-// Stamp identifies an Allowance by the API's own clock and count of recalls, so no clocks need to agree.
-type Stamp struct {
-	Epoch   string        `json:"epoch"`
-	Time    time.Duration `json:"time"`
-	Recalls int           `json:"recalls"`
+	// Recalled has an entry for each recalled site. It is true if SiteUse.Keep is in effect.
+	Recalled map[SiteID]bool `json:"recalled,omitempty"`
 }

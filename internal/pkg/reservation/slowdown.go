@@ -33,7 +33,7 @@ type Slowdown struct {
 // maxSeconds limits the durations of an Observation to a day.
 const maxSeconds = 24 * 60 * 60
 
-// Observation tells the API how a target responded on the reservation ID. A gateway sends one to start a slowdown,
+// Observation reports to the API how a target responded on the reservation ID. A gateway sends one to start a slowdown,
 // and for each response while the target's pace is Refusing.
 type Observation struct {
 	ID                string `json:"id"`
