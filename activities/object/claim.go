@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/internal/bounded"
+	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/replace"
@@ -173,7 +174,7 @@ func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wir
 	}
 	_, direct := provider.As[provider.DirectCreator](prov)
 	claim.Prepare = !direct
-	_, claim.HoldsAddress = provider.As[provider.AddressHolder](prov)
+	_, claim.HoldsAddress = provider.As[optional.AddressHolder](prov)
 	claim.ProviderConfig = a.Providers.Config(p.Spec.Provider)
 	claim.Places, err = placesOf(ctx, prov, p)
 	if err != nil {

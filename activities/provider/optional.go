@@ -32,14 +32,6 @@ type Retainer interface {
 	DeleteRetaining(ctx context.Context, id ID) error
 }
 
-// AddressHolder is a Retainer that retains an instance's address so that the replacement cannot get it, and
-// releases it in Create. The workflow calls its DeleteRetaining even after a ban.
-type AddressHolder interface {
-	Retainer
-	// HoldsAddress only marks the provider, and is never called.
-	HoldsAddress()
-}
-
 // Reclaimer is implemented by providers with resources that can remain after both their instance and their
 // Proxy are deleted, such as a static address.
 type Reclaimer interface {

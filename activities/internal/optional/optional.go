@@ -22,3 +22,11 @@ type Interruptible interface {
 	// instances that are already gone, or that belong to someone else.
 	Interruptions(ctx context.Context) (map[string]string, error)
 }
+
+// AddressHolder is a Retainer that retains an instance's address so that the replacement cannot get it, and
+// releases it in Create. The workflow calls its DeleteRetaining even after a ban.
+type AddressHolder interface {
+	provider.Retainer
+	// HoldsAddress only marks the provider, and is never called.
+	HoldsAddress()
+}

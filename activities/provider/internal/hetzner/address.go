@@ -15,7 +15,7 @@ import (
 // server, and often gives a released address to the next one. A held address outlives its server instead.
 const labelHeldFor = cloud.MarkPrefix + "held-for"
 
-// HoldsAddress implements provider.AddressHolder.
+// HoldsAddress implements optional.AddressHolder.
 func (*backend) HoldsAddress() {}
 
 // holdAddress marks the server's address and turns off its automatic deletion. One request does both, so the

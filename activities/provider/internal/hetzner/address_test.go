@@ -6,7 +6,7 @@ import (
 
 	"github.com/hetznercloud/hcloud-go/v2/hcloud"
 
-	fake "example.com/fairlead/test/fakes/hetzner"
+	fake "example.com/fairlead/internal/fakes/hetzner"
 )
 
 func TestSuccessorGetsAnotherAddressOnlyIfTheOldOneIsHeld(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	fake "example.com/fairlead/test/fakes/hetzner"
+	fake "example.com/fairlead/internal/fakes/hetzner"
 )
 
 // The calls are those of the Proxy workflow and the sweep. The pacer alone would keep any load within the limit, so

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
-	fake "example.com/fairlead/test/fakes/hetzner"
+	fake "example.com/fairlead/internal/fakes/hetzner"
 )
 
 func TestCheckNamesWhatIsMissing(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	"example.com/fairlead/activities/provider/providertest"
+	fake "example.com/fairlead/internal/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/eventually"
-	fake "example.com/fairlead/test/fakes/hetzner"
 )
 
 func TestContract(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	fake "example.com/fairlead/test/fakes/hetzner"
+	fake "example.com/fairlead/internal/fakes/hetzner"
 )
 
 func TestDefaultsFollowTheCatalogAndReplaceNothing(t *testing.T) {

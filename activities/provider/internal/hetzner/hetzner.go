@@ -59,7 +59,7 @@ type backend struct {
 }
 
 var _ interface {
-	provider.AddressHolder
+	optional.AddressHolder
 	provider.Reclaimer
 	provider.FieldUser
 	optional.LateLister

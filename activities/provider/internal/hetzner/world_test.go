@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	"example.com/fairlead/activities/provider/providertest"
-	fake "example.com/fairlead/test/fakes/hetzner"
+	fake "example.com/fairlead/internal/fakes/hetzner"
 )
 
 // world is a provider with its default pacing and a fake with realistic delays, connected in memory on a fake clock.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/fairlead/test/fakes/hetzner"
+	"example.com/fairlead/internal/fakes/hetzner"
 )
 
 const usage = `Set the provider's endpoint to %[1]s/v1, and its token to %[2]q (or %[3]q).
