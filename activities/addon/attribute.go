@@ -5,7 +5,6 @@ import (
 	"context"
 	"io/fs"
 	"regexp"
-	"slices"
 	"time"
 
 	"example.com/fairlead/activities/addon/internal/optional"
@@ -31,7 +30,7 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
 		return
 	}
-	e.Commit = causingCommit(o, old, e.Revision)
+	e.Commit = credit.Causing(o, old.History, e.Revision)
 	switch changed := credit.Of(o); e.Commit {
 	case "":
 	case changed.ID:
@@ -88,28 +87,4 @@ func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.Sync
 		return addons.PurposeHeal
 	}
 	return ""
-}
-
-// causingCommit returns the commit that caused a sync. The first candidate is the revision that was synced, if it
-// is a commit ID. The second is the commit that last changed the Addon's definition in git. A candidate is
-// skipped if a successful sync in old.History has already applied it. The result is "" if no candidate remains,
-// as when a version range resolves to a new chart.
-func causingCommit(o *addons.Addon, old *addons.AddonStatus, revision string) string {
-	applied := func(is func(addons.HistoryEntry) bool) bool {
-		return slices.ContainsFunc(old.History, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && is(e) })
-	}
-	moved := commitID.MatchString(revision) && !applied(func(e addons.HistoryEntry) bool { return e.Revision == revision })
-	// For a source in its own repository, the GitSync has already found the commit that made the change.
-	if moved && revision != definingCommit(o) {
-		return revision
-	}
-	if commit := credit.Of(o).ID; moved || !applied(func(e addons.HistoryEntry) bool { return e.Commit == commit }) {
-		return commit
-	}
-	return ""
-}
-
-func definingCommit(o *addons.Addon) string {
-	_, commit := o.DefinedIn()
-	return commit
 }

@@ -22,7 +22,7 @@ func TestSyncIsAttributedToTheNewCommit(t *testing.T) {
 		"not from git":                    {"", "web-1.1.0", ""},
 	} {
 		o := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{addons.AnnotationSource: "web.yaml@" + test.defined}}}
-		if got := causingCommit(o, &addons.AddonStatus{History: []addons.HistoryEntry{installed, failed}}, test.revision); got != test.want {
+		if got := credit.Causing(o, []addons.HistoryEntry{installed, failed}, test.revision); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
@@ -34,7 +34,7 @@ func TestSyncIsAttributedToAnEarlierCommitOfThePush(t *testing.T) {
 		addons.AnnotationSource: "web.yaml@" + tip, credit.Annotation: credit.Commit{ID: changed}.String(),
 	}}}
 	for _, revision := range []string{tip, "web-1.1.0"} {
-		if got := causingCommit(o, &addons.AddonStatus{}, revision); got != changed {
+		if got := credit.Causing(o, nil, revision); got != changed {
 			t.Errorf("revision %s: got %q, want %q", revision, got, changed)
 		}
 	}

@@ -1,16 +1,21 @@
 package leasecli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
 )
+
+const timeLayout = "2006-01-02 15:04:05 MST"
 
 // installation is the part of `fairlead status` that is not about proxies.
 type installation struct {
@@ -18,20 +23,48 @@ type installation struct {
 
 	// ByteLimits are the limits of which at least 80 % is used.
 	ByteLimits []client.ByteLimit `json:"byteLimits,omitempty"`
+	// Attention is nil if the API is too old to have the list.
+	Attention []client.Attention `json:"attention"`
 }
 
 func readInstallation(ctx context.Context, api *client.Client) (i installation, err error) {
 	i.Health, err = api.Health(ctx)
-	if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Status == http.StatusNotFound {
+	if isNotFound(err) {
 		i.Components = []client.Component{{Name: "all", State: client.ComponentUnknown, Message: "this version of the API does not report its components"}}
 		return i, nil
 	}
-	if err == nil {
-		// If the limits cannot be read, the token may not see them, or the components show the reason.
-		limits, _ := api.ByteLimits(ctx)
-		i.ByteLimits = slices.DeleteFunc(limits, func(l client.ByteLimit) bool { return !l.Near() })
+	if err != nil {
+		return i, err
+	}
+	// If the limits cannot be read, the token may not see them, or the components show the reason.
+	limits, _ := api.ByteLimits(ctx)
+	i.ByteLimits = slices.DeleteFunc(limits, func(l client.ByteLimit) bool { return !l.Near() })
+	if i.Attention, err = api.Attention(ctx); isNotFound(err) {
+		return i, nil
 	}
 	return i, err
+}
+
+func isNotFound(err error) bool {
+	refusal, ok := errors.AsType[*client.Error](err)
+	return ok && refusal.Status == http.StatusNotFound
+}
+
+// check returns an error that names the failures in the list, and with strict also the warnings.
+func (i installation) check(strict bool) error {
+	if i.Attention == nil {
+		return i.Check()
+	}
+	var found []string
+	for _, a := range i.Attention {
+		if strict || a.Severity == client.SeverityFailure {
+			found = append(found, a.Subject()+": "+a.Title)
+		}
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	return errors.New(printable(strings.Join(found, "; ")))
 }
 
 func (i installation) print(w io.Writer) error {
@@ -42,28 +75,57 @@ func (i installation) print(w io.Writer) error {
 	for _, c := range i.GitSyncs {
 		t.Row("gitsync/"+c.Name, c.State, printable(c.Message))
 	}
-	if i.Stalled != "" || len(i.ByteLimits) > 0 {
-		t.Row()
-	}
 	if i.Stalled != "" {
+		t.Row()
 		t.Row(i.Stalled)
 	}
-	for _, l := range i.ByteLimits {
-		t.Row(printable(l.Message))
+	switch {
+	case len(i.Attention) > 0:
+		t.Row()
+		t.Row(fmt.Sprintf("NEEDS ATTENTION (%d)", len(i.Attention)))
+	case i.Attention != nil:
+		t.Row()
+		t.Row("Nothing needs attention.")
+	}
+	for _, a := range i.Attention {
+		printAttention(t, a)
 	}
 	return t.Flush()
 }
 
-// showStatus shows the proxies and then the components. It shows the components even if the proxies cannot be
-// listed, because they give the reason. With check, a component that needs attention is an error.
-func showStatus(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, check bool) error {
+func printAttention(t cli.Table, a client.Attention) {
+	field := func(name, value string) {
+		if value != "" {
+			t.Row("  "+name+":", printable(value))
+		}
+	}
+	t.Row()
+	t.Row(printable(a.Severity + ": " + a.Subject() + ": " + a.Title))
+	field("What", a.Message)
+	if a.Commit != nil {
+		field("Commit", a.Commit.String())
+	}
+	if !a.Since.IsZero() {
+		field("Since", fmt.Sprintf("%s (%s ago)", a.Since.Format(timeLayout), rounded(time.Since(a.Since))))
+	}
+	next := cmp.Or(a.Retry, "none; it waits for a person")
+	if !a.NextAttempt.IsZero() {
+		next = fmt.Sprintf("%s (%s)", a.NextAttempt.Format(timeLayout), fromNow(time.Until(a.NextAttempt)))
+	}
+	field("Next attempt", next)
+	field("To resolve", a.Remedy)
+}
+
+// showStatus shows the proxies, the components, and last what needs attention, so that it stays on the screen. It
+// shows the rest even if the proxies cannot be listed, because it gives the reason.
+func showStatus(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, check, strict bool) error {
 	state, err := readInstallation(ctx, api)
 	if err != nil {
 		return err
 	}
 	var unhealthy error
 	if check {
-		unhealthy = state.Check()
+		unhealthy = state.check(strict)
 	}
 	proxies, listErr := api.Proxies(ctx)
 	if output == cli.JSON {

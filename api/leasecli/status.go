@@ -23,16 +23,17 @@ import (
 // StatusCommand returns `fairlead status`.
 func StatusCommand() *cobra.Command {
 	c, output := &cli.Connection{Patience: 2 * time.Second}, cli.Text
-	var coolingDown, check bool
+	var coolingDown, check, strict bool
 	var site string
 	cmd := &cobra.Command{
 		Use:   "status [[NAMESPACE/]NAME]",
-		Short: "Show the proxies and the health of Fairlead's components, or one proxy",
+		Short: "Show the proxies, the components and what needs attention, or one proxy",
 		Long: `Shows the proxies as the HTTP API sees them. Unlike kubectl, it reflects the latest probe
 results even while Temporal is unavailable. A crawler token sees only its own leases.
 
 Without arguments, it also shows whether Temporal, the workers, the starter, the prober, the
-gateways and the lease store work, and the commit that each GitSync last synced.`,
+gateways and the lease store work, and the commit that each GitSync last synced. It ends with
+everything that needs a person: since when, the next automatic attempt, and the remedy.`,
 		Example: `  fairlead status
   fairlead status --cooling-down-for shop.example
   fairlead status demo
@@ -42,21 +43,23 @@ gateways and the lease store work, and the commit that each GitSync last synced.
 			if err := output.Check(cli.Text, cli.JSON); err != nil {
 				return err
 			}
+			check = check || strict
 			switch filtered := coolingDown || site != ""; {
 			case filtered && len(args) > 0:
 				return errors.New("--cooling-down and --cooling-down-for filter the list; omit the proxy's name")
 			case check && (filtered || len(args) > 0):
-				return errors.New("--check is about Fairlead's components; omit the proxy's name and the filters")
+				return errors.New("--check is about the whole installation; omit the proxy's name and the filters")
 			case len(args) > 0:
 				return showProxy(ctx, api, cmd.OutOrStdout(), output, args[0])
 			case filtered:
 				return showCoolingDown(ctx, api, cmd.OutOrStdout(), output, site)
 			}
-			return showStatus(ctx, api, cmd.OutOrStdout(), output, check)
+			return showStatus(ctx, api, cmd.OutOrStdout(), output, check, strict)
 		}),
 	}
 	c.AddFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&check, "check", false, "exit with 1 if a component is Down or Unknown")
+	cmd.Flags().BoolVar(&check, "check", false, "exit with 1 if a failure needs attention, such as a component that is Down or Unknown")
+	cmd.Flags().BoolVar(&strict, "strict", false, "like --check, but also for warnings, such as a pending approval or a certificate that expires soon")
 	cmd.Flags().BoolVar(&coolingDown, "cooling-down", false, "list only the proxies that have a cooldown")
 	cmd.Flags().StringVar(&site, "cooling-down-for", "", "list only the proxies that are cooling down for this `host`")
 	output.AddFlag(cmd.Flags(), cli.Text, cli.JSON)

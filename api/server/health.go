@@ -12,6 +12,8 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/health"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/team"
@@ -29,13 +31,16 @@ type Installation struct {
 	Components func(context.Context) []api.Component
 	// TestNotifications sends a test notification to each receiver in a caller's name. It may be nil.
 	TestNotifications func(ctx context.Context, who string) ([]api.NotificationTest, error)
+	// Findings judges the Kubernetes objects and the notification receivers. The result is shared. It may be nil.
+	Findings func(context.Context) attention.Observation
+	// Certificates returns the certificates that this process can read. It may be nil.
+	Certificates func(context.Context) []expiry.Certificate
 }
 
-// Health returns the state of the components, for notifications. reporter is false while another replica is the
+// Health returns the state of the components. reporter is false while another replica is the
 // leader, so that only one of them notifies.
 func (a *API) Health(ctx context.Context) (components []api.Component, reporter bool) {
-	_, err := a.server.Desk.Engine()
-	if follower, ok := errors.AsType[*desk.NotLeadingError](err); ok && follower.URL != "" {
+	if a.server.leaderURL() != "" {
 		return nil, false
 	}
 	return a.server.components(ctx), true
@@ -52,6 +57,7 @@ func (a *API) ByteLimits(ctx context.Context) ([]api.ByteLimit, error) {
 
 func (s *server) healthRoutes(r chi.Router) {
 	r.Get("/v1/health", s.getHealth)
+	r.Get("/v1/attention", s.listAttention)
 	r.Post("/v1/notifications/test", s.testNotifications)
 }
 

@@ -564,7 +564,7 @@ paths:
       summary: List syncs, approvals, rollbacks, heals, removals, replacements, pool changes and notifications, newest first. Requires scope read or operator.
       parameters:
         - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, import, notification, freeze]}}
-        - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Token]}}
+        - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Certificate, Token]}}
         - {name: name, in: query, description: An object's name. A pool includes its members., schema: {type: string}}
         - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
         - {name: q, in: query, description: Words that must all occur in the entry., schema: {type: string}}
@@ -740,6 +740,24 @@ paths:
                   gitSyncs: {type: array, items: {$ref: "#/components/schemas/Component"}}
                   stalled: {type: string, description: Why changes cannot be carried out now.}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/attention:
+    get:
+      operationId: listAttention
+      summary: List what needs a person, failures first and then the oldest first.
+      description: >-
+        Without the read scope in all namespaces, the list has only the pools and proxies of the readable namespaces, the
+        token's own limits, and the components without their messages.
+      responses:
+        "200":
+          description: The list.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/Attention"}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/notifications/test:
     post:
       operationId: testNotifications
@@ -828,6 +846,31 @@ components:
     InvalidDefinition: {description: "`invalid_definition`: the message gives each line and cause.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
     PushRejected: {description: "`push_rejected`: the git server refused the commit, and the message gives its reason.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
   schemas:
+    Attention:
+      type: object
+      required: [type, severity, title, kind, name, page]
+      properties:
+        type: {type: string, description: "The type of the notification, such as sync-failed."}
+        severity: {enum: [Failure, Warning]}
+        title: {type: string}
+        kind: {enum: [Addon, GitSync, ProxyPool, Proxy, Provider, Component, Certificate, Token, Receiver]}
+        namespace: {type: string}
+        name: {type: string}
+        message: {type: string}
+        since: {type: string, format: date-time}
+        nextAttempt: {type: string, format: date-time}
+        retry: {type: string, description: "The schedule of automatic attempts. Without this or nextAttempt, there are none."}
+        remedy: {type: string, description: Commands are in backticks.}
+        page: {type: string, description: The path of a page of the console.}
+        commit: {$ref: "#/components/schemas/CommitRef"}
+    CommitRef:
+      type: object
+      required: [id]
+      properties:
+        id: {type: string}
+        author: {type: string}
+        subject: {type: string}
+        url: {type: string, description: The commit's page on its git host.}
     Component:
       type: object
       required: [name, state]

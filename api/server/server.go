@@ -22,6 +22,8 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/pkg/expiry"
 )
 
 // Defaults for Options.MaxLeaseTTL and Options.DefaultLeaseTTL.
@@ -94,6 +96,9 @@ type server struct {
 
 	probeRequests probeRequests
 	revocation    revocation
+
+	onsets              attention.Onsets
+	gatewayCertificates expiry.Reports
 
 	addons  *addonapi.Routes
 	traffic *trafficapi.Traffic

@@ -111,13 +111,10 @@ func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 		return err
 	}
 	m := &notify.Monitor{
-		Objects:   notify.Objects{Live: r.live, Proxies: r.manager.managesProxies(), Namespaces: r.manager.namespaces},
+		Objects:   r.observedObjects(),
 		State:     client.ObjectKey{Namespace: r.addons.system, Name: r.manager.electionID() + "-alerts"},
 		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: r.consoleURL(),
 		Start: signaller.Notify, Now: time.Now, Log: r.log,
-	}
-	if r.manager.managesAddons() {
-		m.Addons = r.mgr.GetClient()
 	}
 	return r.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 		m.Run(ctx)

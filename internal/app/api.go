@@ -100,7 +100,10 @@ func (r *runner) addAPI(context.Context) error {
 	api, d, err := r.newAPI(server.Options{
 		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(recorder.Record), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
 		Pools: r.servedPools(r.api.importNamespace), AccessLog: access,
-		Installation: &server.Installation{Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record},
+		Installation: &server.Installation{
+			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record,
+			Findings: shared(findingsMaxAge, r.findings()), Certificates: shared(certificatesMaxAge, r.certificates),
+		},
 	})
 	if err != nil {
 		return err

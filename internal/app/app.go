@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/gateway"
 	"example.com/fairlead/temporal/conn"
 )
 
@@ -50,6 +51,8 @@ type settings struct {
 	// checkedGateway is the address at which the API checks the gateways. It is a pointer, because Combined learns
 	// the address after it has copied its settings.
 	checkedGateway *string
+	// gatewayOptions are those of the gateway in this process. They are empty if it has none.
+	gatewayOptions *gateway.Options
 	// machineHealth, if set, reports the state of the servers and resources that Combined runs on.
 	machineHealth func() []apiclient.Component
 	// onPolling, if set, is called once the worker serves all its queues.
@@ -60,7 +63,7 @@ type settings struct {
 }
 
 func defaultSettings() settings {
-	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string)}
+	return settings{api: defaultAPISettings(), sweeps: defaultSweepSettings(), addons: defaultAddonSettings(), checkedGateway: new(string), gatewayOptions: &gateway.Options{}}
 }
 
 func (s *settings) addProvidersFile(f *pflag.FlagSet) {

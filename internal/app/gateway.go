@@ -80,6 +80,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 	metrics.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return proxy.Serve(ctx, l) })
+	group.Go(func() error { proxy.WarnOfExpiry(ctx); return nil })
 	group.Go(func() error { return serveIfSet(ctx, g.serving.healthAddress, health) })
 	group.Go(func() error { return serveIfSet(ctx, g.serving.metricsAddress, metrics) })
 	return group.Wait()
@@ -117,11 +118,12 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 		return err
 	}
 	g.address = l.Addr().String()
-	*c.settings.checkedGateway = g.address
+	*c.settings.checkedGateway, *c.settings.gatewayOptions = g.address, g.options
 	ctx, stopGateway := context.WithCancel(ctx)
 	componentsCtx, stopComponents := context.WithCancel(context.WithoutCancel(ctx))
 	var group errgroup.Group
 	group.Go(func() error { defer stopComponents(); return proxy.Serve(ctx, l) })
+	group.Go(func() error { proxy.WarnOfExpiry(ctx); return nil })
 	group.Go(func() error { defer stopGateway(); return components(componentsCtx) })
 	return group.Wait()
 }

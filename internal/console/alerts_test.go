@@ -2,8 +2,7 @@ package console_test
 
 import (
 	"context"
-	"errors"
-	"fmt"
+	"encoding/json"
 	"html/template"
 	"log/slog"
 	"net/http"
@@ -11,14 +10,12 @@ import (
 	"testing"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	api "example.com/fairlead/api/client"
-	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
+	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/console"
+	"example.com/fairlead/internal/pkg/attention"
 )
 
 const allClear = "Nothing needs attention"
@@ -44,62 +41,35 @@ func stubbedSite(t *testing.T, cluster client.Reader, replies map[string]string)
 	return site{h}
 }
 
-func notReadyPool(reason string) client.Object {
-	return &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "eu"}, Status: crawl.ProxyPoolStatus{
-		Conditions: []metav1.Condition{{Type: crawl.ConditionReady, Status: metav1.ConditionFalse, Reason: reason}},
-	}}
-}
-
-func TestOverviewShowsAlerts(t *testing.T) {
-	scheme, err := kube.Scheme()
+func TestOverviewShowsTheListOfTheAPI(t *testing.T) {
+	item, err := json.Marshal(api.Attention{Kind: "Provider", Name: "kvm", Title: "Provider down", Page: "/providers", Message: markup, Remedy: "run `" + markup + "`"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry := func(outcome, receiver string) string {
-		return fmt.Sprintf(`{"time": %q, "outcome": %q, "receiver": %q}`, time.Now().Format(time.RFC3339), outcome, receiver)
-	}
-	failed := entry(api.SyncFailed, "slack")
-	down := &crawl.ProviderHealth{ObjectMeta: metav1.ObjectMeta{Name: "kvm"}, Status: crawl.ProviderHealthStatus{
-		Ready: metav1.ConditionFalse, Targets: []crawl.TargetHealth{{Name: "a", Ready: true}, {Name: "b", Message: markup}},
-	}}
-	for name, test := range map[string]struct {
-		objects       []client.Object
-		entries, want string
-	}{
-		"provider down":    {objects: []client.Object{down}, want: `"/providers"><b>Provider kvm is not ready</b></a><p class="message">b: ` + template.HTMLEscapeString(markup)},
-		"pool stalled":     {objects: []client.Object{notReadyPool("RolloutStalled")}, want: `"/pools/crawl/eu"><b>Pool crawl/eu is not ready: RolloutStalled`},
-		"pool scaling":     {objects: []client.Object{notReadyPool("Scaling")}, want: allClear},
-		"delivery failing": {entries: entry(api.SyncSucceeded, "json") + "," + failed, want: `"/activity?action=notification"><b>Notifications to slack are failing`},
-		"delivery retried": {entries: entry(api.SyncSucceeded, "slack") + "," + failed, want: allClear},
+	escaped := template.HTMLEscapeString(markup)
+	for reply, wants := range map[string][]string{
+		`{"items": []}`: {allClear},
+		"invalid":       {"Cannot tell what needs attention"},
+		`{"items": [` + strings.Repeat(string(item)+",", 9) + string(item) + `]}`: {
+			`"/providers">Provider kvm: Provider down`, `<p class="message">` + escaped, `run <code class="copy">` + escaped + "</code>", "Show 2 more",
+		},
 	} {
-		cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(test.objects...).Build()
-		body := stubbedSite(t, cluster, map[string]string{"/v1/activity": `{"entries": [` + test.entries + `]}`}).do("read", "GET /").Body.String()
-		if !strings.Contains(body, test.want) || strings.Contains(body, allClear) != (test.want == allClear) {
-			t.Errorf("%s: want only %q in:\n%s", name, test.want, body)
+		body := stubbedSite(t, nil, map[string]string{"/v1/attention": reply}).do("read", "GET /").Body.String()
+		for _, want := range wants {
+			if !strings.Contains(body, want) || strings.Contains(body, allClear) != (want == allClear) {
+				t.Errorf("want only %q in:\n%s", want, body)
+			}
 		}
 	}
 }
 
-// unavailableCluster is a client.Reader whose List always fails. It counts the calls.
-type unavailableCluster struct {
-	client.Reader
-	lists int
-}
-
-func (c *unavailableCluster) List(context.Context, client.ObjectList, ...client.ListOption) error {
-	c.lists++
-	return errors.New("connection refused")
-}
-
-func TestOverviewSkipsUnavailableSourcesAndCaches(t *testing.T) {
-	cluster := &unavailableCluster{}
-	s := stubbedSite(t, cluster, map[string]string{"/v1/activity": "invalid"})
-	for range 3 {
-		if got := s.do("read", "GET /"); got.Code != http.StatusOK || !strings.Contains(got.Body.String(), allClear) {
-			t.Errorf("status %d:\n%s", got.Code, got.Body)
+// observing returns an installation whose list of what needs attention comes from cluster.
+func observing(cluster client.Client) *server.Installation {
+	return &server.Installation{Findings: func(ctx context.Context) attention.Observation {
+		seen, err := attention.Objects{Live: cluster, Addons: cluster, Proxies: cluster}.Observe(ctx, time.Now())
+		if err != nil {
+			seen.AddUnknown(err)
 		}
-	}
-	if cluster.lists != 2 {
-		t.Errorf("%d lists, want one of providers and one of pools", cluster.lists)
-	}
+		return seen
+	}}
 }

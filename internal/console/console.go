@@ -58,9 +58,8 @@ type console struct {
 	Options
 	templates map[string]*template.Template
 	// plans caches rendered plans, so that polling does not read a large plan again.
-	plans      *lru.Cache
-	codeUsed   atomic.Bool
-	alertCache alertCache
+	plans    *lru.Cache
+	codeUsed atomic.Bool
 }
 
 // New returns a handler that serves the console in front of the API.

@@ -71,7 +71,7 @@ func newSite(t *testing.T) site {
 	).Build()
 	api, apiErr := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
-		Tokens: tokens, Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
+		Tokens: tokens, Installation: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
 	h, err := console.New(console.Options{API: api, Cluster: cluster, Log: log})
 	if err := errors.Join(writeErr, tokensErr, schemeErr, apiErr, err); err != nil {

@@ -1,17 +1,23 @@
 package console
 
 import (
+	"cmp"
+	"html/template"
 	"net/http"
-	"slices"
+	"regexp"
 
 	"example.com/fairlead/api/client"
 )
 
-// installation is the state of the components, for the Overview.
+var inBackticks = regexp.MustCompile("`([^`]+)`")
+
+// installation is the state of the components and what needs attention, for the Overview.
 type installation struct {
 	Components []component
-	// Alerts are the components and byte limits that need attention.
-	Alerts []alert
+	// Attention is the start of the list of what needs a person, and More counts the rest.
+	Attention []client.Attention
+	More      int
+	Err       error
 }
 
 type component struct{ client.Component }
@@ -22,23 +28,21 @@ func (c component) Tone() string {
 
 func (r *request) installation() (i installation) {
 	var health client.Health
-	if err := r.get("/v1/health", &health); err != nil {
-		i.Alerts = []alert{{"The state of the components is unknown", "/", err.Error()}}
-	}
+	var list struct{ Items []client.Attention }
+	i.Err = cmp.Or(r.get("/v1/health", &health), r.get("/v1/attention", &list))
 	for _, c := range health.Components {
 		i.Components = append(i.Components, component{c})
-		if c.NeedsAttention() {
-			i.Alerts = append(i.Alerts, alert{"Component " + c.Name + ": " + c.State, "/#components", c.Message})
-		}
 	}
-	// If the limits cannot be read, the components show the reason.
-	var usage struct{ Limits []client.ByteLimit }
-	_ = r.get("/v1/usage?limit=1", &usage)
-	near := slices.DeleteFunc(usage.Limits, func(l client.ByteLimit) bool { return !l.Near() })
-	for _, l := range near[:min(len(near), maxAttention)] {
-		i.Alerts = append(i.Alerts, alert{"Byte limit of " + l.Pool + l.Client, "/usage", l.Message})
+	i.Attention = list.Items
+	if !r.Form.Has("all") && len(i.Attention) > maxAttention {
+		i.Attention, i.More = i.Attention[:maxAttention], len(i.Attention)-maxAttention
 	}
 	return i
+}
+
+// withCode renders the parts of a text that are in backticks as code.
+func withCode(text string) template.HTML {
+	return template.HTML(inBackticks.ReplaceAllString(template.HTMLEscapeString(text), `<code class="copy">$1</code>`)) // #nosec G203 -- the text is escaped
 }
 
 // testNotifications sends a test notification, and shows the timeline, which has each receiver's result.

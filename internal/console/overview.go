@@ -6,8 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-
-	"example.com/fairlead/api/client"
 )
 
 // maxAttention bounds each list of objects that need attention.
@@ -64,27 +62,20 @@ func overview(r *request) error {
 		addonErr = nil
 	}
 	data := struct {
-		ProxyBar, AddonBar   phaseBar
-		Leases, Capacity     int
-		Proxies              []proxy
-		Addons               []client.Addon
-		GitSyncs             []gitSync
-		Alerts               []alert
-		Installation         installation
-		Traffic              trafficCard
-		NoAddons, GitProblem bool
-		Problem              error
+		ProxyBar, AddonBar phaseBar
+		Leases, Capacity   int
+		Proxies            []proxy
+		GitSyncs           []gitSync
+		Installation       installation
+		Traffic            trafficCard
+		NoAddons           bool
+		Problem            error
 	}{
 		ProxyBar: proxies.Bar, Leases: proxies.Summary.ActiveLeases, Capacity: proxies.Summary.Capacity, Proxies: proxies.Proxies,
-		AddonBar: addonBar(all), GitSyncs: syncs, Alerts: r.alerts(), Installation: r.installation(), Traffic: r.traffic("", ""), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
+		AddonBar: addonBar(all), GitSyncs: syncs, Installation: r.installation(), Traffic: r.traffic("", ""), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
 	}
-	data.Alerts = slices.Concat(data.Installation.Alerts, data.Alerts)
-	data.GitProblem = slices.ContainsFunc(syncs, func(g gitSync) bool { return g.Ready() != nil && g.Ready().Status != "True" })
-	data.Addons = firstMatching(all, func(a client.Addon) bool { return needsAttention(a.Phase) || needsAttention(a.Health) })
 	return r.show("overview", "Overview", data, nil)
 }
-
-func needsAttention(state string) bool { return tone(state) == "bad" || tone(state) == "warn" }
 
 // firstMatching returns up to maxAttention objects for which the function `needed` returns true. It overwrites the
 // slice that it is given.

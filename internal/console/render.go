@@ -59,7 +59,7 @@ var notices = map[string]string{
 
 func (c *console) parseTemplates() error {
 	shared, err := template.New("").Funcs(template.FuncMap{
-		"tone": tone, "ago": ago, "short": short, "host": host,
+		"tone": tone, "ago": ago, "short": short, "host": host, "code": withCode,
 		"number": number, "bytes": text.Bytes, "millis": text.Millis, "failure": failure,
 		"success":  func(c counts) string { return text.Percent(c.SuccessRate()) },
 		"schemes":  func() []string { return []string{"http", "https", "socks5"} },

@@ -74,6 +74,7 @@ var apiRoutes = []route{
 	{"PUT /v1/usage", `{"rows":[]}`, operator(204)},
 	{"GET /v1/activity", "", readers},
 	{"GET /v1/health", "", anyToken},
+	{"GET /v1/attention", "", anyToken},
 	{"POST /v1/notifications/test", "", operator(409)},
 	{"GET /v1/pools", "", readers},
 	{"PUT /v1/pools/{namespace}/{name}/scale", `{"replicas":1}`, operator(200)},

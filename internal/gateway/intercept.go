@@ -47,8 +47,7 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	if t.secure = first == tlsHandshake; t.secure {
 		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", "http/1.0"}, GetCertificate: p.certificate, SessionTicketsDisabled: true}
 		if err := p.startTLS(ctx, config); err != nil {
-			p.options.Log.InfoContext(ctx, "TLS handshake with an intercepted client failed; check that it trusts the gateway's CA",
-				"target", t.host, "error", err, "otherwise", p.tunnelAdvice())
+			p.logFailedIntercept(ctx, t.host, err)
 			return
 		}
 		_, ok = p.awaitRequest()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 
 	"example.com/fairlead/activities/outcome"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -21,12 +21,12 @@ const giveUpAfter = 24 * time.Hour
 
 // Installation is what the API knows about itself and the other components.
 type Installation interface {
-	// Health returns the components. reporter is false if another replica notifies about them.
-	Health(ctx context.Context) (components []api.Component, reporter bool)
-	ByteLimits(ctx context.Context) ([]api.ByteLimit, error)
+	// Findings judges the components, byte limits and certificates. reporter is false if another replica notifies
+	// about them.
+	Findings(ctx context.Context) (seen attention.Observation, reporter bool)
 }
 
-// Direct notifies about components and byte limits. It runs in the API and posts to the receivers itself, so it
+// Direct notifies about components, byte limits and certificates. It runs in the API and posts to the receivers itself, so it
 // needs neither Temporal nor another component. Undelivered notifications are stored with the active alerts.
 type Direct struct {
 	// Live is an uncached client, and State names the ConfigMap.
@@ -51,12 +51,13 @@ func (d *Direct) Run(ctx context.Context) { poll(ctx, d.Sender.Log, d.Check) }
 
 // Check queues a notification for each alert that changed, and makes the delivery attempts that are due.
 func (d *Direct) Check(ctx context.Context) error {
+	// Observe even without receivers, because the API dates a finding when it first observes it.
+	seen, reporter := d.Installation.Findings(ctx)
 	receivers, consoleURL, err := d.Settings(ctx)
 	if err != nil || len(receivers) == 0 {
 		return err
 	}
 	m := &d.monitor
-	components, reporter := d.Installation.Health(ctx)
 	if !reporter {
 		*m = Monitor{} // the other replica changes the stored state, so load it again after a failover
 		return nil
@@ -66,10 +67,8 @@ func (d *Direct) Check(ctx context.Context) error {
 		m.state.Outbox = append(m.state.Outbox, undelivered{Delivery: delivery})
 		return nil
 	}
-	// The limits cannot be read while the lease store is down, which has its own alert.
-	limits, limitsErr := d.Installation.ByteLimits(ctx)
 	// If only saving fails, deliver anyway: the save below tries again.
-	if err := m.apply(ctx, observeInstallation(components, limits, limitsErr == nil)); m.state == nil {
+	if err := m.apply(ctx, seen); m.state == nil {
 		return err
 	}
 	m.state.Outbox = d.deliver(ctx, m.state.Outbox, receivers)
@@ -111,13 +110,14 @@ func (d *Direct) deliverInOrder(ctx context.Context, name string, queue []undeli
 
 // attempt sends the start of the queue in one request, and returns how many notifications that covered.
 func (d *Direct) attempt(ctx context.Context, name string, queue []undelivered) (int, error) {
-	s, count := d.Sender, 1
+	s, count := d.Sender, 0
 	r, err := s.receiver(ctx, name)
-	if r.format == formatSlack {
-		count = min(len(queue), maxGroup)
-	}
 	var wanted []wire.Notification
-	for _, u := range queue[:count] {
+	for _, u := range queue {
+		if count > 0 && (r.format != formatSlack || !fitsSlack(wanted, u.Notification)) {
+			break
+		}
+		count++
 		if err != nil || r.wants(u.Notification) {
 			wanted = append(wanted, u.Notification)
 		}
@@ -125,7 +125,7 @@ func (d *Direct) attempt(ctx context.Context, name string, queue []undelivered) 
 	if err == nil && len(wanted) > 0 {
 		err = s.send(ctx, name, r, wanted...)
 	}
-	if err == nil || errors.Is(err, outcome.ErrPermanent) || queue[0].RetryAt.IsZero() {
+	if isNews(err, queue[0].RetryAt.IsZero()) {
 		s.record(ctx, name, err, wanted...)
 	}
 	return count, err
@@ -134,7 +134,7 @@ func (d *Direct) attempt(ctx context.Context, name string, queue []undelivered) 
 // Test sends a notification to each receiver, whatever types it lists, and makes only one attempt.
 func (s *Sender) Test(ctx context.Context, receivers []string, consoleURL, who string) []api.NotificationTest {
 	n := wire.Notification{
-		ID: rand.Text(), Type: testType, Time: s.Now().UTC().Truncate(time.Second), Kind: kindComponent, Name: "api",
+		ID: rand.Text(), Type: testType, Time: s.Now().UTC().Truncate(time.Second), Kind: attention.KindComponent, Name: "api",
 		Message: "requested by " + who, URL: strings.TrimRight(consoleURL, "/") + "/",
 	}
 	results := make([]api.NotificationTest, len(receivers))
@@ -154,29 +154,4 @@ func (s *Sender) Test(ctx context.Context, receivers []string, consoleURL, who s
 	}
 	attempts.Wait()
 	return results
-}
-
-func observeInstallation(components []api.Component, limits []api.ByteLimit, allLimits bool) observation {
-	obs := observation{findings: map[subject][]finding{}, listed: map[string]bool{"ProxyPool": allLimits, kindToken: allLimits}, gone: "the limit was removed"}
-	for _, c := range components {
-		if c.State != api.ComponentUnknown {
-			f := finding{alert: componentDown, active: c.State == api.ComponentDown, message: c.Message}
-			if f.active {
-				f.grace = componentGrace
-			}
-			obs.findings[subject{Kind: kindComponent, Name: c.Name}] = []finding{f}
-		}
-	}
-	for _, l := range limits {
-		s := subject{Kind: kindToken, Name: l.Client}
-		if namespace, name, ok := strings.Cut(l.Pool, "/"); ok {
-			s = subject{"ProxyPool", namespace, name}
-		}
-		if obs.findings[s] == nil {
-			obs.findings[s] = []finding{{alert: dailyLimit, message: obs.gone}, {alert: monthlyLimit, message: obs.gone}}
-		}
-		f := finding{alert: l.Period + "-byte-limit", active: l.Near(), episode: fmt.Sprint(l.ResetsAt.Unix(), l.Reached()), message: l.Message}
-		obs.findings[s] = append(slices.DeleteFunc(obs.findings[s], func(other finding) bool { return other.alert == f.alert }), f)
-	}
-	return obs
 }

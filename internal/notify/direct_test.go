@@ -3,6 +3,7 @@ package notify
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -16,7 +17,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
+	"example.com/fairlead/activities/outcome"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -29,16 +33,20 @@ type site struct {
 	temporal string
 	limits   []api.ByteLimit
 
+	certificates []expiry.Certificate
+
 	mu       sync.Mutex
 	status   int
 	received []string
 }
 
-func (s *site) Health(context.Context) ([]api.Component, bool) {
-	return []api.Component{{Name: "temporal", State: s.temporal}, {Name: "gateways", State: api.ComponentNotConfigured}}, true
+func (s *site) Findings(context.Context) (attention.Observation, bool) {
+	seen := attention.NewObservation()
+	seen.AddComponents([]api.Component{{Name: "temporal", State: s.temporal}, {Name: "gateways", State: api.ComponentNotConfigured}})
+	seen.AddByteLimits(s.limits)
+	seen.AddCertificates(s.certificates, s.now)
+	return seen, true
 }
-
-func (s *site) ByteLimits(context.Context) ([]api.ByteLimit, error) { return s.limits, nil }
 
 func newSite(t *testing.T) *site {
 	s := &site{t: t, now: time.Unix(1_800_000_000, 0), temporal: api.ComponentUp}
@@ -50,6 +58,9 @@ func newSite(t *testing.T) *site {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.received = append(s.received, title(n)+": "+n.Name)
+		if s.status == http.StatusTooManyRequests {
+			w.Header().Set("Retry-After", "150")
+		}
 		w.WriteHeader(s.status)
 	}))
 	t.Cleanup(server.Close)
@@ -117,18 +128,44 @@ func TestAByteLimitNotifiesAt80And100Percent(t *testing.T) {
 	s.wantRequests(http.StatusOK, below)
 }
 
-func TestAReceiverThatIsGoneIsDisabledUntilItsSecretChanges(t *testing.T) {
+func TestAReceiverThatAnswered410GetsTheNextNotification(t *testing.T) {
 	s := newSite(t)
 	s.temporal = api.ComponentDown
 	s.wantRequests(http.StatusGone, "Component down: temporal")
 	s.temporal = api.ComponentUp
-	s.wantRequests(http.StatusOK)
-	s.secret.Labels = map[string]string{"edited": "true"}
-	if err := s.direct.Live.Update(t.Context(), s.secret); err != nil {
+	s.wantRequests(http.StatusOK, "Component recovered: temporal")
+}
+
+func TestRetryAfterPausesEveryDeliveryToTheReceiver(t *testing.T) {
+	s := newSite(t)
+	s.temporal = api.ComponentDown
+	s.wantRequests(http.StatusTooManyRequests, "Component down: temporal")
+	r, err := s.direct.Sender.receiver(t.Context(), "ops")
+	if err != nil {
 		t.Fatal(err)
 	}
-	s.temporal = api.ComponentDown
+	err = s.direct.Sender.send(t.Context(), "ops", r, wire.Notification{Name: "other"})
+	if later, ok := errors.AsType[*outcome.NotYet](err); !ok || later.After != 150*time.Second || isNews(err, true) || len(s.received) != 1 {
+		t.Errorf("error %v after the requests %q, want an unrecorded pause of 150s and no new request", err, s.received)
+	}
+	s.wantRequests(http.StatusOK)
+	s.now = s.now.Add(time.Minute)
 	s.wantRequests(http.StatusOK, "Component down: temporal")
+}
+
+func TestACertificateNotifies30DaysAheadAndWhenItExpires(t *testing.T) {
+	s := newSite(t)
+	const day, expiring = 24 * time.Hour, "Certificate expiry: gateway-ca"
+	s.certificates = []expiry.Certificate{{Name: "gateway-ca", NotAfter: s.now.Add(31 * day)}}
+	for _, step := range []struct {
+		later time.Duration
+		want  []string
+	}{{0, nil}, {day + 2*time.Hour, []string{expiring}}, {day, nil}, {29 * day, []string{expiring}}} {
+		s.now = s.now.Add(step.later)
+		s.wantRequests(http.StatusOK, step.want...)
+	}
+	s.certificates[0].NotAfter = s.now.Add(90 * day)
+	s.wantRequests(http.StatusOK, "Certificate renewed: gateway-ca")
 }
 
 func TestATestNotificationReportsEachReceiver(t *testing.T) {

@@ -1,3 +1,6 @@
+// Package notify delivers a notification when a finding of package attention starts or ends. The Monitor runs in the
+// starter, and the Sender in the worker. Direct runs in the API, for the alerts that must not depend on those two or
+// on Temporal.
 package notify
 
 import (
@@ -18,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -26,6 +30,7 @@ const (
 	checkInterval = 5 * time.Second
 	checkTimeout  = time.Minute
 	maxMessage    = 1024
+	remedyPrefix  = "\nTo resolve: "
 	stateKey      = "alerts.json"
 )
 
@@ -33,7 +38,8 @@ const (
 // resolved. It stores the active alerts in a ConfigMap, so that a restart neither repeats nor loses a
 // notification. Only one Monitor may run at a time.
 type Monitor struct {
-	Objects
+	// Objects.Live also stores the ConfigMap.
+	attention.Objects
 	// State names the ConfigMap.
 	State client.ObjectKey
 	// Receivers are the names of the Secrets that configure where notifications are sent.
@@ -53,11 +59,11 @@ type Monitor struct {
 	// last maps each subject (the object that an alert is about) to the ID of its newest notification. The
 	// subject's next notification waits until that one is delivered, so that they arrive in order. A restart loses
 	// the IDs of "resolved" notifications, because only active alerts are stored.
-	last map[subject]string
+	last map[attention.Subject]string
 }
 
 type alertKey struct {
-	subject
+	attention.Subject
 	Type string `json:"type"`
 }
 
@@ -97,12 +103,12 @@ func poll(ctx context.Context, log *slog.Logger, check func(context.Context) err
 // Check starts a delivery for each alert that became active or was resolved since the last check. If the
 // objects of a kind cannot be listed, their alerts keep their state.
 func (m *Monitor) Check(ctx context.Context) error {
-	seen, err := m.observe(ctx, m.Now())
+	seen, err := m.Observe(ctx, m.Now())
 	return errors.Join(err, m.apply(ctx, seen))
 }
 
 // apply announces the changes since the last observation, and saves the state.
-func (m *Monitor) apply(ctx context.Context, seen observation) (err error) {
+func (m *Monitor) apply(ctx context.Context, seen attention.Observation) (err error) {
 	if err := m.load(ctx); err != nil {
 		return fmt.Errorf("read ConfigMap %s: %w", m.State, err)
 	}
@@ -124,26 +130,26 @@ func (m *Monitor) apply(ctx context.Context, seen observation) (err error) {
 }
 
 type change struct {
-	subject
-	finding
+	attention.Subject
+	attention.Finding
 }
 
-func (m *Monitor) changes(seen observation) (changes []change) {
+func (m *Monitor) changes(seen attention.Observation) (changes []change) {
 	episodes, waiting := map[alertKey]string{}, map[alertKey]time.Time{}
 	for _, a := range m.state.Alerts {
 		episodes[a.alertKey] = a.Episode
-		if _, exists := seen.findings[a.subject]; !exists && seen.listed[a.Kind] {
-			changes = append(changes, change{a.subject, finding{alert: a.Type, message: cmp.Or(seen.gone, "the "+a.Kind+" was deleted")}})
+		if seen.Deleted(a.Subject) {
+			changes = append(changes, change{a.Subject, attention.Finding{Type: a.Type, Message: goneMessage(a.alertKey)}})
 		}
 	}
-	for s, findings := range seen.findings {
+	for s, findings := range seen.Findings {
 		for _, f := range findings {
-			key := alertKey{s, f.alert}
+			key := alertKey{s, f.Type}
 			episode, active := episodes[key]
-			if f.active == active && (!active || f.episode == episode) {
+			if f.Silent || f.Active == active && (!active || f.Episode == episode) {
 				continue
 			}
-			if since := cmp.Or(m.activeSince[key], m.Now()); m.Now().Sub(since) < f.grace {
+			if since := cmp.Or(m.activeSince[key], m.Now()); m.Now().Sub(since) < f.Grace {
 				waiting[key] = since
 				continue
 			}
@@ -151,28 +157,47 @@ func (m *Monitor) changes(seen observation) (changes []change) {
 		}
 	}
 	m.activeSince = waiting
-	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(fmt.Sprint(a.subject), fmt.Sprint(b.subject)) })
+	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(fmt.Sprint(a.Subject), fmt.Sprint(b.Subject)) })
 	return changes
 }
 
 func (m *Monitor) announce(ctx context.Context, c change) error {
-	key := alertKey{c.subject, c.alert}
+	key := alertKey{c.Subject, c.Type}
 	n := wire.Notification{
-		ID:   fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, m.stored.UID, m.state.Sequence, key, c.active, c.episode))),
-		Type: c.alert, Resolved: !c.active, Time: m.Now().UTC().Truncate(time.Second), Kind: c.Kind, Namespace: c.Namespace, Name: c.Name,
-		Message: text.Middle(c.message, maxMessage), URL: strings.TrimRight(m.ConsoleURL, "/") + c.consolePath(c.finding),
+		ID:   fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, m.stored.UID, m.state.Sequence, key, c.Active, c.Episode))),
+		Type: c.Type, Resolved: !c.Active, Time: m.Now().UTC().Truncate(time.Second), Kind: c.Kind, Namespace: c.Namespace, Name: c.Name,
+		Message: messageOf(c.Finding), URL: strings.TrimRight(m.ConsoleURL, "/") + c.Item(c.Finding).Page,
 	}
 	for _, receiver := range m.Receivers {
-		if err := m.Start(ctx, wire.Delivery{Receiver: receiver, Notification: n, After: m.last[c.subject]}); err != nil {
+		if err := m.Start(ctx, wire.Delivery{Receiver: receiver, Notification: n, After: m.last[c.Subject]}); err != nil {
 			return err
 		}
 	}
-	m.last[c.subject] = n.ID
+	m.last[c.Subject] = n.ID
 	m.state.Alerts = slices.DeleteFunc(m.state.Alerts, func(a announced) bool { return a.alertKey == key })
-	if c.active {
-		m.state.Alerts = append(m.state.Alerts, announced{key, c.episode, n.ID})
+	if c.Active {
+		m.state.Alerts = append(m.state.Alerts, announced{key, c.Episode, n.ID})
 	}
 	return nil
+}
+
+func goneMessage(key alertKey) string {
+	if key.Type == attention.DailyLimit || key.Type == attention.MonthlyLimit {
+		return attention.LimitRemoved
+	}
+	return "the " + key.Kind + " was deleted"
+}
+
+// messageOf returns the text of a notification. The commit and the remedy have a line each.
+func messageOf(f attention.Finding) string {
+	message := text.Middle(f.Message, maxMessage)
+	if f.Active && f.Commit != nil {
+		message += "\nCommit: " + f.Commit.String()
+	}
+	if f.Active && f.Remedy != "" {
+		message += remedyPrefix + f.Remedy
+	}
+	return message
 }
 
 // load reads the state ConfigMap on the first call, and creates it if it is missing. The ConfigMap's UID is
@@ -193,9 +218,9 @@ func (m *Monitor) load(ctx context.Context) error {
 	if err := json.Unmarshal([]byte(cmp.Or(stored.Data[stateKey], "{}")), &s); err != nil {
 		return fmt.Errorf("invalid content; delete the ConfigMap: %w", err)
 	}
-	m.state, m.stored, m.last = &s, stored, map[subject]string{}
+	m.state, m.stored, m.last = &s, stored, map[attention.Subject]string{}
 	for _, a := range s.Alerts {
-		m.last[a.subject] = a.ID
+		m.last[a.Subject] = a.ID
 	}
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -54,7 +55,7 @@ func (w *world) restart() {
 		},
 	})
 	w.monitor = &Monitor{
-		Objects: Objects{Live: live, Addons: live, Proxies: true}, State: client.ObjectKey{Namespace: "system", Name: "alerts"},
+		Objects: attention.Objects{Live: live, Addons: live, Proxies: live}, State: client.ObjectKey{Namespace: "system", Name: "alerts"},
 		Receivers: []string{"ops"}, ConsoleURL: "https://console/", Now: func() time.Time { return w.now },
 		Start: func(_ context.Context, d wire.Delivery) error {
 			if w.startErr == nil && !w.started[d.Notification.ID] {
@@ -154,7 +155,7 @@ func TestAPoolMayReplaceAMemberBeforeItCountsAsStalled(t *testing.T) {
 	w := newWorld(t, p)
 	p.Status = crawl.ProxyPoolStatus{ReadyReplicas: 2, Conditions: ready(metav1.ConditionFalse, crawl.ReasonProxiesFailing)}
 	w.wantNotifications(p)
-	w.now = w.now.Add(failingMembersGrace)
+	w.now = w.now.Add(2 * time.Minute)
 	w.wantNotifications(nil, "Pool stalled https://console/pools/crawl/eu")
 	p.Status.Conditions = ready(metav1.ConditionFalse, "Progressing")
 	w.wantNotifications(p)
@@ -182,7 +183,7 @@ func TestAListPoolThatStaysReadyNotifiesOfFailingMembers(t *testing.T) {
 	}{{100, nil}, {99, []string{stalled}}, {90, nil}, {40, []string{stalled}}} {
 		p.Status = crawl.ProxyPoolStatus{DesiredReplicas: 100, ReadyReplicas: step.ready, Conditions: ready(metav1.ConditionTrue, "Ready")}
 		w.wantNotifications(p)
-		w.now = w.now.Add(failingMembersGrace)
+		w.now = w.now.Add(2 * time.Minute)
 		w.wantNotifications(nil, step.want...)
 	}
 	p.Status.ReadyReplicas = 100

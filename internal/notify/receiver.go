@@ -19,10 +19,14 @@ import (
 	"time"
 	"unicode"
 
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/temporal/wire"
 )
 
 const formatJSON, formatSlack = "json", "slack"
+
+// testType is the type of the notification that `fairlead notify test` sends.
+const testType = "test"
 
 const minKeyBytes, maxKeyBytes = 24, 64
 
@@ -44,7 +48,7 @@ func parseReceiver(data map[string][]byte) (r receiver, err error) {
 		return r, errors.New("its key url must be an http:// or https:// URL")
 	}
 	r.types = strings.FieldsFunc(field("types"), func(c rune) bool { return c == ',' || unicode.IsSpace(c) })
-	if known := slices.Sorted(maps.Keys(titles)); slices.ContainsFunc(r.types, func(t string) bool { return !slices.Contains(known, t) }) {
+	if known := append(slices.Sorted(maps.Keys(attention.Titles)), testType); slices.ContainsFunc(r.types, func(t string) bool { return !slices.Contains(known, t) }) {
 		return r, fmt.Errorf("its key types may list only %s", strings.Join(known, ", "))
 	}
 	if r.format = strings.ToLower(field("format")); r.format == "" && r.url.Hostname() == "hooks.slack.com" {
@@ -136,8 +140,11 @@ func signature(key []byte, id, timestamp string, body []byte) string {
 }
 
 func title(n wire.Notification) string {
-	if n.Resolved {
-		return titles[n.Type][1]
+	switch {
+	case n.Type == testType:
+		return "Test notification"
+	case n.Resolved:
+		return attention.Titles[n.Type][1]
 	}
-	return titles[n.Type][0]
+	return attention.Titles[n.Type][0]
 }

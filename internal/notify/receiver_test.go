@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -39,7 +40,7 @@ func TestSignatureMatchesStandardWebhooks(t *testing.T) {
 
 func TestSlackTextCannotInjectMarkupOrMentions(t *testing.T) {
 	got := slackMessageOf(wire.Notification{
-		Type: approvalNeeded, Kind: "Addon", Name: "web", URL: "https://console/addons/web#changes",
+		Type: attention.ApprovalNeeded, Kind: "Addon", Name: "web", URL: "https://console/addons/web#changes",
 		Message: "``` <!channel> @here <https://other.example|*click*> &lt;",
 	})
 	want := "*Approval needed*: Addon `web`\n```\n''' &lt;!channel&gt; @\u200bhere &lt;https:\u200b//other.example|*click*&gt; &amp;lt;\n```\n" +
@@ -63,7 +64,7 @@ func TestInvalidReceiversAreRejectedWithoutQuotingThem(t *testing.T) {
 		}
 	}
 	r, err := parseReceiver(secret("url", "https://hooks.slack.com/services/x\n", "types", "sync-failed,pool-stalled\n"))
-	if err != nil || r.format != formatSlack || !r.wants(wire.Notification{Type: poolStalled}) || r.wants(wire.Notification{Type: rolledBack}) {
+	if err != nil || r.format != formatSlack || !r.wants(wire.Notification{Type: attention.PoolStalled}) || r.wants(wire.Notification{Type: attention.RolledBack}) {
 		t.Errorf("got %+v, %v", r, err)
 	}
 }
@@ -164,6 +165,29 @@ func TestABurstBecomesAFewPacedSlackMessages(t *testing.T) {
 		senders.Wait()
 		if diff := cmp.Diff([]string{"25 at 2s", "25 at 4s", "10 at 6s"}, posts); diff != "" {
 			t.Error(diff)
+		}
+	})
+}
+
+func TestNoSlackMessageIsLongEnoughToBeSplit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p pacer
+		var senders sync.WaitGroup
+		n, posted := wire.Notification{Name: "web", Message: strings.Repeat("<&", 600), URL: "https://console/addons/web"}, 0
+		for range 31 {
+			senders.Go(func() {
+				_ = p.send(t.Context(), "ops", []wire.Notification{n}, func(group []wire.Notification) error {
+					posted += len(group)
+					if size := len(slackMessageOf(group...).Text); size > 3500 {
+						t.Errorf("a group of %d has %d characters", len(group), size)
+					}
+					return nil
+				})
+			})
+		}
+		senders.Wait()
+		if posted != 31 {
+			t.Errorf("%d notifications were posted, want 31", posted)
 		}
 	})
 }

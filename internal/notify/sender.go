@@ -44,13 +44,20 @@ type Sender struct {
 	Log    *slog.Logger
 
 	pacer pacer
-	// gone maps each receiver that answered 410 to the version of its Secret at that time.
-	gone sync.Map
+	// pauses maps a receiver's name to the latest pause that it requested with Retry-After.
+	pauses sync.Map
 	// recording serializes Record, because the deliveries of a group would conflict with each other.
 	recording sync.Mutex
 }
 
-var errGone = fmt.Errorf("the receiver answered 410 Gone, and is disabled until its Secret changes (%w)", outcome.ErrPermanent)
+type pause struct {
+	until time.Time
+	// version is that of the receiver's Secret. A new URL is not paused.
+	version string
+}
+
+// errPaused means that nothing was posted, because the receiver has requested a pause.
+var errPaused = errors.New("paused")
 
 // statusError is a response that may be retried at any time.
 type statusError string
@@ -70,16 +77,25 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 		}
 		err = s.send(ctx, d.Receiver, r, d.Notification)
 	}
-	// Record a success, a permanent failure, or the first retryable failure. Heartbeat details mean that an earlier
-	// attempt failed: each failed attempt calls RecordHeartbeat below, and Temporal keeps the details across retries.
-	if err == nil || errors.Is(err, outcome.ErrPermanent) || !activity.HasHeartbeatDetails(ctx) {
+	// Heartbeat details mean that an earlier attempt failed: each failed post calls RecordHeartbeat below, and Temporal
+	// keeps the details across retries.
+	if isNews(err, !activity.HasHeartbeatDetails(ctx)) {
 		s.record(ctx, d.Receiver, err, d.Notification)
+	}
+	if errors.Is(err, errPaused) {
+		return err
 	}
 	if err != nil {
 		activity.RecordHeartbeat(ctx, true)
 		return fmt.Errorf("notify %s: %w", d.Receiver, err)
 	}
 	return nil
+}
+
+// isNews reports whether the result of an attempt belongs in the timeline: a success, a permanent failure, or the
+// first failure that is retried.
+func isNews(err error, first bool) bool {
+	return err == nil || errors.Is(err, outcome.ErrPermanent) || first && !errors.Is(err, errPaused)
 }
 
 // awaitPrevious returns a retryable error while the previous notification about the same Kubernetes object is
@@ -116,15 +132,16 @@ func (s *Sender) receiver(ctx context.Context, name string) (receiver, error) {
 	return r, err
 }
 
-// send posts notifications to a receiver, unless it is disabled. For Slack, it waits for their turn.
+// send posts notifications to a receiver, unless it has requested a pause. For Slack, it waits for their turn.
 func (s *Sender) send(ctx context.Context, name string, r receiver, notifications ...wire.Notification) error {
-	if version, _ := s.gone.Load(name); version == r.version {
-		return errGone
-	}
 	postGroup := func(group []wire.Notification) error {
+		stored, _ := s.pauses.Load(name)
+		if p, ok := stored.(pause); ok && p.version == r.version && s.Now().Before(p.until) {
+			return fmt.Errorf("%w: %w", errPaused, &outcome.NotYet{After: p.until.Sub(s.Now()), What: "the receiver sent Retry-After"})
+		}
 		err := post(ctx, r, s.Now(), group...)
-		if errors.Is(err, errGone) {
-			s.gone.Store(name, r.version)
+		if later, ok := errors.AsType[*outcome.NotYet](err); ok {
+			s.pauses.Store(name, pause{s.Now().Add(later.After), r.version})
 		}
 		return err
 	}
@@ -161,10 +178,8 @@ func postOnce(ctx context.Context, r receiver, now time.Time, group []wire.Notif
 		return nil
 	}
 	answer := fmt.Sprintf("the receiver answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
-	switch resp.StatusCode {
-	case http.StatusGone:
-		return errGone
-	case http.StatusRequestEntityTooLarge:
+	// A 410 ends only this delivery. Slack sends it while a channel is archived, and the channel can be restored.
+	if resp.StatusCode == http.StatusGone || resp.StatusCode == http.StatusRequestEntityTooLarge {
 		return fmt.Errorf("%s (%w)", answer, outcome.ErrPermanent)
 	}
 	if delay := retryAfter(resp.Header.Get("Retry-After"), now); delay > 0 {

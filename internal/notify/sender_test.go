@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -30,7 +31,7 @@ func TestAFailingDeliveryWarnsOnceWithoutItsURL(t *testing.T) {
 	env := new(testsuite.WorkflowTestSuite).NewTestActivityEnvironment()
 	env.RegisterActivity(s.Deliver)
 	for range 2 {
-		if _, err := env.ExecuteActivity(s.Deliver, wire.Delivery{Receiver: "ops", Notification: wire.Notification{Type: syncFailed}}); err == nil {
+		if _, err := env.ExecuteActivity(s.Deliver, wire.Delivery{Receiver: "ops", Notification: wire.Notification{Type: attention.SyncFailed}}); err == nil {
 			t.Fatal("the delivery succeeded")
 		}
 		env.SetHeartbeatDetails(true)
@@ -51,7 +52,7 @@ func TestAReceiverThatEchoesItsURLDoesNotPutItInTheError(t *testing.T) {
 		t.Fatal(err)
 	}
 	const want = "the server redirects to an invalid URL"
-	if err := post(t.Context(), r, time.Now(), wire.Notification{Type: syncFailed}); err == nil || err.Error() != want {
+	if err := post(t.Context(), r, time.Now(), wire.Notification{Type: attention.SyncFailed}); err == nil || err.Error() != want {
 		t.Errorf("error %v, want %q", err, want)
 	}
 }

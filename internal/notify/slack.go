@@ -3,10 +3,12 @@ package notify
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -15,7 +17,10 @@ const (
 	// groupWindow is how long a Slack message waits for more notifications, and so the least time between two
 	// messages of one process. Slack allows one a second, and may not show those of a burst.
 	groupWindow = 2 * time.Second
-	// maxGroup and maxGroupedMessage keep a message well below the 40,000 characters at which Slack truncates.
+	// Slack splits a text of about 4,000 characters into several messages, even inside a code block.
+	maxSlackText = 3500
+	// maxSlackBlock leaves room for the title and the link of a single notification.
+	maxSlackBlock     = 2500
 	maxGroup          = 25
 	maxGroupedMessage = 200
 )
@@ -34,11 +39,15 @@ func slackMessageOf(group ...wire.Notification) slackMessage {
 	}
 	for _, n := range group {
 		label := "Open in Fairlead"
-		if n.Type == approvalNeeded && !n.Resolved {
+		if n.Type == attention.ApprovalNeeded && !n.Resolved {
 			label = "Review the changes"
 		}
 		if len(group) > 1 {
+			n.Message, _, _ = strings.Cut(n.Message, remedyPrefix)
 			n.Message = text.Middle(n.Message, maxGroupedMessage)
+		}
+		for len(escapeSlack(n.Message)) > maxSlackBlock {
+			n.Message = text.Middle(n.Message, len(n.Message)/2)
 		}
 		name := strings.TrimPrefix(n.Namespace+"/"+n.Name, "/")
 		part := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, escapeSlack(name))
@@ -48,6 +57,12 @@ func slackMessageOf(group ...wire.Notification) slackMessage {
 		parts = append(parts, part+"<"+strings.ReplaceAll(n.URL, "|", "%7C")+"|"+label+">")
 	}
 	return slackMessage{Text: strings.Join(parts, "\n\n")}
+}
+
+// fitsSlack reports whether one message can hold a group and more notifications.
+func fitsSlack(group []wire.Notification, more ...wire.Notification) bool {
+	all := slices.Concat(group, more)
+	return len(all) <= maxGroup && len(slackMessageOf(all...).Text) <= maxSlackText
 }
 
 // escapeSlack makes text safe inside a code span or block. It escapes Slack's control characters, and breaks up
@@ -100,7 +115,7 @@ func (p *pacer) join(receiver string, notifications []wire.Notification) (g, pre
 		p.newest = map[string]*group{}
 	}
 	previous = p.newest[receiver]
-	if previous == nil || previous.sealed || len(previous.notifications)+len(notifications) > maxGroup {
+	if previous == nil || previous.sealed || !fitsSlack(previous.notifications, notifications...) {
 		p.newest[receiver] = &group{done: make(chan struct{})}
 	}
 	g = p.newest[receiver]

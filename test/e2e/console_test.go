@@ -162,7 +162,7 @@ func manageProxiesInConsole(s *stack, b *browser) {
 	}
 	b.click("button[name=target]", "No cooldowns")
 	b.click("#replace", "Replacement requested", "Draining")
-	b.open(s.http, "Proxies that need attention", "demo")
+	b.open(s.http, "Proxies that are unavailable or cooling down", "demo")
 	b.checkLayout("overview")
 	s.release(lease)
 }

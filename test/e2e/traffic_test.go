@@ -95,7 +95,7 @@ func (s *stack) accessLog(host string) map[string]served {
 // findBannedProxy navigates in the console from the overview to the proxy that site has banned.
 func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
 	name := s.members("demo", "{.metadata.name}")[slices.Index(s.members("demo", "{.status.ip}"), site.banned)]
-	b.open(s.loginLink(), "Proxies that need attention", name, "Banned: ", "Success rate")
+	b.open(s.loginLink(), "Proxies that are unavailable or cooling down", name, "Banned: ", "Success rate")
 	b.checkLayout("overview-traffic")
 	b.click(`nav [href="/sites"]`, host, "default/"+name, "A tunnel is one connection")
 	b.checkLayout("sites")

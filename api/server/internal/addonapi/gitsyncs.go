@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/gitops"
+	"example.com/fairlead/internal/pkg/attention"
 )
 
 type gitSyncView struct {
@@ -123,8 +124,10 @@ func gitSyncState(g *addons.GitSync, stalled bool) api.Component {
 	case stalled:
 		c.Message += "; newer commits are not deployed while changes are stalled"
 	case ready == nil:
-	case ready.Status != "True":
+	case attention.GitSyncFails(ready):
 		c.State, c.Message = api.ComponentDown, c.Message+"; "+ready.Reason+": "+ready.Message
+	case ready.Status != "True":
+		c.State, c.Message = api.ComponentUp, c.Message+"; "+ready.Message
 	default:
 		c.State, c.Message = api.ComponentUp, fmt.Sprintf("%s; polls every %s", c.Message, g.PollInterval())
 	}

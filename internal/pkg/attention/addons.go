@@ -1,0 +1,175 @@
+package attention
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/credit"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/temporal/wire"
+)
+
+// A hold is overdue this long after its expected end, or after its start if the end is not known. A freeze has no
+// expected end, and is often meant to last a night.
+const holdGrace, freezeGrace = time.Hour, 24 * time.Hour
+
+// overdueGrace keeps a brief outage of the followed cluster, late in a long soak, from notifying.
+const overdueGrace = 10 * time.Minute
+
+const (
+	// healingGrace is the time that Kubernetes or a pool has to replace what failed, before a notification is sent.
+	healingGrace = 2 * time.Minute
+	// slowAfter is how long an add-on or a proxy may take to become ready without reporting an error.
+	slowAfter = 15 * time.Minute
+)
+
+func addonFindings(a *addons.Addon, repos credit.Repos, now time.Time) []Finding {
+	findings := append(syncFindings(a, repos), healthFindings(a, now)...)
+	return append(findings, holdFinding(a, now), recreatedFinding(a))
+}
+
+func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
+	s := &a.Status
+	switch {
+	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
+		return []Finding{failedFinding(a, repos)}
+	case s.Phase == addons.PhaseSynced:
+		message := text.Joined("synced", s.Revision)
+		return []Finding{{Type: SyncFailed, Message: message}, {Type: ApprovalNeeded, Message: message}, {Type: RolledBack, Message: message}}
+	case s.Phase != addons.PhaseOutOfSync:
+		return nil
+	}
+	if _, requested := a.RollbackRequest(); s.Rollback != nil && !requested {
+		// After a rollback, the Addon's pending plan would reapply the very source that was rolled back. Report
+		// the rollback, and do not ask anyone to approve that plan.
+		f := rollbackFinding(a, repos)
+		return []Finding{{Type: SyncFailed, Message: f.Message}, {Type: ApprovalNeeded, Message: f.Message}, f}
+	}
+	if s.Plan == nil || s.Plan.Hash == "" || s.Plan.Hash == a.Spec.Approve {
+		return nil
+	}
+	return []Finding{{Type: SyncFailed, Message: s.Message}, {
+		Type: ApprovalNeeded, Active: true, Warning: true, Episode: s.Plan.Hash, Message: s.Message, Since: notReadySince(s.Conditions),
+		Remedy: fmt.Sprintf("review `fairlead addon diff %[1]s`, then approve with `fairlead addon sync %[1]s`", a.Name), Commit: repos.Pending(a),
+	}}
+}
+
+func failedFinding(a *addons.Addon, repos credit.Repos) Finding {
+	f := Finding{
+		Type: SyncFailed, Active: true, Message: a.Status.Message, Since: notReadySince(a.Status.Conditions), Commit: repos.Pending(a),
+		NextAttempt: timeOf(a.Status.NextTry), Remedy: "correct the cause or the definition; `fairlead addon sync " + a.Name + "` retries now",
+	}
+	if a.Status.Phase == addons.PhaseBlocked {
+		f.Remedy = "`fairlead addon diff " + a.Name + "` names what blocks each object"
+	}
+	return f
+}
+
+func rollbackFinding(a *addons.Addon, repos credit.Repos) Finding {
+	r := a.Status.Rollback
+	f := Finding{
+		Type: RolledBack, Active: true, Warning: r.Reason == "", Episode: fmt.Sprint(r.Revision, r.SourceHash), Commit: repos.Undone(a),
+		Message: text.Joined(fmt.Sprintf("rolled back to revision %d", r.Revision), r.Reason),
+		Remedy:  "fix or revert the change; `fairlead addon sync " + a.Name + "` would apply it again as it is",
+	}
+	for _, e := range a.Status.History {
+		if e.Purpose == addons.PurposeRollback {
+			f.Since = e.At.Time
+		}
+	}
+	return f
+}
+
+func healthFindings(a *addons.Addon, now time.Time) []Finding {
+	s := &a.Status
+	// A sync changes the health, and a failed one has its own finding.
+	if s.Phase == addons.PhaseSyncing || s.Phase == addons.PhaseError {
+		return nil
+	}
+	health := cmp.Or(s.Health, &addons.Health{})
+	f := Finding{
+		Type: AddonUnhealthy, Message: text.Joined(string(health.Status), health.Message), Since: notReadySince(s.Conditions),
+		Remedy: "`fairlead addon objects " + a.Name + "` shows the state of each object",
+	}
+	switch {
+	case !s.Adopted: // nothing is installed yet
+	case health.Status == addons.HealthDegraded, health.Status == addons.HealthMissing:
+		f.Active, f.Grace = true, healingGrace
+	case health.Status == addons.HealthProgressing && now.Sub(timeOf(s.LastSynced)) > slowAfter && now.Sub(f.Since) > slowAfter:
+		f.Active, f.Warning, f.Grace = true, true, healingGrace
+	}
+	return []Finding{f}
+}
+
+func holdFinding(a *addons.Addon, now time.Time) Finding {
+	hold := a.Status.Hold
+	if hold == nil || hold.Since == nil {
+		return Finding{Type: HoldOverdue, Message: "the change is no longer held"}
+	}
+	overdue := cmp.Or(hold.Until, hold.Since).Add(holdGrace)
+	remedy := "remove the cause of the wait; `fairlead addon diff " + a.Name + "` shows the change"
+	if hold.Reason == addons.HoldFreeze {
+		overdue, remedy = hold.Since.Add(freezeGrace), "`fairlead unfreeze`"
+	}
+	f := Finding{
+		Type: HoldOverdue, Active: now.After(overdue), Warning: true, Since: hold.Since.Time, Retry: "when the hold ends", Remedy: remedy,
+		Message: "waiting since " + hold.Since.UTC().Format(time.RFC3339) + ": " + hold.Message,
+	}
+	if f.Active {
+		f.Grace = overdueGrace
+	}
+	return f
+}
+
+func recreatedFinding(a *addons.Addon) Finding {
+	warning := a.DataLossWarning()
+	if warning == "" {
+		return Finding{Type: DataRecreated, Message: "the recreated objects were acknowledged"}
+	}
+	// The newest object with data is listed first. The warning ends with its remedy.
+	newest := a.Status.Recreated[0]
+	return Finding{Type: DataRecreated, Active: true, Warning: true, Episode: fmt.Sprint(newest.Object, newest.At.Unix()), Message: warning, Since: newest.At.Time}
+}
+
+// GitSyncFails reports whether a GitSync's Ready condition is a failure, and not a wait for an approval or a deletion.
+func GitSyncFails(ready *metav1.Condition) bool {
+	return ready.Status == metav1.ConditionFalse && ready.Reason != "RemovalNeedsApproval" && ready.Reason != "WaitingForDeletion"
+}
+
+func gitSyncFindings(g *addons.GitSync) []Finding {
+	ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady)
+	if ready == nil {
+		return nil
+	}
+	failing := Finding{
+		Type: GitSyncFailing, Active: GitSyncFails(ready), Message: ready.Message, Since: ready.LastTransitionTime.Time,
+		Workflow: wire.GitSyncID(wire.GitSyncRef{Name: g.Name, UID: string(g.UID)}),
+		Retry:    "at the next poll, within " + g.PollInterval().String(), Remedy: "correct the files in git, or the GitSync; Sync now on the console's Git page polls at once",
+	}
+	if ready.Reason == addons.GitSyncFetchFailed {
+		failing.Remedy = "check the git host, and the GitSync's repo, branch and credentials; Sync now on the console's Git page polls at once"
+	}
+	approval := Finding{Type: ApprovalNeeded, Warning: true, Message: ready.Message, Since: ready.LastTransitionTime.Time}
+	if p := g.Status.PendingRemoval; p != nil {
+		approval.Active, approval.Episode = true, p.Hash
+		approval.Message = fmt.Sprintf("removing %d add-ons at once needs approval: %s", len(p.Addons), strings.Join(p.Addons, ", "))
+		approval.Remedy = fmt.Sprintf("restore their files, or approve with `kubectl patch gitsync %s --type merge -p '{\"spec\":{\"approveRemoval\":%q}}'`", g.Name, p.Hash)
+	}
+	return []Finding{failing, approval}
+}
+
+// notReadySince returns the zero time unless the Ready condition is present and not true.
+func notReadySince(conditions []metav1.Condition) time.Time {
+	if c := meta.FindStatusCondition(conditions, addons.ConditionReady); c != nil && c.Status != metav1.ConditionTrue {
+		return c.LastTransitionTime.Time
+	}
+	return time.Time{}
+}
+
+func timeOf(t *metav1.Time) time.Time { return cmp.Or(t, &metav1.Time{}).Time }

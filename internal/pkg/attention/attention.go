@@ -1,0 +1,193 @@
+// Package attention decides what needs a person. The API serves its findings as one list, which the console's
+// Overview and `fairlead status` show, and package notify reports their changes.
+package attention
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	api "example.com/fairlead/api/client"
+)
+
+// Types of finding, which are also the types of notification.
+const (
+	ApprovalNeeded      = "approval-needed"
+	SyncFailed          = "sync-failed"
+	RolledBack          = "rolled-back"
+	AddonUnhealthy      = "addon-unhealthy"
+	HoldOverdue         = "hold-overdue"
+	DataRecreated       = "object-recreated"
+	GitSyncFailing      = "git-sync-failing"
+	PoolStalled         = "pool-stalled"
+	ProxyFailing        = "proxy-failing"
+	ProviderDown        = "provider-down"
+	ComponentDown       = "component-down"
+	CertificateExpiring = "certificate-expiring"
+	DailyLimit          = "daily-byte-limit"
+	MonthlyLimit        = "monthly-byte-limit"
+)
+
+// Types of finding that are only listed.
+const (
+	NotificationFailing = "notification-failing"
+	RequestsRefused     = "requests-refused"
+)
+
+// Kinds of subject.
+const (
+	KindAddon       = "Addon"
+	KindGitSync     = "GitSync"
+	KindPool        = "ProxyPool"
+	KindProxy       = "Proxy"
+	KindProvider    = "Provider"
+	KindComponent   = "Component"
+	KindCertificate = "Certificate"
+	KindToken       = "Token"
+	KindReceiver    = "Receiver"
+)
+
+// Titles holds two titles for each type: the first while it is active, the second once it is resolved.
+var Titles = map[string][2]string{
+	ApprovalNeeded:      {"Approval needed", "Approval no longer needed"},
+	SyncFailed:          {"Sync failed", "Sync recovered"},
+	RolledBack:          {"Rolled back", "Synced again after a rollback"},
+	AddonUnhealthy:      {"Add-on unhealthy", "Add-on no longer unhealthy"},
+	HoldOverdue:         {"Change waiting unexpectedly long", "Change no longer overdue"},
+	DataRecreated:       {"Object with data recreated", "Recreated objects acknowledged"},
+	GitSyncFailing:      {"Git sync failing", "Git sync recovered"},
+	PoolStalled:         {"Pool stalled", "Pool recovered"},
+	ProxyFailing:        {"Proxy failing", "Proxy recovered"},
+	ProviderDown:        {"Provider down", "Provider recovered"},
+	ComponentDown:       {"Component down", "Component recovered"},
+	CertificateExpiring: {"Certificate expiry", "Certificate renewed"},
+	DailyLimit:          {"Daily byte limit", "Below the daily byte limit again"},
+	MonthlyLimit:        {"Monthly byte limit", "Below the monthly byte limit again"},
+}
+
+// Subject identifies what a finding is about.
+type Subject struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name"`
+}
+
+// A Finding is the current state of one type of problem for one subject. A subject may yield no finding of a type, for
+// example while its sync is being retried. Notifications then keep their previous state.
+type Finding struct {
+	Type   string
+	Active bool
+	// Warning lowers the severity of an active finding, which is otherwise a failure.
+	Warning bool
+	// Title, if set, replaces the title of the type in the list.
+	Title, Message, Retry, Remedy string
+	Since, NextAttempt            time.Time
+	Commit                        *api.CommitRef
+	// Workflow, if set, is the ID of the workflow whose pending activity has the time of the next attempt.
+	Workflow string
+
+	// Episode distinguishes occurrences that each need their own notification, such as two plans awaiting approval.
+	Episode string
+	// Grace is how long the finding must be active before a notification is sent. The list shows it at once.
+	Grace time.Duration
+	// Silent findings are listed, but neither start nor resolve a notification.
+	Silent bool
+}
+
+// Observation holds the findings of some subjects.
+type Observation struct {
+	// Findings has a key for every subject, even one without findings, because a missing key means that it was deleted.
+	Findings map[Subject][]Finding
+	// Listed has the kinds that were listed completely. Only for those does a missing key prove a deletion.
+	Listed map[string]bool
+}
+
+// NewObservation returns an empty observation.
+func NewObservation() Observation {
+	return Observation{Findings: map[Subject][]Finding{}, Listed: map[string]bool{}}
+}
+
+// Add adds findings of a subject.
+func (o Observation) Add(s Subject, findings ...Finding) {
+	o.Findings[s] = append(o.Findings[s], findings...)
+}
+
+// Deleted reports whether s no longer exists.
+func (o Observation) Deleted(s Subject) bool {
+	_, exists := o.Findings[s]
+	return !exists && o.Listed[s.Kind]
+}
+
+// List returns the active findings: failures first, and then the oldest first.
+func List(observations ...Observation) []api.Attention {
+	items := []api.Attention{}
+	for _, o := range observations {
+		for s, findings := range o.Findings {
+			for _, f := range findings {
+				if f.Active {
+					items = append(items, s.Item(f))
+				}
+			}
+		}
+	}
+	slices.SortFunc(items, func(a, b api.Attention) int {
+		return cmp.Or(cmp.Compare(a.Severity, b.Severity), a.Since.Compare(b.Since), cmp.Compare(a.Subject(), b.Subject()), cmp.Compare(a.Type, b.Type))
+	})
+	return items
+}
+
+// Item returns a finding of s as the API shows it.
+func (s Subject) Item(f Finding) api.Attention {
+	item := api.Attention{
+		Type: f.Type, Severity: api.SeverityFailure, Title: cmp.Or(f.Title, Titles[f.Type][0]), Kind: s.Kind, Namespace: s.Namespace, Name: s.Name,
+		Message: f.Message, Since: f.Since.UTC(), NextAttempt: f.NextAttempt.UTC(), Retry: f.Retry, Remedy: f.Remedy, Page: s.page(f), Commit: f.Commit,
+	}
+	if f.Warning {
+		item.Severity = api.SeverityWarning
+	}
+	return item
+}
+
+func (s Subject) page(f Finding) string {
+	switch {
+	case f.Type == DailyLimit, f.Type == MonthlyLimit:
+		return "/usage"
+	case s.Kind == KindAddon && f.Type == ApprovalNeeded && f.Active:
+		return "/addons/" + s.Name + "#changes"
+	}
+	return cmp.Or(map[string]string{
+		KindAddon: "/addons/" + s.Name, KindGitSync: "/git", KindProvider: "/providers",
+		KindPool: "/pools/" + s.Namespace + "/" + s.Name, KindProxy: "/proxies/" + s.Namespace + "/" + s.Name,
+		KindReceiver: "/activity?action=" + api.ActionNotification,
+	}[s.Kind], "/")
+}
+
+// Onsets dates the findings whose source does not record when they began. Its zero value is ready, and it is safe for
+// concurrent use.
+type Onsets struct {
+	mu    sync.Mutex
+	first map[onset]time.Time
+}
+
+type onset struct {
+	Subject
+	findingType string
+}
+
+// Date sets Since, where it is missing, to the first of the consecutive calls in which the finding was active.
+func (o *Onsets) Date(seen Observation, now time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	first := map[onset]time.Time{}
+	for s, findings := range seen.Findings {
+		for i, f := range findings {
+			if f.Active && f.Since.IsZero() {
+				key := onset{s, f.Type}
+				first[key] = cmp.Or(o.first[key], now.Truncate(time.Second))
+				findings[i].Since = first[key]
+			}
+		}
+	}
+	o.first = first
+}

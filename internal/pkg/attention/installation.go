@@ -1,0 +1,112 @@
+package attention
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/expiry"
+)
+
+// componentGrace keeps a restart or a failover from notifying.
+const componentGrace = 30 * time.Second
+
+// LimitRemoved is the message that resolves the findings of a byte limit that no longer exists.
+const LimitRemoved = "the limit was removed"
+
+// AddComponents judges Fairlead's own components.
+func (o Observation) AddComponents(components []api.Component) {
+	for _, c := range components {
+		f := Finding{Type: ComponentDown, Active: c.NeedsAttention(), Message: c.Message}
+		if f.Active {
+			f.Grace, f.Retry, f.Remedy = componentGrace, "checked every few seconds", "remove the cause in the message; the component's log has the details"
+		}
+		if c.State == api.ComponentUnknown {
+			f.Title, f.Silent = "Component state unknown", true
+		}
+		o.Add(Subject{Kind: KindComponent, Name: c.Name}, f)
+	}
+}
+
+// AddByteLimits judges the byte limits, which must be all that exist.
+func (o Observation) AddByteLimits(limits []api.ByteLimit) {
+	o.Listed[KindPool], o.Listed[KindToken] = true, true
+	for _, l := range limits {
+		s, remedy := Subject{Kind: KindToken, Name: l.Client}, "raise the token's byteLimit in the tokens file"
+		if namespace, name, ok := strings.Cut(l.Pool, "/"); ok {
+			s, remedy = Subject{KindPool, namespace, name}, "raise spec.byteLimit of the pool"
+		}
+		if o.Findings[s] == nil {
+			o.Add(s, Finding{Type: DailyLimit, Message: LimitRemoved}, Finding{Type: MonthlyLimit, Message: LimitRemoved})
+		}
+		f := Finding{
+			Type: l.Period + "-byte-limit", Active: l.Near(), Warning: !l.Reached(), Episode: fmt.Sprint(l.ResetsAt.Unix(), l.Reached()),
+			Message: l.Message, NextAttempt: l.ResetsAt, Remedy: remedy + ", or wait for the reset",
+		}
+		o.Findings[s] = append(slices.DeleteFunc(o.Findings[s], func(other Finding) bool { return other.Type == f.Type }), f)
+	}
+}
+
+// AddCertificates judges certificates. Of several with the same name, the last one counts.
+func (o Observation) AddCertificates(certificates []expiry.Certificate, now time.Time) {
+	for _, c := range certificates {
+		f := Finding{Type: CertificateExpiring, Active: c.Due(now), Message: c.Describe(now), Remedy: c.Remedy, Since: c.NotAfter, Title: "Certificate expired"}
+		if left := c.NotAfter.Sub(now); left > 0 {
+			f.Warning, f.Title, f.Since = true, "Certificate expires soon", time.Time{}
+			// cert-manager renews a certificate of 90 days just as the warning begins.
+			if f.Active && left > expiry.Notice-time.Hour {
+				f.Grace = time.Hour
+			}
+		}
+		f.Episode = fmt.Sprint(c.NotAfter.Unix(), f.Warning)
+		o.Findings[Subject{Kind: KindCertificate, Name: c.Name}] = []Finding{f}
+	}
+}
+
+// AddDeliveries finds the receivers whose latest notification failed. The timeline has the newest entry first. Only its
+// last week counts, so that a receiver that was removed eventually disappears.
+func (o Observation) AddDeliveries(timeline []*api.Activity, now time.Time) {
+	delivered := map[string]bool{}
+	for _, e := range timeline {
+		s := Subject{Kind: KindReceiver, Name: e.Receiver}
+		switch {
+		case e.Action != api.ActionNotification, delivered[e.Receiver], now.Sub(e.Time) > 7*24*time.Hour:
+		case e.Outcome != api.SyncFailed:
+			delivered[e.Receiver] = true
+		case o.Findings[s] != nil:
+			o.Findings[s][0].Since = e.Time
+		default:
+			o.Add(s, Finding{
+				Type: NotificationFailing, Title: "Notifications failing", Active: true, Warning: true, Silent: true, Message: e.Message, Since: e.Time,
+				Retry: "with the next notification", Remedy: "correct the receiver or its Secret, then run `fairlead notify test`",
+			})
+		}
+	}
+}
+
+// AddRefusals finds the latest 503 that a gateway sent in the last five minutes.
+func (o Observation) AddRefusals(refusals []api.Refusal, now time.Time) {
+	i := slices.IndexFunc(refusals, func(r api.Refusal) bool {
+		return r.Status == http.StatusServiceUnavailable && now.Sub(r.Last) < 5*time.Minute
+	})
+	if i < 0 {
+		return
+	}
+	r := refusals[i]
+	o.Add(Subject{Kind: KindToken, Name: cmp.Or(r.Client, "unknown")}, Finding{
+		Type: RequestsRefused, Title: "The gateway refused requests", Active: true, Warning: true, Silent: true, Since: r.Last,
+		Message: cmp.Or(r.Message, r.Reason), Retry: "with the next request", Remedy: "`fairlead traffic` lists the refusals and their remedies",
+	})
+}
+
+// AddUnknown records that some objects could not be read, so that an incomplete list does not look like good news.
+func (o Observation) AddUnknown(err error) {
+	o.Add(Subject{Kind: KindComponent, Name: "kubernetes"}, Finding{
+		Type: ComponentDown, Title: "This list is incomplete", Active: true, Silent: true, Message: err.Error(),
+		Retry: "checked every few seconds", Remedy: "check that the API can reach Kubernetes, and has its RBAC rules",
+	})
+}

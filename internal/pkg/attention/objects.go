@@ -1,0 +1,105 @@
+package attention
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/credit"
+)
+
+// Objects selects the Kubernetes objects to observe.
+type Objects struct {
+	// Live is an uncached client. It reads the kinds whose CRD is optional, because an informer would block on a
+	// missing CRD.
+	Live client.Client
+	// Addons and Proxies are cached readers of those kinds. Each is nil if the installation does not manage its kind.
+	Addons, Proxies client.Reader
+	// Namespaces are those whose pools and proxies are observed. Empty means all.
+	Namespaces []string
+	// GitBase is the URL that a repository written as owner/name is relative to.
+	GitBase string
+}
+
+// Observe judges the objects. If a kind cannot be listed, it returns an error and the findings of the other kinds.
+func (o Objects) Observe(ctx context.Context, now time.Time) (Observation, error) {
+	seen := NewObservation()
+	var err error
+	if o.Addons != nil {
+		err = o.observeAddons(ctx, seen, now)
+	}
+	if o.Proxies != nil {
+		err = errors.Join(err, o.observeProxies(ctx, seen, now))
+	}
+	return seen, err
+}
+
+func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.Time) error {
+	repos := credit.Repos{Base: o.GitBase, Syncs: map[string]string{}}
+	syncErr := visit(ctx, seen, o.Live, KindGitSync, &addons.GitSyncList{}, nil, func(s Subject, g *addons.GitSync) {
+		repos.Syncs[g.Name] = g.Spec.Repo
+		seen.Add(s, gitSyncFindings(g)...)
+	})
+	return errors.Join(syncErr, visit(ctx, seen, o.Addons, KindAddon, &addons.AddonList{}, nil, func(s Subject, a *addons.Addon) {
+		seen.Add(s, addonFindings(a, repos, now)...)
+	}))
+}
+
+func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.Time) error {
+	// A pool's member has no finding of its own, but may explain that of its pool.
+	stuck := map[Subject]*crawl.Proxy{}
+	proxyErr := visit(ctx, seen, o.Proxies, KindProxy, &crawl.ProxyList{}, o.Namespaces, func(s Subject, p *crawl.Proxy) {
+		pool := Subject{KindPool, p.Namespace, p.Labels[crawl.LabelPool]}
+		switch {
+		case pool.Name != "":
+			if isStuck(p, now) && explainsBetter(p, stuck[pool]) {
+				stuck[pool] = p
+			}
+		case isStuck(p, now):
+			seen.Add(s, proxyFinding(p))
+		case p.Status.Phase == crawl.PhaseReady:
+			seen.Add(s, Finding{Type: ProxyFailing, Message: "Ready"})
+		default:
+			seen.Add(s)
+		}
+	})
+	poolErr := visit(ctx, seen, o.Live, KindPool, &crawl.ProxyPoolList{}, o.Namespaces, func(s Subject, p *crawl.ProxyPool) {
+		seen.Add(s, poolFindings(p, stuck[s])...)
+	})
+	return errors.Join(proxyErr, poolErr, visit(ctx, seen, o.Live, KindProvider, &crawl.ProviderHealthList{}, nil, func(s Subject, h *crawl.ProviderHealth) {
+		seen.Add(s, providerFindings(h)...)
+	}))
+}
+
+// visit calls each for the objects of a kind, which it must not modify. A kind without a CRD has no objects.
+func visit[O client.Object](ctx context.Context, seen Observation, from client.Reader, kind string, list client.ObjectList, namespaces []string, each func(Subject, O)) error {
+	if len(namespaces) == 0 {
+		namespaces = []string{""}
+	}
+	for _, namespace := range namespaces {
+		err := from.List(ctx, list, client.InNamespace(namespace), client.UnsafeDisableDeepCopy)
+		if meta.IsNoMatchError(err) {
+			return nil
+		}
+		if err == nil {
+			err = meta.EachListItemWithAlloc(list, func(item runtime.Object) error {
+				if o, ok := item.(O); ok {
+					each(Subject{kind, o.GetNamespace(), o.GetName()}, o)
+				}
+				return nil
+			})
+		}
+		if err != nil {
+			return fmt.Errorf("list the kind %s: %w", kind, err)
+		}
+	}
+	seen.Listed[kind] = true
+	return nil
+}
