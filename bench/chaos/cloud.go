@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/bench/internal/dice"
@@ -47,6 +48,9 @@ type cloudKind struct {
 	edit func(spec *crawl.ProxySpec)
 	// faults must all fire during a run.
 	faults []string
+	// hides is how long the provider waits for an instance to appear after a lost create. It extends the limit of
+	// a deletion.
+	hides time.Duration
 }
 
 // faultPicker draws the fault for the next call of an API method, or "" for none. It is safe for concurrent use.

@@ -17,6 +17,7 @@ var ec2Kind = cloudKind{
 	spec:   func(spec *crawl.ProxySpec, _ int) { spec.EC2 = &crawl.EC2Settings{Spot: true} },
 	edit:   func(spec *crawl.ProxySpec) { spec.EC2.DiskSizeGB = max(spec.EC2.DiskSizeGB, 10) + 1 },
 	faults: []string{cloudLostReply, cloudRateLimit, cloudSlow, cloudLate, cloudStockout, cloudError, cloudPreempted},
+	hides:  210 * time.Second,
 }
 
 var ec2Faults = map[string]ec2.Fault{

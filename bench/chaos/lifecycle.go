@@ -170,7 +170,7 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 			return err
 		}
 	}
-	if err := a.awaitOrFail(ctx, deleteLimit, "the object is not deleted", func(s *subject) bool { return s.deleted }); err != nil {
+	if err := a.awaitOrFail(ctx, deleteLimit+cloudKinds[a.cloud].hides, "the object is not deleted", func(s *subject) bool { return s.deleted }); err != nil {
 		return err
 	}
 	if err := errors.Join(a.undos.Wait(), a.awaitEnded(ctx)); err != nil {

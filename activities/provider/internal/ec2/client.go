@@ -24,9 +24,12 @@ const (
 	// maxReply limits a reply, in bytes. A page of instances has about 3 MiB.
 	maxReply = 64 << 20
 	pageSize = "500"
+	// throttledTries requests span about four seconds.
+	throttledTries = 5
 )
 
-// client sends Query API requests. It does not retry them; the workflow does.
+// client sends Query API requests. It repeats only those that were throttled, which had no effect. Other programs
+// and workers share the account's rate limits. The workflow retries the other failures.
 type client struct {
 	settings settings
 	http     *http.Client
@@ -60,6 +63,18 @@ func newClient(s settings) *client {
 
 // call sends one request and decodes the reply into `reply`, unless that is nil.
 func (c *client) call(ctx context.Context, at scope, action string, q query, reply any) error {
+	tries := 0
+	return poll(ctx, "EC2 to stop throttling "+action, func() (bool, error) {
+		tries++
+		err := c.callOnce(ctx, at, action, q, reply)
+		if hasCode(err, codeThrottled) && tries < throttledTries {
+			return false, nil
+		}
+		return true, err
+	})
+}
+
+func (c *client) callOnce(ctx context.Context, at scope, action string, q query, reply any) error {
 	req, err := c.request(ctx, at, action, q)
 	if err != nil {
 		return err

@@ -126,7 +126,7 @@ func TestRepliesAreClassified(t *testing.T) {
 		{200, "<html>Sign in to this network</html>", provider.ErrTransient},
 		{200, "<DescribeInstancesResponse><reservationSet>", provider.ErrTransient},
 		{404, "not found", provider.ErrTransient},
-		{503, refusal("RequestLimitExceeded"), provider.ErrTransient},
+		{503, refusal("Unavailable"), provider.ErrTransient},
 		{403, refusal("UnauthorizedOperation"), provider.ErrTransient},
 		{400, refusal("RequestExpired"), provider.ErrTransient},
 		{400, refusal("PendingVerification"), provider.ErrTransient},

@@ -229,6 +229,7 @@ func TestFailedLaunches(t *testing.T) {
 		t.Errorf("Reclaim: %v, and it left %q", err, a.Resources())
 	}
 	req.InsertNumber++
+	a.Inject(fake.Rule{Action: "RunInstances", Times: 1, Fault: fake.Fault{Code: "RequestLimitExceeded"}})
 	a.create(b, req)
 	if unused, err := b.Leftovers(t.Context()); err != nil || len(unused) > 0 {
 		t.Errorf("Leftovers = %+v, %v, want none", unused, err)
