@@ -103,6 +103,8 @@ func (e *Engine) gatewaysByToken() map[string][]*gateway {
 func (g *gateway) receive(e *Engine, h reservation.Heartbeat, now instant) {
 	if h.Confirms > 0 && h.Confirms == g.sent.sequence {
 		g.confirmed, g.uses = g.sent, h.Sites
+		// The gateway wrote h after it had that response, however long h was delayed.
+		e.expireLeasesOf(g, g.confirmed.at-h.OldestRenewal, now)
 	}
 	g.sent, g.ended, g.stopping = response{h.Sequence, e.recalls, now}, false, h.Stopping
 	g.grace = max(time.Duration(h.GraceSeconds)*time.Second, reservation.StandbyAfter)
@@ -153,11 +155,7 @@ func (e *Engine) endPredecessors(g *gateway, now instant) {
 // fire runs when the gateway can no longer spend its share, and again when its last requests have stopped counting.
 func (g *gateway) fire(e *Engine, now instant) {
 	if g.stopping {
-		for _, r := range e.leases {
-			if r.gateway == g.id {
-				e.expire(r.id, func(string) bool { return true }, now)
-			}
-		}
+		e.expireLeasesOf(g, -never, now)
 	}
 	if g.ended || g.share == 0 {
 		e.unschedule(&g.alarm)
@@ -169,6 +167,18 @@ func (g *gateway) fire(e *Engine, now instant) {
 	}
 	e.retimeRecalled(now)
 	e.endRecalls(now)
+}
+
+// expireLeasesOf ends the leases of g that were last granted or renewed before the given time.
+func (e *Engine) expireLeasesOf(g *gateway, before, now instant) {
+	for _, p := range e.fleet.proxies {
+		for r := range p.leases {
+			if r.gateway == g.id && r.expires-r.ttl < before && r.expires > now {
+				r.expires = now
+				e.schedule(&r.alarm, now)
+			}
+		}
+	}
 }
 
 func (g *gateway) change() Change {

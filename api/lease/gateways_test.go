@@ -25,7 +25,7 @@ type member struct {
 }
 
 func (w *fixture) join(id string, who reservation.Caller) *member {
-	m := &member{w: w, who: who, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120}}
+	m := &member{w: w, who: who, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
 	m.beat()
 	m.beat()
 	return m
@@ -223,4 +223,25 @@ func TestDeadGatewaysLeasesEndEarlyOnlyWithProof(t *testing.T) {
 	w.assertEqual("after a restart in place", map[string]bool{"elsewhere/1": true, "stopping/1": true}, holders())
 	w.advance(16 * time.Second)
 	w.assertEqual("after the announced exit", map[string]bool{"elsewhere/1": true}, holders())
+}
+
+func TestLeaseWhoseGrantWasLostEndsWithoutGrace(t *testing.T) {
+	w := newWithLimits(t)
+	g := w.join("a/1", crawlerToken)
+	of := func(id string) string {
+		return w.acquire(ttl(time.Hour), byClient("crawler"), asGateway, func(r *lease.Request) { r.Gateway = id }).ID
+	}
+	of("a/1")
+	held, others := of("a/1"), of("b/1")
+	w.restart(time.Minute)
+	w.advance(10 * time.Second)
+	_, err := w.SyncReservations(t.Context(), "crawler", reservation.Sync{Renew: []string{held}})
+	w.must(err)
+	g.next.OldestRenewal = 6 * time.Second
+	settle(g)
+	left := map[string]bool{}
+	for _, l := range w.list() {
+		left[l.ID] = true
+	}
+	w.assertEqual("leases", map[string]bool{held: true, others: true}, left)
 }

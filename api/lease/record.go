@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/list"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -13,6 +14,9 @@ const (
 	reportableFor = 10 * time.Minute
 	// maxTargets limits the number of targets for which one lease may report a ban or rate limit.
 	maxTargets = 64
+	// gatewayKey precedes a gateway's ID in the journaled idempotency key of its lease, which has no key of its own. An
+	// older release could not read another field, and no real key contains this byte.
+	gatewayKey = "\x00"
 )
 
 // record is the internal state of an active or recently ended lease. Lease is its public view.
@@ -27,7 +31,7 @@ type record struct {
 	// session's exit address on a rotating proxy (see Lease.Exit). Neither field is journaled.
 	reservation bool
 	exit        int
-	// gateway is Request.Gateway. It is not journaled.
+	// gateway is Request.Gateway.
 	gateway string
 	// proxy is the proxy as it was at the time of the grant.
 	proxy     *proxySnapshot
@@ -173,7 +177,11 @@ func (r *record) append(b []byte) []byte {
 	b = appendText(b, r.client)
 	b = appendText(b, r.target)
 	b = appendText(b, r.session)
-	b = appendText(b, r.key)
+	if r.gateway != "" && r.key == "" {
+		b = appendText(b, gatewayKey+r.gateway)
+	} else {
+		b = appendText(b, r.key)
+	}
 	b = appendFlag(appendFlag(b, r.exclusive), r.trial)
 	b = appendNumber(appendNumber(b, int64(r.ttl)), int64(r.granted))
 	b = appendNumber(appendNumber(b, r.grantedAt.UnixMilli()), int64(r.expires))
@@ -184,6 +192,9 @@ func (r *record) append(b []byte) []byte {
 
 func readRecord(id string, d *decoder) *record {
 	r := &record{id: id, client: d.text(), target: d.text(), session: d.text(), key: d.text(), exclusive: d.flag(), trial: d.flag()}
+	if gateway, ok := strings.CutPrefix(r.key, gatewayKey); ok && gateway != "" {
+		r.key, r.gateway = "", gateway
+	}
 	r.ttl, r.granted = d.instant(), d.instant()
 	r.grantedAt, r.expires = time.UnixMilli(d.number()), d.instant()
 	if why := d.number(); why >= 0 && why < int64(len(endReasons)) {

@@ -30,14 +30,8 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 	for _, id := range sync.Renew {
 		if _, err := e.renew(id, own, 0, now); err != nil {
 			lost = append(lost, id)
-			continue
-		}
-		// Neither the mark nor the gateway is journaled, so a restart may have cleared them. A site counts its leases
-		// by gateway, so the gateway of such a lease must not change.
-		r := e.leases[id]
-		e.markReservation(r)
-		if r.site == nil {
-			r.gateway = sync.Gateway
+		} else {
+			e.markReservation(e.leases[id]) // record.reservation is not journaled, so a restart may have cleared it
 		}
 	}
 	if g := e.gateways[sync.Gateway]; g != nil {

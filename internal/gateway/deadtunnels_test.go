@@ -74,6 +74,15 @@ func TestBrokenProxyFailsNoHTTPSRequest(t *testing.T) {
 	}
 }
 
+func TestDeadProxyIsNamedBeforeInterceptionIsBlamed(t *testing.T) {
+	s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
+	s.addBroken("broken", brokenProxies["closes after CONNECT"])
+	resp := must(s.client("http", "pool=first,intercept").Get(secureShop))
+	if body := string(must(io.ReadAll(resp.Body))); !strings.Contains(body, "the proxy may be dead") {
+		t.Errorf("body = %q, want the advice to check the proxy", body)
+	}
+}
+
 func TestSessionLearnsOfAMoveBehindItsReply(t *testing.T) {
 	s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
 	s.addBroken("0", brokenProxies["closes after CONNECT"])

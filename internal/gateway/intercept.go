@@ -4,8 +4,11 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"net/http"
+	"os"
+	"syscall"
 
 	"example.com/fairlead/internal/gateway/http1"
 	"example.com/fairlead/internal/gateway/slots"
@@ -90,8 +93,16 @@ func (p *peer) advice(err error, f *failover) string {
 	_, handshake := errors.AsType[upstream.HandshakeError](err)
 	_, response := errors.AsType[responseError](err)
 	unreadable := errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) || errors.Is(err, errNestedConnect)
-	if p.intercepted != nil && (handshake || response || unreadable || errors.Is(err, errIdle)) {
+	switch {
+	case p.intercepted == nil:
+	case handshake && gotNoReply(err): // A dead proxy fails an opaque tunnel too.
+		return "the proxy may be dead, so check whether it serves other sites; only if it does: " + p.tunnelAdvice()
+	case handshake || response || unreadable || errors.Is(err, errIdle):
 		return p.tunnelAdvice()
 	}
 	return ""
+}
+
+func gotNoReply(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, os.ErrDeadlineExceeded)
 }

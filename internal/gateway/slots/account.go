@@ -214,6 +214,7 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 	if len(message.Release)+len(renew) == 0 && !force {
 		return false, nil
 	}
+	sentAt := time.Now()
 	synced, err := post[reservation.Synced](ctx, b.api, a.token, reservation.PathSync, message)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -225,7 +226,8 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 	b.setNamespaces(a, synced.Namespaces)
 	b.applyByteLimits(a, &synced)
 	for _, s := range renew {
-		if s.renewed = now; slices.Contains(synced.Lost, s.ID) {
+		s.renewed, s.extended = now, sentAt
+		if slices.Contains(synced.Lost, s.ID) {
 			b.lose(s)
 		}
 	}

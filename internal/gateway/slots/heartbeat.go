@@ -106,7 +106,7 @@ func (b *Broker) newHeartbeat(leave bool, now time.Time) reservation.Heartbeat {
 	}
 	// While the broker is cut off it may still be spending, so it confirms nothing.
 	if !b.down {
-		h.Confirms = s.answered
+		h.Confirms, h.OldestRenewal = s.answered, b.oldestRenewal()
 	}
 	if leave {
 		// The last turn at a fast site is not worth withholding the share from a successor.
@@ -119,6 +119,17 @@ func (b *Broker) newHeartbeat(leave bool, now time.Time) reservation.Heartbeat {
 	}
 	h.Holds = s.holds
 	return h
+}
+
+// oldestRenewal requires b.mu. It includes the orders in flight, whose grants the broker accepts for overdueOrder.
+func (b *Broker) oldestRenewal() time.Duration {
+	oldest := overdueOrder
+	for _, a := range b.accounts {
+		for s := range a.slots {
+			oldest = max(oldest, time.Since(s.extended))
+		}
+	}
+	return oldest + time.Second // for a late timer
 }
 
 // reviewAllowances returns the use of the recalled sites, and whether the use of all sites fits the granted share. It

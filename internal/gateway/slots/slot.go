@@ -51,8 +51,10 @@ type Slot struct {
 	// binding is set if the slot belongs to a session.
 	binding                     *binding
 	granted, renewed, idleSince time.Time
-	uses                        int
-	busy                        bool
+	// extended is like renewed, but by the real clock, which is what the API compares it with.
+	extended time.Time
+	uses     int
+	busy     bool
 	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
 	// next periodic check (Broker.sweep) has it renewed to find out.
 	retired, doubtful bool
@@ -106,7 +108,7 @@ func (b *Broker) adopt(w *waiter, g reservation.Grant, prepaid bool, ordered tim
 	a, p, counted := w.account, b.fleet.find(g.Proxy), !prepaid && b.fleet.limited(w.Host)
 	s := &Slot{
 		Grant: g, Client: a.name, account: a, proxy: p, granted: b.options.Clock.Now(), renewed: ordered,
-		busy: true, retired: g.Trial || counted, counted: counted, bytes: a.bytes.of(p),
+		busy: true, retired: g.Trial || counted, counted: counted, bytes: a.bytes.of(p), extended: time.Now().Add(-overdueOrder),
 	}
 	a.slots[s], p.slots[s] = struct{}{}, struct{}{}
 	if w.Session == "" {

@@ -117,6 +117,9 @@ type Heartbeat struct {
 	// within that time, so its leases end then too.
 	GraceSeconds int64 `json:"graceSeconds"`
 	Stopping     bool  `json:"stopping,omitempty"`
+	// OldestRenewal bounds the time since the gateway ordered or renewed any lease that it holds. An older lease is one
+	// whose grant was lost, and would otherwise hold capacity for the whole grace period.
+	OldestRenewal time.Duration `json:"oldestRenewal"`
 	// Holds is the share that the gateway's recent requests may still occupy. Sites has the exact amounts for the
 	// recalled sites.
 	Holds Share              `json:"holds"`
