@@ -16,6 +16,9 @@ import (
 // maxOpenings bounds the search for a time that two lists of windows have in common.
 const maxOpenings = 2000
 
+// unrestricted is the bit that the cron library sets in a field that is *.
+const unrestricted = 1 << 63
+
 // ErrNoCommonWindow means that no time was found at which all lists of windows are open.
 var ErrNoCommonWindow = errors.New("the windows of the add-on and of its GitSync are never open together")
 
@@ -57,17 +60,9 @@ func Opening(now time.Time, lists ...List) (time.Time, error) {
 }
 
 func parseWindow(spec addons.Window) (w window, err error) {
-	// The parser would also accept a TZ= prefix, which conflicts with timeZone.
-	if len(strings.Fields(spec.Cron)) != 5 || strings.Contains(spec.Cron, "=") {
-		return w, fmt.Errorf(`cron %q must have five fields, such as "0 22 * * MON-THU"`, spec.Cron)
-	}
-	w.schedule, err = cron.ParseStandard(spec.Cron)
+	w.schedule, err = parseCron(spec.Cron)
 	if err != nil {
-		return w, fmt.Errorf("cron %q: %w", spec.Cron, err)
-	}
-	// Start before a leap year, because the library searches only five years ahead.
-	if w.schedule.Next(time.Date(2023, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
-		return w, fmt.Errorf("cron %q matches no date", spec.Cron)
+		return w, err
 	}
 	w.length, err = time.ParseDuration(spec.Duration)
 	if err != nil || w.length <= 0 {
@@ -80,12 +75,46 @@ func parseWindow(spec addons.Window) (w window, err error) {
 	return w, nil
 }
 
+func parseCron(text string) (cron.Schedule, error) {
+	fields := strings.Fields(text)
+	// The parser would also accept a TZ= prefix, which conflicts with timeZone.
+	if len(fields) != 5 || strings.Contains(text, "=") {
+		return nil, fmt.Errorf(`cron %q must have five fields, such as "0 22 * * MON-THU"`, text)
+	}
+	if _, err := cron.ParseStandard("* * * * " + fields[4]); err != nil {
+		return nil, fmt.Errorf("cron %q: %w; weekdays run from SUN (0) to SAT (6), so a weekend is SAT,SUN", text, err)
+	}
+	schedule, err := cron.ParseStandard(text)
+	if err != nil {
+		return nil, fmt.Errorf("cron %q: %w", text, err)
+	}
+	// "8-14 * TUE" reads as the second Tuesday, but would open on about ten days a month.
+	if s, ok := schedule.(*cron.SpecSchedule); ok && (s.Dom|s.Dow)&unrestricted == 0 {
+		return nil, fmt.Errorf("cron %q has both days of the month and weekdays, and would open on each of them: set one to *, or use two windows", text)
+	}
+	// Start before a leap year, because the library searches only five years ahead.
+	if schedule.Next(time.Date(2023, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
+		return nil, fmt.Errorf("cron %q matches no date", text)
+	}
+	return schedule, nil
+}
+
+// next returns the first start after a time. Where summer time skips midnight, the library can overlook the change
+// of day, so each result is checked by searching for it again.
+func (w window) next(after time.Time) time.Time {
+	start := w.schedule.Next(after.In(w.zone))
+	for !start.IsZero() && !w.schedule.Next(start.Add(-time.Second)).Equal(start) {
+		start = w.schedule.Next(start)
+	}
+	return start
+}
+
 // opening returns the first time, from now on, at which a window is open.
 func (all List) opening(now time.Time) time.Time {
 	first := now
 	for i, w := range all {
 		// The first start after now-length is either that of the open window, or the next one.
-		start := w.schedule.Next(now.Add(-w.length).In(w.zone))
+		start := w.next(now.Add(-w.length))
 		if !start.After(now) {
 			return now
 		}

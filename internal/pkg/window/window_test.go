@@ -24,6 +24,7 @@ func TestOpening(t *testing.T) {
 		"UTC by default":        {list{{Cron: "30 2 * * *", Duration: "1m"}}, nil, "2026-01-05T03:00:00+01:00", "2026-01-05T02:30:00Z"},
 		"any of a list":         {append(list{{Cron: "0 9 1 * *", Duration: "1h"}}, nights...), nil, "2026-01-31T12:00:00Z", "2026-02-01T09:00:00Z"},
 		"both lists":            {list{{Cron: "0 0 * * WED", Duration: "24h"}}, nights, "2026-01-05T12:00:00Z", "2026-01-07T00:00:00Z"},
+		"no midnight":           {list{{Cron: "0 2 * * SAT", Duration: "4h", TimeZone: "America/Santiago"}}, nil, "2027-09-04T12:00:00Z", "2027-09-11T05:00:00Z"},
 		"never together":        {list{{Cron: "0 12 * * *", Duration: "1h"}}, nights, "2026-01-05T12:00:00Z", "0001-01-01T00:00:00Z"},
 	} {
 		own, err := Parse(c.own)
@@ -46,6 +47,8 @@ func TestInvalidWindowsAreRefused(t *testing.T) {
 		"@daily":      {Cron: "@daily", Duration: "1h"},
 		"maximum":     {Cron: "0 25 * * *", Duration: "1h"},
 		"no date":     {Cron: "0 0 30 2 *", Duration: "1h"},
+		"two windows": {Cron: "0 22 8-14 * TUE", Duration: "1h"},
+		"SAT,SUN":     {Cron: "0 0 * * SAT-SUN", Duration: "1h"},
 		"positive":    {Cron: "0 0 * * *", Duration: "0s"},
 		`"1d"`:        {Cron: "0 0 * * *", Duration: "1d"},
 		"Europe/Bern": {Cron: "0 0 * * *", Duration: "1h", TimeZone: "Europe/Bern"},
