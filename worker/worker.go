@@ -82,6 +82,11 @@ func serve(ctx context.Context, o Options) error {
 	q := queues{options: o, running: map[string]queue{}}
 	defer q.stopAll(stopAllTimeout) // stops the workers concurrently, to fit in the pod's termination grace period
 	if o.Addons != nil {
+		watching, stop := context.WithCancel(ctx)
+		var watcher sync.WaitGroup
+		watcher.Go(func() { o.Addons.Activities.WatchWaits(watching) })
+		defer watcher.Wait()
+		defer stop()
 		for name, w := range addonWorkers(o, recorder) {
 			if err := q.start(name, w); err != nil {
 				return err

@@ -73,6 +73,10 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 // claimDeletion fills in the fields of claim that a deletion needs, such as dependents and delete hooks.
 func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *wire.AddonClaim) (err error) {
 	claim.Inputs, claim.Eject = o.Inputs(nil), o.Ejects()
+	claim.Waits, err = a.deletionWaits(ctx, o)
+	if err != nil {
+		return err
+	}
 	if claim.Problem = missingInventory(o); claim.Problem != "" || !o.Uninstalls() {
 		return nil
 	}

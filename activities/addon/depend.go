@@ -86,6 +86,10 @@ func describeUnready(o *addons.Addon) string {
 		return "is being deleted"
 	case o.Status.ObservedGeneration == o.Generation && o.Status.Phase == addons.PhaseSynced:
 		return "is Synced but not Healthy"
+	case o.RolledBack() && o.Status.ObservedGeneration == o.Generation:
+		return "is rolled back and not Healthy"
+	case isHealthy(&o.Status) && planHashOf(&o.Status) != "":
+		return "has a change that is not applied yet"
 	}
 	return "is not yet Synced and Healthy"
 }

@@ -16,13 +16,10 @@ import (
 //   - add-ons that postponed a prune while o failed to render (see resumePrunes), if o has left the Error phase;
 //   - the dependents of o, if o has applied new content;
 //   - add-ons that wait to take over objects from o, if a sync has ended or o is newly blocked;
-//   - o itself, if it is newly blocked by objects of another add-on. That add-on may have released the objects
-//     since o was planned.
+//   - o itself, if it is newly blocked by objects of another add-on, or has just postponed a prune. The cause may
+//     have ended since o was planned.
 func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
-	// An add-on that stays in the Blocked phase counts as newly blocked if its generation or source revision has
-	// changed. The plan hash is not compared, because it may differ at each reconcile.
-	alreadyBlocked := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
-	newlyBlocked := o.Status.Phase == addons.PhaseBlocked && !alreadyBlocked
+	newlyBlocked := isNewlyBlocked(old, &o.Status)
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
 		a.resumePrunes(ctx)
 	}
@@ -30,25 +27,33 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 	if ended || newlyBlocked {
 		a.handOver(ctx, o.Name)
 	}
-	if !newlyBlocked {
-		return
+	waits, err := ended && mayHavePostponedPrunes(o), error(nil)
+	if newlyBlocked {
+		waits, err = a.Look.Neighbours.Waits(ctx, o)
 	}
-	waits, err := a.Look.Neighbours.Waits(ctx, o)
 	if waits {
 		err = a.Workflows.AddonChanged(ctx, addonRef(o))
 	}
 	if err != nil {
-		a.Log.WarnContext(ctx, "failed to recheck a blocked add-on; the next sweep retries", slog.String("addon", o.Name), slog.Any("error", err))
+		a.Log.WarnContext(ctx, "failed to recheck a waiting add-on; the next sweep retries", slog.String("addon", o.Name), slog.Any("error", err))
 	}
 }
 
-// signalDependents signals the dependents of o after o has applied new content, because they may be waiting for o
+// isNewlyBlocked is also true for an add-on that stays Blocked, if its generation or source revision has changed. The
+// plan hash is not compared, because it may differ at each reconcile.
+func isNewlyBlocked(old, now *addons.AddonStatus) bool {
+	already := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == now.ObservedGeneration && old.Revision == now.Revision
+	return now.Phase == addons.PhaseBlocked && !already
+}
+
+// signalDependents signals the dependents of o after o has applied new content or left a rollback, because they may be waiting for o
 // to apply the same commit.
 //
 // It skips the first sync of o (old.Adopted is false), because the starter signals the dependents when o becomes
 // ready. The starter can miss a later sync, during which o may be unready only briefly.
 func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
-	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
+	rollbackEnded := old.Rollback != nil && o.Status.Rollback == nil
+	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash && !rollbackEnded {
 		return
 	}
 	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
@@ -83,18 +88,24 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 }
 
 // resumePrunes signals the add-ons that may have postponed a prune. An add-on postpones pruning an object while
-// another add-on fails to render, because the failing add-on might take that object over. After a postponed prune,
-// the add-on is Synced with a warning, and it owns more objects (ObjectsTotal) than it renders (Plan.Unchanged).
+// another add-on fails to render, because the failing add-on might take that object over. It also does so
+// while the uninstall of another add-on may need the object.
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
 	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
 	for i := range all.Items {
 		o := &all.Items[i]
-		if s := &o.Status; o.Spec.Prune && s.Phase == addons.PhaseSynced && s.Warning != "" && s.Plan != nil && s.ObjectsTotal > s.Plan.Unchanged {
+		if mayHavePostponedPrunes(o) {
 			err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(o)))
 		}
 	}
 	if err != nil {
 		a.Log.WarnContext(ctx, "failed to resume postponed prunes; the next sweep retries", slog.Any("error", err))
 	}
+}
+
+// mayHavePostponedPrunes reports whether o is Synced with a warning, and owns more objects than it renders.
+func mayHavePostponedPrunes(o *addons.Addon) bool {
+	s := &o.Status
+	return o.Spec.Prune && s.Phase == addons.PhaseSynced && s.Warning != "" && s.Plan != nil && s.ObjectsTotal > s.Plan.Unchanged
 }

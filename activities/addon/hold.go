@@ -17,9 +17,11 @@ import (
 )
 
 const (
-	// A hold is checked at the GitSync's interval, within these limits. A freeze is checked every freezePoll.
+	// Followed clusters are first checked at the GitSync's interval, within these limits, or every freezePoll during
+	// a freeze. After a long wait, they are checked every slowHoldPoll.
 	minHoldPoll, maxHoldPoll = time.Second, 30 * time.Second
 	freezePoll               = 5 * time.Second
+	slowHoldPoll             = 5 * time.Minute
 	// maxHoldBytes bounds the message of a hold.
 	maxHoldBytes = 700
 )
@@ -37,6 +39,16 @@ func (a *Activities) AwaitHold(ctx context.Context, was wire.AddonHolds) (wire.A
 	if err != nil || now != was {
 		return now, err
 	}
+	// Temporal Cloud bills each attempt. WatchWaits signals any change of a freeze or a window, so only followed
+	// clusters are polled, and less often as the wait goes on.
+	switch {
+	case now.Follow.Reason != "":
+		poll = max(poll, min(time.Since(cmp.Or(scheduledTime(ctx), time.Now()))/20, slowHoldPoll))
+	case now.Schedule.Until != 0:
+		poll = time.Unix(now.Schedule.Until, 0).Sub(a.Now())
+	default:
+		poll = time.Hour
+	}
 	for _, hold := range []wire.AddonHold{now.Follow, now.Schedule} {
 		if left := time.Unix(hold.Until, 0).Sub(a.Now()); left > 0 {
 			poll = min(poll, left)
@@ -51,13 +63,22 @@ func (a *Activities) holdsOfPlan(ctx context.Context, o *addons.Addon, observed 
 	switch counts := observed.Plan.Counts; {
 	case observed.Rollback.Revision > 0 && !observed.Rollback.Automatic:
 		return wire.AddonHolds{}, nil // a person's rollback waits for nothing
-	case observed.Rollback.Revision > 0, observed.Lifecycle == look.Prune: // these complete an earlier sync
+	case observed.Rollback.Revision > 0, observed.Lifecycle == look.Prune, onlyChecksLeft(o, observed): // these complete an earlier sync
 	case !o.Status.Adopted || observed.Render.Content != o.Status.AppliedHash:
 		subject.Scheduled, subject.Revision, subject.Commit = true, observed.Render.Revision, observed.Commit
 	case counts.Prune+counts.Replace > 0:
 		subject.Scheduled = true
 	}
 	return a.holdsOf(ctx, o, subject)
+}
+
+// onlyChecksLeft reports whether the content is applied, and its health or its tests must still decide about a rollback.
+func onlyChecksLeft(o *addons.Addon, observed *look.Look) bool {
+	sync := o.Status.Sync
+	if sync == nil {
+		return !observed.ToDo()
+	}
+	return sync.HealthyBy != nil && sync.Hash == observed.Render.Content && observed.Plan.Counts.Prune+observed.Plan.Counts.Replace == 0
 }
 
 // holdsOf returns the holds of a plan or an uninstall. If there are none, it leaves out the description, which only

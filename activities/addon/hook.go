@@ -40,7 +40,7 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	}
 	o, err := read(ctx, in.Addon)
 	if err == nil {
-		err = a.refuseIfFrozen(ctx, o)
+		err = a.refuseIfWaiting(ctx, o)
 	}
 	if err != nil {
 		return wire.AddonHookResult{}, err

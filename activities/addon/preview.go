@@ -43,8 +43,9 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if o.Ejects() {
 		out.EjectRefusal = a.ejectRefusal(ctx, o)
 	}
-	// A sync in progress may have only hooks or its health check left, and a freeze stops those too.
-	if observed.ToDo() || o.Status.Sync != nil {
+	// A sync in progress may have only hooks or its health check left, and a freeze stops those too. It also
+	// stops tests that could start a rollback.
+	if observed.ToDo() || o.Status.Sync != nil || testsMayRollBack(o) {
 		out.Holds, err = a.holdsOfPlan(ctx, o, observed)
 		if err != nil {
 			return wire.AddonPreview{}, err
@@ -74,6 +75,9 @@ func (a *Activities) signalLaggingDependencies(ctx context.Context, o *addons.Ad
 		if err := a.Workflows.AddonChanged(ctx, addonRef(d)); err != nil {
 			return "", err
 		}
+	}
+	if behind[0].RolledBack() {
+		return "waits for " + behind[0].Name + ", which is rolled back; fix it, or proceed with `fairlead addon sync " + o.Name + "`", nil
 	}
 	return "waits for " + behind[0].Name + ", which has not applied this commit yet", nil
 }

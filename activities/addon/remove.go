@@ -3,7 +3,10 @@ package addon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/apply"
 	"example.com/fairlead/activities/addon/hooks"
@@ -29,7 +32,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	defer stop()
 	o, err := a.getUninstalling(ctx, in.Addon)
 	if err == nil {
-		err = a.refuseIfFrozen(ctx, o)
+		err = a.refuseIfWaiting(ctx, o)
 	}
 	if err != nil {
 		return wire.AddonRemoved{}, err
@@ -45,9 +48,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err != nil && !errors.Is(err, outcome.ErrLost) {
 		return wire.AddonRemoved{}, err
 	}
-	r := plan.Request{Addon: o.Name, Previous: inventory, Prune: true, Others: a.Look.Neighbours.Of(o)}
-	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
-	p, err := applier.Removal(ctx, r)
+	r, p, err := a.Look.Removal(ctx, o, inventory)
 	if err != nil {
 		return removalFailure(ctx, wire.AddonRemoved{}, err, secrets)
 	}
@@ -55,11 +56,42 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	if err := a.stopHooks(ctx, o, secrets); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
+	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
 	if err := applier.Prune(ctx, r, p); err != nil {
 		return removalFailure(ctx, out, err, secrets)
 	}
 	out.Deleted = p.Counts.Prune
 	return out, nil
+}
+
+// refuseIfWaiting stops a step that was scheduled before a freeze began, or before the uninstall of a dependent did.
+func (a *Activities) refuseIfWaiting(ctx context.Context, o *addons.Addon) error {
+	waits, err := a.deletionWaits(ctx, o)
+	if err != nil {
+		return err
+	}
+	if waits != "" {
+		return fmt.Errorf("%w: Addon %s %s", outcome.ErrSuperseded, o.Name, waits)
+	}
+	return a.refuseIfFrozen(ctx, o)
+}
+
+// deletionWaits names the uninstalls that must end before the deletion of o proceeds, or returns "".
+func (a *Activities) deletionWaits(ctx context.Context, o *addons.Addon) (string, error) {
+	if o.DeletionTimestamp.IsZero() {
+		return "", nil
+	}
+	// The cache receives changes in order. Once it has this Addon, it has all that were deleted before.
+	reader := a.Look.Neighbours.Cache
+	if cached := a.cached(ctx, addonRef(o)); cached == nil || cached.ResourceVersion != o.ResourceVersion {
+		reader = a.Client
+	}
+	var all addons.AddonList
+	if err := reader.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+		return "", fmt.Errorf("list Addons: %w", err)
+	}
+	waits, err := a.Look.Neighbours.DeletionWaits(ctx, all.Items, a.Now())
+	return waits[o.Name], err
 }
 
 // stopHooks deletes the unfinished hooks of abandoned syncs, which would otherwise run after the add-on is

@@ -2,11 +2,15 @@ package addon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/internal/optional"
@@ -48,19 +52,71 @@ func (a *Activities) RunTests(ctx context.Context, in wire.AddonTestInput) (wire
 	var out wire.AddonTested
 	var ran []hooks.Ran
 	for i := 0; i < len(e.hooks) && out.Failed == ""; i++ {
-		h := hooks.Ran{Hook: e.hooks[i], Run: fmt.Sprintf("%.8s-%d/%s/%d", o.UID, in.Run, eventTest, i)}
-		result, err := a.runHook(ctx, o, e, h, o.Spec.HookLimit(), report)
-		switch {
-		case apierrors.IsForbidden(err) && attempt(ctx) >= forbiddenAttempts:
-			result.Failed = text.Head(err.Error(), maxHookText, "… (cut)")
-		case err != nil:
+		h, err := a.resumeTest(ctx, o, hooks.Ran{Hook: e.hooks[i], Run: fmt.Sprintf("%.8s-%d/%s/%d", o.UID, in.Run, eventTest, i)})
+		if err != nil {
+			return wire.AddonTested{}, safeError(e.secrets, err)
+		}
+		result, err := a.runTest(ctx, o, e, h, report)
+		if err != nil {
 			return wire.AddonTested{}, err
 		}
 		ran, out.Failed = append(ran, h), result.Failed
 		out.Ran = append(out.Ran, testRun(h.Hook, result, a.Now()))
 	}
 	out.Ran = out.Ran[max(len(out.Ran)-maxTestRuns, 0):]
-	return out, e.tidy(ctx, o, ran, out.Failed != "")
+	return out, a.finishTests(ctx, o, e, ran, out.Failed != "")
+}
+
+func (a *Activities) runTest(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, report func(string)) (wire.AddonHookResult, error) {
+	result, err := a.runHook(ctx, o, e, h, o.Spec.HookLimit(), report)
+	if apierrors.IsForbidden(err) && attempt(ctx) >= forbiddenAttempts {
+		return wire.AddonHookResult{Failed: text.Head(err.Error(), maxHookText, "… (cut)")}, nil
+	}
+	return result, err
+}
+
+// finishTests applies the delete policies. It discards a failure whose rollback a freeze would delay, because the
+// release may recover meanwhile. The tests then run again after the freeze.
+func (a *Activities) finishTests(ctx context.Context, o *addons.Addon, e *hookEvent, ran []hooks.Ran, failed bool) error {
+	if err := e.tidy(ctx, o, ran, failed); err != nil || !failed || !testsMayRollBack(o) {
+		return err
+	}
+	return a.refuseIfFrozen(ctx, o)
+}
+
+// testsMayRollBack reports whether tests are pending whose failure would start an automatic rollback.
+func testsMayRollBack(o *addons.Addon) bool {
+	t := o.Status.Tests
+	return t != nil && t.Result == addons.TestsPending && t.RollsBack && o.Spec.RollbackAfter() > 0
+}
+
+// resumeTest finds the Pods or Jobs that earlier renders of a test created under other names, because charts put
+// random text in them. If this run created one, h takes its name. Those of earlier runs are deleted under the
+// before-hook-creation policy.
+func (a *Activities) resumeTest(ctx context.Context, o *addons.Addon, h hooks.Ran) (hooks.Ran, error) {
+	if !hooks.Works(h.Hook) || h.GetName() == "" {
+		return h, nil
+	}
+	c := a.Look.Cluster.Client
+	var all metav1.PartialObjectMetadataList
+	all.SetGroupVersionKind(h.GroupVersionKind().GroupVersion().WithKind(h.GetKind() + "List"))
+	err := c.List(ctx, &all, client.InNamespace(h.GetNamespace()), client.MatchingLabels{addons.LabelAddon: o.Name})
+	if apierrors.IsForbidden(err) {
+		return h, nil // a confined add-on may still run its tests
+	}
+	_, test, _ := strings.Cut(h.Run, "/")
+	for _, live := range all.Items {
+		switch run := live.Annotations[addons.AnnotationHookRun]; {
+		case live.Name == h.GetName():
+		case run == h.Run:
+			h.Unstructured = h.DeepCopy()
+			h.SetName(live.Name)
+		case strings.HasSuffix(run, "/"+test) && slices.Contains(h.DeletePolicies, manifest.BeforeHookCreation):
+			live.SetGroupVersionKind(h.GroupVersionKind())
+			err = errors.Join(err, client.IgnoreNotFound(c.Delete(ctx, &live, client.PropagationPolicy(metav1.DeletePropagationBackground))))
+		}
+	}
+	return h, err
 }
 
 func (a *Activities) loadTests(ctx context.Context, o *addons.Addon) (*hookEvent, error) {

@@ -54,6 +54,10 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 		unhealthyAt = a.Now()
 		return !unhealthyAt.Before(in.Deadline), nil
 	})
+	// A freeze would delay the rollback, and the release may recover meanwhile. The check is repeated afterwards.
+	if err == nil && health.Status != addons.HealthHealthy {
+		err = a.refuseIfFrozen(ctx, o)
+	}
 	return healthOf(health), err
 }
 

@@ -35,6 +35,10 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 			p.reverted = append(p.reverted, addon.Name)
 		}
 	}
+	if err := a.announceUninstalls(ctx, p); err != nil {
+		// The order of the uninstalls would be unknown, so they wait for the retry.
+		p.reason, p.err, p.removals = reasonApplyFailed, err, nil
+	}
 	a.holdPrunes(ctx, p)
 	graph, failed := p.dependencies(), map[string]bool{}
 	for _, wave := range graph.waves(p.writes) {

@@ -110,7 +110,7 @@ func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 }
 
 func (p *plan) hasWork() bool {
-	return len(p.writes)+len(p.removals)+len(p.reverts) > 0 || p.releasesPrunes()
+	return len(p.writes)+len(p.removals)+len(p.reverts)+len(p.misannounced()) > 0 || p.releasesPrunes()
 }
 
 func (p *plan) compare(ctx context.Context) (err error) {

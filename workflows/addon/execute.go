@@ -135,6 +135,7 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 	window := max(s.Until.Sub(workflow.Now(ctx)), 0) + applyWindow
 	var health wire.AddonHealth
 	if err := r.runLong(ctx, claim, withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in, &health); err != nil {
+		r.state.Work.Inconclusive = true
 		return r.handleFailure(ctx, err, claim)
 	}
 	if health.Status != wire.Healthy {
@@ -165,7 +166,7 @@ func (r *run) replan(ctx workflow.Context, changes string, claim wire.AddonClaim
 		r.recordFailure(ctx, changes, claim)
 		return
 	}
-	end := r.state.historyEntry(wire.OutcomeStopped, changes, workflow.Now(ctx))
+	end := r.state.historyEntry(wire.OutcomeStopped, r.state.unfinishedText(changes), workflow.Now(ctx))
 	r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 	r.state.Work = Work{Stopped: r.state.Work.Stopped, Ran: r.state.Work.Ran, Ended: &end}
 }

@@ -24,6 +24,14 @@ func (s *State) withHoldNote(text string) string {
 	return text
 }
 
+// unfinishedText is withHoldNote for a sync or an uninstall that failed or was stopped.
+func (s *State) unfinishedText(text string) string {
+	if s.Version < 6 || s.Work.Preview == nil {
+		return text
+	}
+	return s.withHoldNote(text)
+}
+
 // awaitHolds makes selector schedule a reconcile when the add-on's holds change.
 func (r *run) awaitHolds(ctx workflow.Context, selector workflow.Selector) {
 	if r.state.Holds == nil {

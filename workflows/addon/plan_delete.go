@@ -10,7 +10,7 @@ import (
 // hand-over to Helm) runs first. The last step is Release, which removes the finalizer.
 func nextOfDeletion(s State, c wire.AddonClaim, stop *stop, now time.Time) Step {
 	switch {
-	case !c.Uninstall && (!c.Eject || s.Work.Ejected):
+	case !c.Uninstall && c.Waits == "" && (!c.Eject || s.Work.Ejected):
 		return Step{Kind: Release}
 	case stop != nil:
 		return nextOfStop(s, c, stop, now)

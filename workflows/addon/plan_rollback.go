@@ -18,6 +18,7 @@ func remediates(c wire.AddonClaim, lifecycle string) bool {
 func nextOfFailure(s State, c wire.AddonClaim, retry *stop, now time.Time) Step {
 	switch p := s.Work.Preview; {
 	case p == nil || s.stage() < stageRunning:
+	case s.Version >= 6 && s.Work.Inconclusive: // the retry finds out how the release is doing
 	case remediates(c, s.Sync.Lifecycle):
 		return s.startRollback(c, s.Sync.Hash, s.Failure.Message, s.Sync.ID)
 	case s.Version >= 5 && s.Work.HookFailed != "" && p.Rollback.Revision > 0 && !p.Rollback.Automatic:

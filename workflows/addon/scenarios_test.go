@@ -158,6 +158,17 @@ var scenarios = map[string]func(p *player){
 		hold(wire.AddonHolds{})
 		p.awaitPhase(wire.AddonSynced)
 	},
+	"uninstall-waits-for-a-dependent": func(p *player) {
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) {
+			o.claim.Deleting, o.claim.Uninstall, o.claim.Waits = true, true, "waits for the uninstall of app"
+		})
+		p.awaitPhase(wire.AddonPending)
+		p.until("the wait", func(o *fake) bool { return o.claim.Stored.WaitingFor == "Dependents" && !o.removed })
+		p.change(func(o *fake) { o.claim.Waits = "" })
+		p.until("the uninstall", func(o *fake) bool { return o.removed && o.released })
+	},
 	"source-gone-and-back": func(p *player) {
 		p.fail = failing(wire.ActivityAddonPreview, wire.FailurePermanent)
 		p.start()

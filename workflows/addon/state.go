@@ -18,7 +18,10 @@ import (
 //	5: tests; a failed hook ends a requested rollback; a rejected revision needs approval even
 //	   if it writes nothing; health is polled while a plan waits; claims and publishes are
 //	   local activities
-const Version = 5
+//	6: a step without a result starts no rollback; failed syncs get the note of the followed
+//	   clusters. A deletion waits for its dependents, and tests for a freeze; activity results
+//	   that earlier histories lack trigger those two.
+const Version = 6
 
 // oldestVersion is the oldest plan version that still replays.
 const oldestVersion = 2
@@ -76,6 +79,8 @@ type Work struct {
 	Tidied bool     `json:"tidied,omitempty"`
 	// HookFailed is the error of the last hook in Runs, if it failed.
 	HookFailed string `json:"hookFailed,omitempty"`
+	// Inconclusive means that a step ended without a result, as in an outage. The release itself may be fine.
+	Inconclusive bool `json:"inconclusive,omitempty"`
 	// Defined means that the sync changed CRDs, found new warnings or skipped a failed object, so a new preview
 	// may give a different result.
 	Defined bool `json:"defined,omitempty"`

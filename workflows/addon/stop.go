@@ -35,10 +35,12 @@ var (
 	reasonBlocked      = &reason{"", wire.AddonBlocked, noOverride, (*State).planned}
 	reasonAdoption     = &reason{"", wire.AddonBlocked, byAllowAdoptChanges, (*State).planned}
 	reasonDependencies = &reason{"Dependencies", wire.AddonPending, noOverride, (*State).waiting}
+	reasonDependents   = &reason{"Dependents", wire.AddonPending, noOverride, (*State).status}
 	reasonApproval     = &reason{"Approval", wire.AddonOutOfSync, byApproval, (*State).waiting}
-	// These three take waitingFor from their hold: Follow, Window or Freeze.
+	// These take waitingFor from their hold: Follow, Window or Freeze.
 	reasonFollow            = &reason{"", wire.AddonPending, byApproval, (*State).waiting}
 	reasonSchedule          = &reason{"", wire.AddonPending, noOverride, (*State).waiting}
+	reasonTestSchedule      = &reason{"", wire.AddonPending, noOverride, (*State).postponedTests}
 	reasonUninstallSchedule = &reason{"", wire.AddonPending, noOverride, (*State).status}
 )
 
@@ -77,8 +79,19 @@ func (s *State) stopsOfAddon(c wire.AddonClaim, now time.Time) (stops []stop) {
 	if s.failing(now) {
 		stops = append(stops, stop{reason: reasonRetry, message: s.failureMessage(c)})
 	}
-	if h := c.Holds; c.Deleting && !c.Eject && waitsForSchedule(h, s.Stored.Phase == wire.AddonUninstalling) {
+	if c.Deleting {
+		stops = append(stops, s.stopsOfDeletion(c)...)
+	}
+	return stops
+}
+
+// stopsOfDeletion lists the stops that apply only to a deletion, in order of precedence.
+func (s *State) stopsOfDeletion(c wire.AddonClaim) (stops []stop) {
+	if h := c.Holds; !c.Eject && waitsForSchedule(h, s.Stored.Phase == wire.AddonUninstalling) {
 		stops = append(stops, stop{reasonUninstallSchedule, h.Schedule.Message + "; then: uninstall", h.Schedule, &h})
+	}
+	if c.Waits != "" {
+		stops = append(stops, stop{reason: reasonDependents, message: c.Waits})
 	}
 	return stops
 }
@@ -96,7 +109,10 @@ func (s *State) stopsOfPlan(c wire.AddonClaim) (stops []stop) {
 		stops = append(stops, stop{reason: reasonAdoption, message: p.Adopts})
 	}
 	if s.pending(c) {
-		stops = append(stops, s.stopsOfChanges(c, p)...)
+		return append(stops, s.stopsOfChanges(c, p)...)
+	}
+	if h := p.Holds; s.Sync == nil && s.testsDue() && s.Stored.AppliedHash == p.Hash && h.Schedule.Reason == wire.HoldFreeze {
+		stops = append(stops, stop{reasonTestSchedule, h.Schedule.Message + "; then: run the tests", h.Schedule, &h})
 	}
 	return stops
 }
@@ -104,7 +120,7 @@ func (s *State) stopsOfPlan(c wire.AddonClaim) (stops []stop) {
 // stopsOfChanges lists the stops that apply only if the plan has work to do, in order of precedence.
 func (s *State) stopsOfChanges(c wire.AddonClaim, p *wire.AddonPreview) (stops []stop) {
 	held := func(r *reason, hold wire.AddonHold) stop {
-		return stop{r, asRollback(p, hold.Message+"; then: "+cmp.Or(p.Summary, "finish the sync")), hold, new(p.Holds)}
+		return stop{r, asRollback(p, hold.Message+"; then: "+cmp.Or(p.Summary, s.restOfSync())), hold, new(p.Holds)}
 	}
 	begun := s.stage() != stageNone
 	if waits := cmp.Or(c.Waits, p.Waits); waits != "" && s.waitsForDependencies() {
@@ -121,6 +137,14 @@ func (s *State) stopsOfChanges(c wire.AddonClaim, p *wire.AddonPreview) (stops [
 		stops = append(stops, held(reasonSchedule, p.Holds.Schedule))
 	}
 	return stops
+}
+
+// restOfSync describes what remains of a sync that has no objects to change.
+func (s *State) restOfSync() string {
+	if s.Version >= 6 && s.stage() != stageNone && s.Sync.HealthyBy != 0 {
+		return "check the upgrade's health again, and roll back unless it is healthy"
+	}
+	return "finish the sync"
 }
 
 // overridden reports whether a user has used the override. An approved sync that is running needs neither again.

@@ -48,6 +48,16 @@ func (s *State) testsDue() bool {
 	return s.Stored.Tests.Result == wire.TestsPending && s.Stored.Health.Status == wire.Healthy
 }
 
+// postponedTests returns the status of tests that wait for the end of a freeze. They get a new run, so that a result
+// from during the freeze does not count.
+func (s *State) postponedTests(c wire.AddonClaim, phase, message string) wire.AddonStatus {
+	status := s.planned(c, phase, message)
+	if s.Stored.Hold.Reason == "" {
+		status.Tests.Run = s.Stored.Sequence + 1
+	}
+	return status
+}
+
 // nextOfTests returns the step that follows once the status shows that the cluster matches the source.
 func nextOfTests(s State, c wire.AddonClaim, now time.Time) Step {
 	switch {

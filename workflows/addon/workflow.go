@@ -220,7 +220,7 @@ func (r *run) recordFailure(ctx workflow.Context, message string, claim wire.Add
 		return // the sync history already has this failure
 	}
 	if r.state.Sync != nil && (r.state.Work.Preview != nil || claim.Deleting) {
-		end := r.state.historyEntry(wire.OutcomeFailed, message, now)
+		end := r.state.historyEntry(wire.OutcomeFailed, r.state.unfinishedText(message), now)
 		r.state.Work.Ended = &end
 	}
 }
@@ -246,6 +246,7 @@ func (r *run) handleFailure(ctx workflow.Context, err error, claim wire.AddonCla
 		// each repeat look like a new failure.
 		why := " (" + timeout.TimeoutType().String() + ")"
 		r.recordFailure(ctx, "the step timed out or no worker was available"+why, claim)
+		r.state.Work.Inconclusive = true
 		return nil
 	}
 	return r.reclaim(ctx, err)

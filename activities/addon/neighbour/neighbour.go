@@ -29,7 +29,8 @@ type Directory struct {
 	// Live reads Addons from the API server; Cache may be slightly stale.
 	Live, Cache client.Reader
 	Store       kept.Store
-	Sources     Sources
+	// Sources is nil in an API without a worker. Only stored plans then show who takes over an object.
+	Sources Sources
 
 	mu sync.Mutex
 	// summaries caches a summary of the plan, render and inventory that were last read for each add-on.

@@ -51,6 +51,8 @@ type view struct {
 	mu       sync.Mutex
 	rendered map[renderKey]desiredObjects
 	liveList *addons.AddonList
+	// users are the add-ons whose uninstall needs a. It is nil until they are known.
+	users []*addons.Addon
 	// budgetLeft is the remaining render budget.
 	budgetLeft time.Duration
 }
@@ -123,8 +125,16 @@ func releasesObjects(a *addons.Addon) bool {
 // Takes implements plan.Others. It reports whether another add-on takes over an object that this add-on would
 // delete. It looks for the object in the other add-ons' pending plans. If an add-on's source may have changed
 // since its last reconcile, Takes renders that add-on instead. An object that moves between two add-ons is
-// therefore not pruned, whichever add-on syncs first.
+// therefore not pruned, whichever add-on syncs first. A prune also waits for the uninstalls that may need the object.
 func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
+	taking, err := v.taker(ctx, id)
+	if err != nil || taking.Note != "" || v.a.DeletionTimestamp != nil {
+		return taking, err
+	}
+	return v.neededByUninstall(ctx, id)
+}
+
+func (v *view) taker(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 	all, err := v.all(ctx)
 	if err != nil {
 		return plan.Taking{}, err
@@ -267,6 +277,10 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 
 // desired renders b. If that fails or times out, it falls back to b's pending plan, if there is one.
 func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
+	if v.d.Sources == nil {
+		planned, _, err := v.d.planned(ctx, b)
+		return desiredObjects{has: planned.owns}, err
+	}
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	r, renderErr := v.d.Sources.Render(derived.SkipMarks(account.With(bounded, b)), b.DeepCopy()) // b may belong to the cache
@@ -295,7 +309,8 @@ func (v *view) worthWaitingFor(b *addons.Addon) bool {
 	deleted := v.a.DeletionTimestamp
 	switch {
 	case deleted != nil:
-		return !observed(b) && time.Since(deleted.Time) < maxPostponement
+		reconciled := b.Status.Phase != "" && b.Status.ObservedGeneration == b.Generation
+		return !reconciled && time.Since(deleted.Time) < maxPostponement
 	case !observed(b), time.Since(lastChange(b)) < maxPostponement:
 		return true
 	}

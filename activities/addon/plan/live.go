@@ -69,6 +69,7 @@ type session struct {
 	previous  map[manifest.ID]Owned
 	before    map[manifest.ID]manifest.Object
 	owned     map[types.UID]bool
+	retained  map[manifest.ID]string // set by an uninstall, from all its leftovers
 	mask      masker
 }
 

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
-	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -128,13 +128,6 @@ func (s *session) disownReason(l *leftover) string {
 
 // retainReason returns the reason why the leftover must not be deleted, or "".
 func (s *session) retainReason(l *leftover) string {
-	switch annotation := annotations.Retained(l.live, len(s.Set.Objects) == 0); {
-	case NeverDeleted(l.ID.GroupKind):
-		return fmt.Sprintf("a %s is never pruned", l.ID.Kind)
-	case annotation != "":
-		return annotation
-	case !s.Prune:
-		return "spec.prune is false"
-	}
-	return l.taken.Note
+	reasons := Retained([]*unstructured.Unstructured{l.live}, s.Prune, len(s.Set.Objects) == 0, nil)
+	return cmp.Or(s.retained[l.ID], reasons[manifest.IDOf(l.live)], l.taken.Note)
 }

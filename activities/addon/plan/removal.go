@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/pkg/account"
 )
 
 // Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set and r.Prune. Plan
@@ -17,6 +20,16 @@ func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
 	}
 	if err := s.checkUndecided(); err != nil {
 		return nil, err
+	}
+	// A confined add-on that deleted its own permissions could not finish.
+	if as := account.From(ctx); as != nil {
+		var live []*unstructured.Unstructured
+		for _, l := range s.leftovers {
+			if l.live != nil {
+				live = append(live, l.live)
+			}
+		}
+		s.retained = Retained(live, true, true, &as.ServiceAccountRef)
 	}
 	s.updateMask()
 	return s.planOf(s.prune()), nil

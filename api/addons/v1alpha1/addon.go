@@ -45,8 +45,22 @@ func (s *AddonSpec) RollbackAfter() time.Duration {
 // Ready reports whether the objects match the source and are healthy.
 func (s *AddonStatus) Ready() bool { return meta.IsStatusConditionTrue(s.Conditions, ConditionReady) }
 
-// ReadyForDependents reports whether the add-ons that depend on this one may be synced.
+// ReadyForDependents reports whether the add-ons that depend on this one may be synced. After a rollback, that
+// depends on the restored release, not on the source.
 func (a *Addon) ReadyForDependents() bool {
-	return a.DeletionTimestamp.IsZero() && a.Status.Phase == PhaseSynced && a.Status.Ready() &&
-		a.Status.ObservedGeneration == a.Generation
+	s := &a.Status
+	if !a.DeletionTimestamp.IsZero() || s.ObservedGeneration != a.Generation {
+		return false
+	}
+	if a.RolledBack() {
+		return s.Health != nil && s.Health.Status == HealthHealthy
+	}
+	return s.Phase == PhaseSynced && s.Ready()
+}
+
+// RolledBack reports whether a rollback has finished, and the add-on stays at the restored release.
+func (a *Addon) RolledBack() bool {
+	s := &a.Status
+	_, requested := a.RollbackRequest()
+	return s.Rollback != nil && s.Sync == nil && !requested && (s.Phase == PhaseOutOfSync || s.Phase == PhasePending)
 }

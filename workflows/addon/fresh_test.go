@@ -1,0 +1,51 @@
+package addon
+
+import (
+	"testing"
+	"time"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+func TestHealthCheckWithoutAResultStartsNoRollback(t *testing.T) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	o.content, o.claim.Inputs, o.claim.RollbackAfter, o.claim.LastHealthy = "v2", "in2", time.Minute, 1
+	o.fail = failing(wire.ActivityAddonVerify, wire.FailurePermanent)
+	state = o.runOnce(t, state, wake)
+	o.expectPhase(t, wire.AddonError)
+	o.fail = nil
+	o.runOnce(t, state, nil)
+	o.expectPhase(t, wire.AddonSynced)
+	if o.live != "v2" {
+		t.Errorf("live content = %s, want v2", o.live)
+	}
+}
+
+func TestTestsGetANewRunAfterAFreeze(t *testing.T) {
+	health, c := wire.AddonHealth{Status: wire.Healthy}, wire.AddonClaim{Test: true}
+	s := State{
+		Version: Version,
+		Stored:  wire.AddonStatus{Sequence: 7, Adopted: true, AppliedHash: "v2", Health: health, Tests: wire.AddonTests{Result: wire.TestsPending, Run: 7}},
+		Work:    Work{Preview: &wire.AddonPreview{Hash: "v2", Health: health, Holds: wire.AddonHolds{Schedule: wire.AddonHold{Reason: wire.HoldFreeze}}}},
+	}
+	s.Stored = Next(s, c, now).Status
+	if got := Next(s, c, now).Kind; got != Park || s.Stored.WaitingFor != wire.HoldFreeze {
+		t.Fatalf("step = %s, waitingFor = %q, want Park and Freeze", got, s.Stored.WaitingFor)
+	}
+	s.Work.Preview.Holds = wire.AddonHolds{}
+	s.Stored = Next(s, c, now).Status
+	if got := Next(s, c, now).Kind; got != Test || s.Stored.Tests.Run != 8 {
+		t.Errorf("step = %s, run = %d, want Test and 8", got, s.Stored.Tests.Run)
+	}
+}
+
+func TestFailedSyncRecordsTheNoteOfFollowedClusters(t *testing.T) {
+	o := newFake()
+	o.holds.Note = "staging cannot test it"
+	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied { return &wire.AddonApplied{Failed: "refused"} }
+	o.runOnce(t, nil, nil)
+	if got, want := o.history[0].Message, "staging cannot test it; refused"; got != want {
+		t.Errorf("history = %q, want %q", got, want)
+	}
+}
