@@ -1,7 +1,6 @@
 package checker
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"reflect"
@@ -27,11 +26,7 @@ func objectsOf(a *addon, output source.Output) objects {
 		rendered = append(rendered, hook.Object)
 	}
 	for _, o := range rendered {
-		// Without a cluster, the scope of a kind is unknown. Any object without a namespace is therefore shown
-		// in the add-on's namespace, even if it is cluster-scoped.
-		id := o.ID()
-		name := cmp.Or(id.Namespace, a.Definition.Spec.Namespace) + "/" + cmp.Or(id.Name, o.GetGenerateName())
-		all[id.GroupKind.String()+" "+name] = o.DeepCopy().Object
+		all[a.idOf(o).String()] = o.DeepCopy().Object
 	}
 	return all
 }
@@ -39,7 +34,7 @@ func objectsOf(a *addon, output source.Output) objects {
 // change is how one add-on differs between two versions of the repository.
 type change struct {
 	name, title string
-	// diff has a unified diff for each rendered object that differs.
+	// diff lists the dropped objects, and has a unified diff for each rendered object that differs.
 	diff string
 }
 
@@ -62,7 +57,7 @@ func changes(ctx context.Context, previous, current *tree) (all []change) {
 func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 	switch {
 	case a == nil:
-		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall", ""
+		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall", t.uninstall(old)
 	case a.Err != nil:
 		return "not compared, because it fails", ""
 	}
@@ -71,8 +66,12 @@ func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 		title = "shown in full, because it fails at " + t.Against
 	} else if old != nil {
 		before, title = objectsOf(old, old.output), "changed"
+		var retained []string
+		text, retained = t.deletions(old, a)
+		// A retained object does not change, so it has no diff.
+		maps.DeleteFunc(before, func(id string, _ map[string]any) bool { return slices.Contains(retained, id) })
 	}
-	if reflect.DeepEqual(before, after) {
+	if text == "" && reflect.DeepEqual(before, after) {
 		return "", ""
 	}
 	if output, err := t.renderOne(ctx, a); err == nil {
@@ -80,10 +79,11 @@ func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 			hideRandom(before[id], after[id], again)
 		}
 	}
-	if text := diff(before, after, t.Renderer.ShowSecrets); text != "" {
-		return title, text
+	text += diff(before, after, t.Renderer.ShowSecrets)
+	if text == "" {
+		return "", ""
 	}
-	return "", ""
+	return title, text
 }
 
 func diff(before, after objects, showSecrets bool) string {

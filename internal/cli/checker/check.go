@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -171,11 +172,27 @@ func (c *Check) revision(ctx context.Context, name string) (fs.FS, error) {
 		return nil, err
 	}
 	for _, revision := range []string{name, "origin/" + name} {
-		if commit, err := repo.ResolveRevision(plumbing.Revision(revision)); err == nil {
+		if commit, err := repo.ResolveRevision(expand(ctx, repo, top, revision)); err == nil {
 			return c.Renderer.Git.Files(ctx, top, commit.String(), nil)
 		}
 	}
 	return nil, errors.New("the working copy does not have revision " + name + "; fetch it")
+}
+
+// expand replaces a revision with its hash, because the library understands only part of git's syntax and takes the @
+// in a tag such as shop@1.2.0 for an operator. Without the git command, that works only for the name of a ref.
+func expand(ctx context.Context, repo *gogit.Repository, dir, revision string) plumbing.Revision {
+	// #nosec G204 -- the revision follows --end-of-options
+	out, err := exec.CommandContext(ctx, "git", "-C", dir, "rev-parse", "--verify", "--quiet", "--end-of-options", revision).Output()
+	if err == nil {
+		return plumbing.Revision(strings.TrimSpace(string(out)))
+	}
+	for _, rule := range plumbing.RefRevParseRules {
+		if ref, err := repo.Reference(plumbing.ReferenceName(fmt.Sprintf(rule, revision)), true); err == nil {
+			return plumbing.Revision(ref.Hash().String())
+		}
+	}
+	return plumbing.Revision(revision)
 }
 
 // report returns one line per definition, followed by its warnings.

@@ -90,3 +90,53 @@ func TestChangesShowNeitherSecretsNorRandomValues(t *testing.T) {
 		t.Errorf("changes (-want +got):\n%s", diff)
 	}
 }
+
+func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
+	const (
+		claim = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}}"
+		kept  = "{apiVersion: v1, kind: ConfigMap, metadata: {name: kept, annotations: {helm.sh/resource-policy: keep}}}"
+		role  = "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: moved}}"
+		rbac  = `{apiVersion: v1, kind: ServiceAccount, metadata: {name: deployer}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: edit}}
+---
+{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {name: edit},
+  roleRef: {kind: Role, name: edit}, subjects: [{kind: ServiceAccount, name: deployer}]}`
+	)
+	repo := gittest.New(t, map[string]string{
+		"addons/lax.yaml": definition("lax", ""), "lax/a.yaml": configMap("lax", "{}"), "lax/b.yaml": configMap("left", "{}"),
+		"addons/old.yaml": definition("old", "serviceAccountRef: {namespace: shop, name: deployer}"), "old/a.yaml": configMap("old", "{}"), "old/b.yaml": rbac,
+		"addons/web.yaml": definition("web", "prune: true"), "web/a.yaml": configMap("web", "{}"),
+		"web/b.yaml": configMap("gone", "{}"), "web/c.yaml": claim, "web/d.yaml": kept, "web/e.yaml": role,
+	})
+	repo.Git("tag", "-a", "-m", "Release", "shop@1.2.0")
+	repo.Push("Drop objects", map[string]string{
+		"addons/old.yaml": "", "lax/b.yaml": "", "web/b.yaml": "", "web/c.yaml": "", "web/d.yaml": "", "web/e.yaml": "",
+		"addons/new.yaml": "name: new\nnamespace: other\ngit: {path: new}", "new/a.yaml": role,
+	})
+	want := []string{
+		"retain  ConfigMap shop/left: spec.prune is false",
+		"--- ClusterRole.rbac.authorization.k8s.io moved",
+		"delete  ConfigMap shop/old",
+		"retain  Role.rbac.authorization.k8s.io shop/edit: the uninstall needs it to act as ServiceAccount deployer",
+		"retain  RoleBinding.rbac.authorization.k8s.io shop/edit: the uninstall needs it to act as ServiceAccount deployer",
+		"retain  ServiceAccount shop/deployer: the uninstall needs it to act as ServiceAccount deployer",
+		"delete  ConfigMap shop/gone",
+		"retain  ClusterRole.rbac.authorization.k8s.io moved: the add-on new takes it over",
+		"retain  ConfigMap shop/kept: helm.sh/resource-policy is keep",
+		"retain  PersistentVolumeClaim shop/data: a PersistentVolumeClaim is never pruned",
+		"--- ConfigMap shop/gone",
+	}
+	for _, revision := range []string{"shop@1.2.0", "shop@1.2.0~0", "HEAD@{1}", "@^"} {
+		output := check(t, repo, revision)
+		var got []string
+		for line := range strings.Lines(output) {
+			if strings.HasPrefix(line, "delete ") || strings.HasPrefix(line, "retain ") || strings.HasPrefix(line, "--- ") {
+				got = append(got, strings.TrimSpace(line))
+			}
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("against %s (-want +got):\n%s\n%s", revision, diff, output)
+		}
+	}
+}

@@ -92,11 +92,8 @@ func (t *tree) renderOne(ctx context.Context, a *addon) (source.Output, error) {
 	if err != nil {
 		return output, err
 	}
-	// manifest.Check rejects duplicate and unnamed objects in Set.Objects. Hooks are exempt from those rules, but
-	// the offline renderer leaves the hooks of a manifest folder in Set.Objects. Filter them out first.
-	return output, manifest.Check(manifest.Set{Objects: slices.DeleteFunc(slices.Clone(output.Set.Objects), func(o manifest.Object) bool {
-		return o.GetAnnotations()["argocd.argoproj.io/hook"]+o.GetAnnotations()["helm.sh/hook"] != ""
-	})})
+	// manifest.Check rejects duplicate and unnamed objects. Hooks are exempt from those rules.
+	return output, manifest.Check(manifest.Set{Objects: slices.DeleteFunc(slices.Clone(output.Set.Objects), isHook)})
 }
 
 func (t *tree) repository(ctx context.Context, from *addons.GitSource) (fs.FS, error) {
