@@ -102,6 +102,8 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 			cleared++
 		}
 	}
+	// Read the clock again, or the records that were just lifted would count as pending.
+	now = e.now()
 	for address := range e.exits.records {
 		if e.lift(address, target, now) {
 			cleared++
