@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  build-tags: [gcp, node, soak, verify]
+  build-tags: [ec2, gcp, hetzner, node, soak, verify]
   # A first run shares the cores with the tests.
   timeout: 1h
 
