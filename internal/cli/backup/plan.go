@@ -56,13 +56,16 @@ func newPlan(ctx context.Context, c client.Reader, f *file) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	p := &plan{file: f}
+	if err := p.followInstallation(ctx, c); err != nil {
+		return nil, err
+	}
 	ids := make([]id, len(f.Objects))
 	for i, o := range f.Objects {
 		if ids[i] = idOf(o); slices.Contains(missing, ids[i].kind) {
 			return nil, fmt.Errorf("the backup has %s, but the cluster lacks the CRD; install Fairlead with it first", ids[i])
 		}
 	}
-	p := &plan{file: f}
 	if p.live, err = listData(ctx, c, ids); err != nil {
 		return nil, err
 	}
