@@ -15,6 +15,7 @@ import (
 
 	"sigs.k8s.io/yaml"
 
+	"example.com/fairlead/internal/pkg/atomicfile"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -42,7 +43,7 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	}
 	if token == "" {
 		token, _ = NewToken()
-		if err := writeSecret(plainPath, []byte(token+"\n")); err != nil {
+		if err := atomicfile.Write(plainPath, []byte(token+"\n"), 0o600); err != nil {
 			return fmt.Errorf("write the operator's token: %w", err)
 		}
 	}
@@ -62,24 +63,8 @@ func EnsureOperatorToken(tokensPath, plainPath string) error {
 	if data, err = yaml.Marshal(f); err != nil {
 		return fmt.Errorf("write tokens file: %w", err)
 	}
-	if err := writeSecret(tokensPath, data); err != nil {
+	if err := atomicfile.Write(tokensPath, data, 0o600); err != nil {
 		return fmt.Errorf("write tokens file: %w", err)
-	}
-	return nil
-}
-
-// writeSecret replaces the file atomically.
-func writeSecret(path string, data []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+"-*") // mode 0600
-	if err != nil {
-		return fmt.Errorf("create a file beside %s: %w", path, err)
-	}
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = os.Rename(f.Name(), path)
-	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("replace %s: %w", path, err), os.Remove(f.Name()))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -14,6 +15,9 @@ import (
 )
 
 const lockName = "lock"
+
+// configuration matches what an operator may put into a state directory before its first use, or copy from a backup.
+var configuration = regexp.MustCompile(`\.(yaml|pem|crt|key|token|backup)$|^backups$`)
 
 // owner describes the process that holds a state directory's lock.
 type owner struct {
@@ -45,8 +49,8 @@ func (e *AlreadyRunningError) Error() string {
 
 // lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
 // directory that has files but no lock file, because that is not a state directory. Otherwise Options.Clean, which
-// empties the state directory, could delete unrelated files.
-func lock(dir string, self owner) (*os.File, error) {
+// empties the state directory, could delete unrelated files. If configured is set, it accepts configuration files.
+func lock(dir string, configured bool, self owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)
 	}
@@ -57,7 +61,9 @@ func lock(dir string, self owner) (*os.File, error) {
 			return nil, fmt.Errorf("read the state directory: %w", err)
 		}
 		// A file system that is mounted on the directory brings lost+found.
-		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool { return e.Name() == "lost+found" })
+		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
+			return e.Name() == "lost+found" || configured && configuration.MatchString(e.Name())
+		})
 		if len(entries) > 0 {
 			return nil, fmt.Errorf("%s contains unrelated files (%s, …): choose an empty or new state directory", dir, entries[0].Name())
 		}

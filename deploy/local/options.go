@@ -46,7 +46,7 @@ type Options struct {
 	// TemporalAddress names an existing Temporal to use instead of a local one.
 	TemporalAddress string
 	// Production omits the echo target and the examples, restricts Temporal to clients that have Stack.TemporalTLS,
-	// and allows Stack.RenewCertificates. It cannot be combined with Node.
+	// and accepts configuration files in a new state directory. It cannot be combined with Node.
 	Production bool
 	// Clean starts with an empty state directory.
 	Clean bool

@@ -78,7 +78,7 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 		return nil, fmt.Errorf("find the state directory: %w", err)
 	}
 	s := &Stack{options: o, cluster: &Cluster{}, echo: &errgroup.Group{}, stopEcho: func() {}}
-	s.lock, err = lock(o.StateDir, owner{
+	s.lock, err = lock(o.StateDir, o.Production, owner{
 		PID: os.Getpid(), Since: time.Now(), Kubernetes: o.kubernetesAddress(), HTTP: o.HTTPAddress,
 	})
 	if err != nil {
@@ -157,7 +157,7 @@ func (s *Stack) startCluster(ctx context.Context) error {
 	}
 	options := ClusterOptions{ControlPlane: controlplane.Options{
 		Dir: o.StateDir, BinDir: o.BinDir, Port: o.Ports.Kubernetes, EtcdPort: o.Ports.Etcd, Fsync: true, Progress: o.Progress,
-		Renewable: o.Production, LowMemory: o.Production,
+		LowMemory: o.Production,
 	}}
 	if o.Node {
 		options.Node = &node.Options{
@@ -240,15 +240,6 @@ func (s *Stack) Supervise(log *slog.Logger) { s.group.Supervise(log) }
 
 // Servers returns the state of the servers that the stack runs.
 func (s *Stack) Servers() []child.Status { return s.group.Statuses() }
-
-// RenewCertificates renews the local cluster's certificates if they need it. It requires Options.Production and
-// Supervise, and must not be called concurrently.
-func (s *Stack) RenewCertificates(ctx context.Context) error {
-	if s.cluster.ControlPlane == nil {
-		return nil
-	}
-	return s.cluster.RenewCertificates(ctx, s.Kubeconfig)
-}
 
 // Defragment shrinks the local cluster's etcd database.
 func (s *Stack) Defragment(ctx context.Context) error {

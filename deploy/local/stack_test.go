@@ -140,6 +140,23 @@ func TestAddressGivenTwiceNamesBothFlags(t *testing.T) {
 	checkNothingRuns(t, o.StateDir)
 }
 
+func TestOnlyProductionAcceptsConfigurationInANewDirectory(t *testing.T) {
+	accepted := errors.New("the directory is locked")
+	for _, tt := range []struct {
+		file             string
+		production, want bool
+	}{{"providers.yaml", true, true}, {"privkey.pem", true, true}, {"operator.token", true, true}, {"thesis.txt", true, false}, {"providers.yaml", false, false}} {
+		o := options(t)
+		o.Production, o.FindServers = tt.production, func(context.Context) (string, error) { return "", accepted }
+		if err := os.WriteFile(filepath.Join(o.StateDir, tt.file), nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := local.Start(t.Context(), o); errors.Is(err, accepted) != tt.want {
+			t.Errorf("%+v: error = %v", tt, err)
+		}
+	}
+}
+
 func TestForeignDirectoryIsRefused(t *testing.T) {
 	o := options(t)
 	o.Clean = true

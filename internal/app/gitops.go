@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"net/http"
@@ -28,6 +29,8 @@ import (
 // ConsoleSettings configures the web console and its catalog.
 type ConsoleSettings struct {
 	CatalogFile, TemporalUI string
+	// GatewayURL is the proxy URL of crawlers, without a login, if it is known.
+	GatewayURL string
 	// LoginCode, if set, enables a single-use sign-in link. The browser that opens the link is signed in to the
 	// console with LoginToken.
 	LoginCode, LoginToken string
@@ -55,7 +58,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
 	}
 	return console.New(console.Options{
-		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log, GatewayAddress: *r.checkedGateway,
+		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log, GatewayAddress: cmp.Or(s.GatewayURL, *r.checkedGateway),
 		TemporalUI: s.TemporalUI, TemporalNamespace: r.temporalOptions.Namespace,
 		LastRun:   func(ctx context.Context, id string) string { return lastrun.Find(ctx, r.temporal, id) },
 		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"example.com/fairlead/activities/provider/process"
+	"example.com/fairlead/internal/pkg/atomicfile"
 )
 
 // proxiesDir returns the state directory of the process provider.
@@ -55,18 +56,10 @@ targets: []
 }
 
 func createIfMissing(file, text string) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // #nosec G304 -- in the state directory
-	if errors.Is(err, fs.ErrExist) {
-		return nil
-	}
-	if err != nil {
+	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	_, err = f.WriteString(text)
-	if err := errors.Join(err, f.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", file, err)
-	}
-	return nil
+	return atomicfile.Write(file, []byte(text), 0o600)
 }
 
 // stopProxies stops the local proxy processes. It runs before --clean deletes the state directory, which holds the

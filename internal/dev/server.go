@@ -3,6 +3,7 @@ package dev
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,7 +24,6 @@ import (
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/app"
 	"example.com/fairlead/internal/dev/servers"
 	"example.com/fairlead/internal/dev/upkeep"
 	"example.com/fairlead/internal/pkg/localserver"
@@ -47,6 +48,9 @@ type serverOptions struct {
 	allowPlaintext    bool
 	keepBackups       int
 
+	// apiURL and gatewayURL are how clients reach the listeners.
+	apiURL, gatewayURL string
+
 	flags         *pflag.FlagSet
 	version       string
 	backupCommand func() *cobra.Command
@@ -66,7 +70,7 @@ func ServerCommand(version string, backupCommand func() *cobra.Command) *cobra.C
 from one state directory. Requires Linux. It manages proxies only, unless --kubeconfig
 names a cluster. Other fairlead commands on this machine find it without any flag.
 
-It restarts a server that dies, renews its certificates, and writes a daily backup.
+It restarts a server that dies, and writes a daily backup.
 To upgrade, replace the binaries and start it again; it first copies its data.
 See docs/operations/server.md.`,
 		Example: `  fairlead server
@@ -135,31 +139,47 @@ func (o *serverOptions) complete() error {
 	if o.keepBackups < 1 {
 		return errors.New("--keep-backups must be at least 1")
 	}
-	if o.certFile != "" {
-		if _, err := tls.LoadX509KeyPair(o.certFile, o.keyFile); err != nil {
-			return fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)
-		}
-	}
 	if o.Kubeconfig == "" {
 		if err := o.components.OnlyProxies(); err != nil {
 			return err
 		}
 	}
-	return errors.Join(o.checkExposure(local.FlagHTTPAddress, "tls-cert-file"), o.checkExposure("gateway-address", "gateway-tls-cert"))
+	var apiErr, gatewayErr error
+	o.apiURL, apiErr = o.clientURL(local.FlagHTTPAddress, "tls-cert-file", "tls-key-file")
+	o.gatewayURL, gatewayErr = o.clientURL("gateway-address", "gateway-tls-cert", "gateway-tls-key")
+	return errors.Join(apiErr, gatewayErr)
 }
 
-// checkExposure rejects a listener that would send tokens over a network in the clear.
-func (o *serverOptions) checkExposure(addressFlag, certFlag string) error {
+// clientURL returns the URL of a listener, with a host that its certificate is valid for. It rejects a listener that
+// would send tokens over a network in the clear.
+func (o *serverOptions) clientURL(addressFlag, certFlag, keyFlag string) (string, error) {
 	address := o.flag(addressFlag)
-	host, _, err := net.SplitHostPort(address)
+	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return fmt.Errorf("--%s: %w", addressFlag, err)
+		return "", fmt.Errorf("--%s: %w", addressFlag, err)
 	}
-	if o.allowPlaintext || o.flag(certFlag) != "" || host == "localhost" || net.ParseIP(host).IsLoopback() {
-		return nil
+	if o.flag(certFlag) != "" {
+		pair, err := tls.LoadX509KeyPair(o.flag(certFlag), o.flag(keyFlag))
+		if err != nil {
+			return "", fmt.Errorf("load the certificate (--%s, --%s): %w", certFlag, keyFlag, err)
+		}
+		return "https://" + dialAddress(net.JoinHostPort(certifiedHost(pair.Leaf, host), port)), nil
 	}
-	return fmt.Errorf("--%s %s is reachable from other machines, and tokens would travel unencrypted: pass --%s, or --%s on a trusted network",
+	if o.allowPlaintext || host == "localhost" || net.ParseIP(host).IsLoopback() {
+		return "http://" + dialAddress(address), nil
+	}
+	return "", fmt.Errorf("--%s %s is reachable from other machines, and tokens would travel unencrypted: pass --%s, or --%s on a trusted network",
 		addressFlag, address, certFlag, flagPlaintext)
+}
+
+// certifiedHost returns host, unless the certificate is not valid for it and names another.
+func certifiedHost(certificate *x509.Certificate, host string) string {
+	names := append([]string{host}, certificate.DNSNames...)
+	for _, ip := range certificate.IPAddresses {
+		names = append(names, ip.String())
+	}
+	usable := func(name string) bool { return !strings.Contains(name, "*") && certificate.VerifyHostname(name) == nil }
+	return names[max(0, slices.IndexFunc(names, usable))]
 }
 
 func (o *serverOptions) flag(name string) string { return o.flags.Lookup(name).Value.String() }
@@ -204,7 +224,8 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *p
 		env.CertFile, env.KeyFile = o.certFile, o.keyFile
 		env.LocalListener, env.APIURL = l, "http://"+l.Addr().String()
 	}
-	self := localserver.Server{PID: os.Getpid(), URL: env.APIURL, TokenFile: env.APITokenFile, Kubeconfig: absolute(stack.Kubeconfig)}
+	env.Console.GatewayURL = o.gatewayURL
+	self := localserver.Server{PID: os.Getpid(), URL: env.APIURL, TokenFile: env.APITokenFile, Kubeconfig: absolute(stack.Kubeconfig), Gateway: o.gatewayURL}
 	withdraw, err := localserver.Announce(o.StateDir, self)
 	if err != nil {
 		return fmt.Errorf("record the server's address for local commands: %w", err)
@@ -212,7 +233,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *p
 	defer withdraw()
 
 	keeper := &upkeep.Maintainer{
-		StateDir: o.StateDir, Stack: stack, KeepBackups: o.keepBackups, Log: slog.Default(),
+		StateDir: o.StateDir, Defragment: stack.Defragment, KeepBackups: o.keepBackups, Log: slog.Default(),
 		Backup: func(ctx context.Context, file string) error { return o.backUp(ctx, self, file) },
 	}
 	env.Health = func() []client.Component { return append(upkeep.ServerStates(stack.Servers()), keeper.States()...) }
@@ -222,7 +243,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *p
 	defer cancel()
 	env.OnReady = func() {
 		maintenance.Go(func() { keeper.Run(ctx) })
-		report.printReady(o.banner(stack, env))
+		report.printReady(o.banner(stack))
 		o.notifyReady()
 	}
 	return o.components.Run(ctx, env)
@@ -259,13 +280,7 @@ func (o *serverOptions) notifyReady() {
 }
 
 // banner contains no secret, because a service's output is stored in the journal.
-func (o *serverOptions) banner(stack *local.Stack, env app.Environment) string {
-	url := func(address, certFlag string) string {
-		if o.flag(certFlag) != "" {
-			return "https://" + dialAddress(address)
-		}
-		return "http://" + dialAddress(address)
-	}
+func (o *serverOptions) banner(stack *local.Stack) string {
 	warning := ""
 	if o.TemporalAddress == "" && stack.TemporalTLS == nil {
 		warning = `
@@ -284,5 +299,5 @@ func (o *serverOptions) banner(stack *local.Stack, env app.Environment) string {
     fairlead status
 
   Ctrl-C or SIGTERM stops the server.
-`, url(o.components.GatewayAddress(), "gateway-tls-cert"), url(o.HTTPAddress, "tls-cert-file"), env.APITokenFile, o.StateDir, warning)
+`, o.gatewayURL, o.apiURL, o.tokenFile(), o.StateDir, warning)
 }

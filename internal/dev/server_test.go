@@ -1,8 +1,10 @@
 package dev
 
 import (
+	"crypto/x509"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +18,7 @@ func TestServerRejectsFlagsBeforeItCreatesState(t *testing.T) {
 		"--gateway-address=0.0.0.0:8091":                   "pass --gateway-tls-cert, or --allow-plaintext",
 		"--gateway-address=[::]:8091":                      "pass --gateway-tls-cert, or --allow-plaintext",
 		"--tls-cert-file=absent.pem --tls-key-file=absent": "load the certificate",
+		"--gateway-tls-cert=absent.pem":                    "load the certificate",
 		"--only=addons":                                    "requires --kubeconfig",
 		"--keep-backups=0":                                 "must be at least 1",
 		"--clean":                                          "unknown flag",
@@ -31,6 +34,24 @@ func TestServerRejectsFlagsBeforeItCreatesState(t *testing.T) {
 		}
 		if _, err := os.Stat(dir); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("%s: the state directory was created", flags)
+		}
+	}
+}
+
+func TestPrintedHostIsOneThatTheCertificateIsValidFor(t *testing.T) {
+	named := &x509.Certificate{DNSNames: []string{"*.example.com", "proxy.example.com"}, IPAddresses: []net.IP{net.IPv4(10, 0, 0, 5)}}
+	for _, tt := range []struct {
+		certificate *x509.Certificate
+		host, want  string
+	}{
+		{named, "", "proxy.example.com"},
+		{named, "10.0.0.6", "proxy.example.com"},
+		{named, "10.0.0.5", "10.0.0.5"},
+		{&x509.Certificate{IPAddresses: named.IPAddresses}, "::", "10.0.0.5"},
+		{&x509.Certificate{DNSNames: named.DNSNames[:1]}, "10.0.0.6", "10.0.0.6"},
+	} {
+		if got := certifiedHost(tt.certificate, tt.host); got != tt.want {
+			t.Errorf("listening on %q: got %s, want %s", tt.host, got, tt.want)
 		}
 	}
 }

@@ -3,13 +3,8 @@
 package server
 
 import (
-	"crypto/ecdsa"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -31,6 +26,9 @@ func TestSoakNodeCrawlOutlivesEveryFault(t *testing.T) {
 	objects := m.objects()
 
 	t.Run("only holders of a credential get in", m.checkExposure)
+	m.step("an import prints the gateway's URL", func(*testing.T) {
+		m.run("fairlead pool import vendor proxies.txt | grep -F 'https://pool%%3Ddefault%%2Fvendor:TOKEN@%s:8091'", machineIP)
+	})
 	m.step("a second start is refused", func(t *testing.T) {
 		out, _ := m.try(strings.Join(asService("fairlead", "server", "--state-dir", stateDir), " "))
 		if want := fmt.Sprintf("already running on %s (pid %d", stateDir, m.cmd.Process.Pid); !strings.Contains(out, want) {
@@ -44,16 +42,6 @@ func TestSoakNodeCrawlOutlivesEveryFault(t *testing.T) {
 		m.run("cd %s/temporal && kill -STOP %d && for f in temporal.db*; do shred -n 1 $f; done && kill -KILL %[2]d", stateDir, m.pid("temporal"))
 		m.await(settle, "fairlead status | grep 'server/temporal .* Up .*damaged database was moved' && test -s %s/temporal/damaged/temporal.db", stateDir)
 		m.awaitWorking(settle)
-	})
-	m.step("the certificates expire", func(*testing.T) {
-		m.expire(map[string]string{"admin": "ca", "apiserver": "ca", "controller-manager": "ca", "etcd": "etcd-ca", "apiserver-etcd-client": "etcd-ca"})
-		defer m.crawl()()
-		m.awaitRenewal(settle)
-	})
-	m.step("the CAs expire", func(*testing.T) {
-		m.expire(map[string]string{"apiserver": "ca", "ca": "ca", "etcd-ca": "etcd-ca"})
-		defer m.crawl()()
-		m.awaitRenewal(5*time.Minute + settle) // client-go rereads a CA every five minutes
 	})
 	m.step("the server is killed", func(t *testing.T) {
 		m.stop(syscall.SIGKILL)
@@ -133,32 +121,6 @@ func (m *machine) killServers(t *testing.T) {
 	for _, server := range servers {
 		m.run("fairlead status | grep 'server/%s .* Up .*restarts: '", server)
 	}
-}
-
-// expire has the effect of a clock that moves past the expiry of the certificates, which map to their signers. It
-// suspends Fairlead until the running API server presents an expired certificate.
-func (m *machine) expire(signers map[string]string) {
-	check(m.t, m.cmd.Process.Signal(syscall.SIGSTOP))
-	file := func(name string) string { return stateDir + "/pki/" + name }
-	for name, signer := range signers {
-		pair, err := tls.LoadX509KeyPair(file(name+".crt"), file(name+".key"))
-		check(m.t, err)
-		ca, err := tls.LoadX509KeyPair(file(signer+".crt"), file(signer+".key"))
-		check(m.t, err)
-		pair.Leaf.NotAfter = time.Now().Add(-time.Minute)
-		der, err := x509.CreateCertificate(rand.Reader, pair.Leaf, ca.Leaf, pair.PrivateKey.(*ecdsa.PrivateKey).Public(), ca.PrivateKey)
-		check(m.t, err)
-		check(m.t, os.WriteFile(file(name+".crt"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600))
-	}
-	m.await(settle, "kubectl get namespaces 2>&1 | grep 'certificate has expired'")
-	check(m.t, m.cmd.Process.Signal(syscall.SIGCONT))
-}
-
-func (m *machine) awaitRenewal(timeout time.Duration) {
-	apiServer := m.pid("kube-apiserver")
-	eventually.Until(m.t, "the API server is restarted", func() bool { return !slices.Contains([]int{0, apiServer}, m.pid("kube-apiserver")) })
-	m.await(settle, "kubectl get --raw /readyz")
-	m.awaitWorking(timeout)
 }
 
 func TestSoakNodeFullDiskIsReportedAndLosesNothing(t *testing.T) {

@@ -36,6 +36,9 @@ type Spec struct {
 	// KeepsNothing marks a child that loses no data when it is killed. Having to kill such a child after Grace is
 	// not an error. If the parent process dies, the child receives SIGKILL instead of SIGTERM.
 	KeepsNothing bool
+	// MaxAge, if set, makes the group kill the child and start it again when the wall clock is that far past its
+	// start, or has been set back to before its start. The group need not be supervised.
+	MaxAge time.Duration
 	// Damage, if set, matches the output with which the child reports that its data is damaged. The group then
 	// kills the child, calls Repair and starts the child again, even if the group is not supervised.
 	Damage *regexp.Regexp
@@ -45,6 +48,11 @@ type Spec struct {
 
 func (s Spec) damaged(logFile string) bool {
 	return s.Damage != nil && s.Damage.Match(readEnd(logFile, tailBytes))
+}
+
+func (s Spec) expired(started time.Time) bool {
+	age := time.Since(started.Round(0)) // Round drops the monotonic reading
+	return s.MaxAge > 0 && (age > s.MaxAge || age < -time.Minute)
 }
 
 // Process is a started child.

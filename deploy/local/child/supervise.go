@@ -1,7 +1,6 @@
 package child
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -42,8 +41,6 @@ type member struct {
 	status  Status
 	// backoff is the delay that preceded the latest restart.
 	backoff time.Duration
-	// stopReason is set while Group.Restart stops the process.
-	stopReason string
 }
 
 // Supervise makes the group restart a child that exits, with a backoff, instead of failing. Call it once the
@@ -70,25 +67,6 @@ func (g *Group) Statuses() []Status {
 	return all
 }
 
-// Restart stops the named children of a supervised group in reverse start order. The group then starts them again,
-// and reports reason as their last exit.
-func (g *Group) Restart(ctx context.Context, reason string, names ...string) error {
-	g.mu.Lock()
-	var processes []*Process
-	for _, m := range slices.Backward(g.children) {
-		if slices.Contains(names, m.spec.Name) && m.process.running() {
-			m.stopReason = reason
-			processes = append(processes, m.process)
-		}
-	}
-	g.mu.Unlock()
-	var errs []error
-	for _, p := range processes {
-		errs = append(errs, p.stop(ctx, p.grace))
-	}
-	return errors.Join(errs...)
-}
-
 // observe restarts a child whenever it exits, until the group stops or fails.
 func (g *Group) observe(m *member, p *Process) {
 	for p != nil {
@@ -101,7 +79,7 @@ func (g *Group) observe(m *member, p *Process) {
 	}
 }
 
-// monitor waits for p to exit. Meanwhile it bounds p's log, and kills p if the log shows that its data is damaged.
+// monitor waits for p to exit. Meanwhile it bounds p's log, and kills p if p is too old or its data is damaged.
 func monitor(spec Spec, p *Process) {
 	tick := time.NewTicker(logCheckEvery)
 	defer tick.Stop()
@@ -111,7 +89,7 @@ func monitor(spec Spec, p *Process) {
 			return
 		case <-tick.C:
 		}
-		if spec.damaged(p.logFile) {
+		if spec.damaged(p.logFile) || spec.expired(p.started) {
 			_ = p.kill() // the next tick retries
 			continue
 		}
@@ -130,8 +108,8 @@ func (g *Group) handleExit(m *member, p *Process) bool {
 	exit := p.Exit()
 	reason := exit.status()
 	switch {
-	case m.stopReason != "":
-		reason, m.stopReason = m.stopReason, ""
+	case m.spec.expired(p.started):
+		reason = "it reached its maximum age, or the clock was changed"
 	case m.spec.damaged(p.logFile):
 		var err error
 		if reason, err = m.spec.Repair(); err != nil {

@@ -39,13 +39,17 @@ func TestSupervisedChildIsRestarted(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitStatus(t, g, "the child runs again", func(s child.Status) bool { return s.Up && s.Restarts == 1 && s.LastExit == "signal: killed" })
-	if err := g.Restart(t.Context(), "renewed", "server"); err != nil {
-		t.Fatal(err)
-	}
-	awaitStatus(t, g, "the reason is reported", func(s child.Status) bool { return s.Restarts == 2 && s.LastExit == "renewed" })
 	if err := g.Err(); err != nil {
 		t.Errorf("the group failed: %v", err)
 	}
+}
+
+func TestChildIsRestartedAtItsMaximumAge(t *testing.T) {
+	t.Parallel()
+	g, spec := newGroup(t, t.TempDir()), shell("server", "exec sleep 1000")
+	spec.MaxAge = time.Second
+	start(t, g, spec)
+	awaitStatus(t, g, "the child runs again", func(s child.Status) bool { return s.Up && strings.Contains(s.LastExit, "maximum age") })
 }
 
 func TestCrashLoopBacksOffAndIsDown(t *testing.T) {

@@ -94,6 +94,9 @@ func (c *ControlPlane) apiServer() child.Spec {
 		// its state is in etcd.
 		Grace:        3 * time.Second,
 		KeepsNothing: true,
+		// At its start, kube-apiserver issues a certificate with which it calls itself, and it never renews that.
+		// The shortest lifetime in any version is a year.
+		MaxAge: 300 * 24 * time.Hour,
 	}
 }
 

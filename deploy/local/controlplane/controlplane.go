@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"time"
 
 	"k8s.io/client-go/rest"
 
@@ -43,9 +42,6 @@ type Options struct {
 	Fsync bool
 	// Progress, if set, receives start-up messages.
 	Progress func(message string)
-	// Renewable makes ControlPlane.Config refer to the certificate files instead of holding their contents, so that its
-	// clients follow RenewCertificates.
-	Renewable bool
 	// LowMemory turns off kube-apiserver's workload APIs, which need a node, and its watch cache and request
 	// queuing, which only pay off with many clients.
 	LowMemory bool
@@ -61,8 +57,6 @@ type ControlPlane struct {
 	options Options
 	group   *child.Group
 	pkiDir  string
-	// renewing is set while the servers have yet to load reissued certificates.
-	renewing bool
 }
 
 // Start runs etcd and kube-apiserver as children of group and waits until the API server is ready. The state
@@ -75,7 +69,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*ControlPlane, e
 		group:   group,
 		pkiDir:  filepath.Join(o.Dir, "pki"),
 	}
-	if _, err := ensurePKI(c.pkiDir, o, time.Now()); err != nil {
+	if err := ensurePKI(c.pkiDir, o); err != nil {
 		return nil, err
 	}
 	data, err := c.kubeconfig(Admin)
@@ -84,10 +78,6 @@ func Start(ctx context.Context, group *child.Group, o Options) (*ControlPlane, e
 	}
 	if c.Config, err = kube.Decode(data); err != nil {
 		return nil, fmt.Errorf("connect to the local API server: %w", err)
-	}
-	if o.Renewable {
-		admin := string(Admin)
-		c.Config.TLSClientConfig = rest.TLSClientConfig{CAFile: c.AuthorityFile(), CertFile: certFile(c.pkiDir, admin), KeyFile: keyFile(c.pkiDir, admin)}
 	}
 
 	o.Progress("starting etcd and the Kubernetes API server")

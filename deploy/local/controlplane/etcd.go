@@ -3,8 +3,6 @@ package controlplane
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,9 +10,9 @@ import (
 	"net/http"
 	"path/filepath"
 	"strconv"
-	"time"
 
 	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/ports"
@@ -41,6 +39,9 @@ func (c *ControlPlane) Defragment(ctx context.Context) error {
 // place, this works across any number of minor versions. Resource versions start again, and keys that expire, which
 // are Kubernetes Events, are left out. The copy is not synced to disk. No server may be running on stateDir.
 func CopyEtcd(ctx context.Context, stateDir string, from, to EtcdData) (err error) {
+	if err := ensurePKI(filepath.Join(stateDir, "pki"), Options{}.withDefaults()); err != nil {
+		return err
+	}
 	group, err := child.NewGroup(stateDir)
 	if err != nil {
 		return err
@@ -67,9 +68,6 @@ func CopyEtcd(ctx context.Context, stateDir string, from, to EtcdData) (err erro
 // startEtcd runs etcd without an API server, and waits until it responds.
 func startEtcd(ctx context.Context, group *child.Group, name string, data EtcdData, o Options) (*etcdClient, error) {
 	c := &ControlPlane{options: o.withDefaults(), pkiDir: filepath.Join(o.Dir, "pki")}
-	if _, err := ensurePKI(c.pkiDir, c.options, time.Now()); err != nil {
-		return nil, err
-	}
 	etcd, err := c.etcdClient()
 	if err != nil {
 		return nil, err
@@ -133,16 +131,12 @@ type etcdClient struct {
 }
 
 func (c *ControlPlane) etcdClient() (*etcdClient, error) {
-	authority, _, err := readPair(c.pkiDir, authorityEtcd)
+	config, err := rest.TLSConfigFor(&rest.Config{TLSClientConfig: rest.TLSClientConfig{
+		CAFile: certFile(c.pkiDir, authorityEtcd), CertFile: certFile(c.pkiDir, certEtcdClient), KeyFile: keyFile(c.pkiDir, certEtcdClient),
+	}})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("load the certificates for etcd: %w", err)
 	}
-	certificate, err := tls.LoadX509KeyPair(certFile(c.pkiDir, certEtcdClient), keyFile(c.pkiDir, certEtcdClient))
-	if err != nil {
-		return nil, err
-	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{certificate}}
-	config.RootCAs.AddCert(authority)
 	return &etcdClient{
 		url:  "https://127.0.0.1:" + strconv.Itoa(c.options.EtcdPort) + "/v3/",
 		http: &http.Client{Transport: &http.Transport{TLSClientConfig: config}},

@@ -2,11 +2,7 @@ package controlplane
 
 import (
 	"crypto/x509"
-	"errors"
-	"fmt"
 	"net"
-	"os"
-	"time"
 )
 
 // Base names of the certificate and key files.
@@ -33,34 +29,6 @@ const (
 	Kubelet           Identity = "kubelet"
 	KubeProxy         Identity = "kube-proxy"
 )
-
-// ensurePKI issues every certificate that is missing or no longer valid, and reports whether it issued any. It may
-// have done so even if it returns an error.
-func ensurePKI(dir string, o Options, now time.Time) (issued bool, err error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return false, fmt.Errorf("create certificate directory: %w", err)
-	}
-	// etcd has a separate CA, because an etcd client bypasses RBAC.
-	for name, leaves := range map[string][]leaf{authorityCluster: clusterLeaves(o), authorityEtcd: etcdLeaves()} {
-		a, err := openAuthority(dir, name, now)
-		if err != nil {
-			return issued, err
-		}
-		for _, l := range leaves {
-			reissued, err := a.ensure(l)
-			issued = issued || reissued
-			if err != nil {
-				return issued, err
-			}
-		}
-	}
-	// The service account key is never rotated, because that would invalidate every token in the cluster.
-	_, err = readPEM(keyFile(dir, keyServiceAccount))
-	if errors.Is(err, os.ErrNotExist) {
-		_, err = writeKey(keyFile(dir, keyServiceAccount))
-	}
-	return issued, err
-}
 
 func clusterLeaves(o Options) []leaf {
 	server := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}

@@ -1,152 +1,81 @@
 package controlplane
 
 import (
+	"bytes"
+	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"net"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 )
 
-var epoch = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-
-// contents reads every file of a directory.
-func contents(t *testing.T, dir string) map[string]string {
+func issued(t *testing.T, dir string, o Options) {
 	t.Helper()
-	files, err := os.ReadDir(dir)
+	if err := ensurePKI(dir, o.withDefaults()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func load(t *testing.T, dir, name string) *x509.Certificate {
+	t.Helper()
+	pair, err := tls.LoadX509KeyPair(certFile(dir, name), keyFile(dir, name))
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := map[string]string{}
-	for _, f := range files {
-		data, err := os.ReadFile(filepath.Join(dir, f.Name())) // #nosec G304 -- a path of the test
-		if err != nil {
-			t.Fatal(err)
-		}
-		found[f.Name()] = string(data)
-	}
-	return found
+	return pair.Leaf
 }
 
-// changed names the files that differ.
-func changed(before, after map[string]string) map[string]bool {
-	names := map[string]bool{}
-	for name, data := range after {
-		if before[name] != data {
-			names[name] = true
-		}
-	}
-	return names
+func verify(leaf, ca *x509.Certificate, host string, now time.Time) error {
+	roots := x509.NewCertPool()
+	roots.AddCert(ca)
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host, CurrentTime: now, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
+	return err
 }
 
-func TestCertificates(t *testing.T) {
-	first := Options{}.withDefaults()
-	elsewhere := Options{Address: "10.200.7.2"}.withDefaults()
-	tests := []struct {
-		name    string
-		options Options
-		later   time.Duration
-		damage  func(dir string) error
-		want    map[string]bool
-	}{
-		{name: "a restart changes nothing", options: first, later: time.Hour, want: map[string]bool{}},
-		{
-			name: "the API server's is reissued for a new address", options: elsewhere, later: time.Hour,
-			want: map[string]bool{"apiserver.crt": true, "apiserver.key": true},
-		},
-		{
-			name: "an incomplete pair is reissued", options: first, later: time.Hour,
-			damage: func(dir string) error { return os.Remove(filepath.Join(dir, "etcd.crt")) },
-			want:   map[string]bool{"etcd.crt": true, "etcd.key": true},
-		},
-		{
-			name: "expiring leaves are reissued, but not the CAs or the service account key", options: first,
-			later: leafLifetime - renewBefore + time.Hour,
-			want: map[string]bool{
-				"admin.crt": true, "admin.key": true, "apiserver.crt": true, "apiserver.key": true,
-				"apiserver-etcd-client.crt": true, "apiserver-etcd-client.key": true,
-				"apiserver-kubelet-client.crt": true, "apiserver-kubelet-client.key": true,
-				"controller-manager.crt": true, "controller-manager.key": true,
-				"etcd.crt": true, "etcd.key": true, "kube-proxy.crt": true, "kube-proxy.key": true,
-				"kubelet.crt": true, "kubelet.key": true, "scheduler.crt": true, "scheduler.key": true,
-			},
-		},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			dir := t.TempDir()
-			if _, err := ensurePKI(dir, first, epoch); err != nil {
-				t.Fatal(err)
-			}
-			before := contents(t, dir)
-			if tt.damage != nil {
-				if err := tt.damage(dir); err != nil {
-					t.Fatal(err)
+func TestCertificatesAreValidWhateverTheClockSays(t *testing.T) {
+	dir := t.TempDir()
+	issued(t, dir, Options{})
+	for signer, leaves := range map[string][]leaf{authorityCluster: clusterLeaves(Options{}.withDefaults()), authorityEtcd: etcdLeaves()} {
+		for _, l := range leaves {
+			for _, now := range []time.Time{time.Unix(1, 0), time.Now().AddDate(100, 0, 0)} {
+				if err := verify(load(t, dir, l.name), load(t, dir, signer), "", now); err != nil {
+					t.Errorf("%s: %v", l.name, err)
 				}
 			}
-			if _, err := ensurePKI(dir, tt.options, epoch.Add(tt.later)); err != nil {
-				t.Fatal(err)
-			}
-			if diff := cmp.Diff(tt.want, changed(before, contents(t, dir))); diff != "" {
-				t.Errorf("changed files (-want +got):\n%s", diff)
-			}
-		})
-	}
-}
-
-func TestNewAuthorityReissuesLeafCertificates(t *testing.T) {
-	dir := t.TempDir()
-	o := Options{}.withDefaults()
-	if _, err := ensurePKI(dir, o, epoch); err != nil {
-		t.Fatal(err)
-	}
-	later := epoch.Add(authorityLifetime - leafLifetime + time.Hour)
-	if _, err := ensurePKI(dir, o, later); err != nil {
-		t.Fatal(err)
-	}
-	for signer, names := range map[string][]string{
-		authorityCluster: {certAPIServer, certKubeletClient, string(Admin)},
-		authorityEtcd:    {certEtcd, certEtcdClient},
-	} {
-		root, _, err := readPair(dir, signer)
-		if err != nil {
-			t.Fatal(err)
-		}
-		roots := x509.NewCertPool()
-		roots.AddCert(root)
-		for _, name := range names {
-			cert, _, err := readPair(dir, name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			_, err = cert.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: later, KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageAny}})
-			if err != nil {
-				t.Errorf("%s: %v", name, err)
-			}
 		}
 	}
 }
 
-func TestCertificatesFromTheFutureAreReissued(t *testing.T) {
+func TestEarlierKubeconfigWorksAfterARestartOnAnotherAddress(t *testing.T) {
 	dir := t.TempDir()
-	for _, step := range []struct {
-		now    time.Time
-		issued bool
-	}{{epoch, true}, {epoch.Add(-clockSkew / 2), false}, {epoch.Add(-2 * clockSkew), true}, {epoch.Add(-2 * clockSkew), false}} {
-		if issued, err := ensurePKI(dir, Options{}.withDefaults(), step.now); err != nil || issued != step.issued {
-			t.Errorf("at %s: issued = %t (%v), want %t", step.now, issued, err, step.issued)
-		}
+	issued(t, dir, Options{})
+	ca, admin, tokens := load(t, dir, authorityCluster), load(t, dir, string(Admin)), load(t, dir, keyServiceAccount)
+	issued(t, dir, Options{Address: "10.200.7.2"})
+	if err := errors.Join(verify(load(t, dir, certAPIServer), ca, "10.200.7.2", time.Now()), verify(admin, load(t, dir, authorityCluster), "", time.Now())); err != nil {
+		t.Error(err)
+	}
+	if !bytes.Equal(tokens.RawSubjectPublicKeyInfo, load(t, dir, keyServiceAccount).RawSubjectPublicKeyInfo) {
+		t.Error("the service account key has changed")
+	}
+}
+
+func TestDamagedFilesAreReplaced(t *testing.T) {
+	dir := t.TempDir()
+	issued(t, dir, Options{})
+	if err := errors.Join(os.Truncate(keyFile(dir, authorityEtcd), 0), os.Truncate(certFile(dir, certEtcd), 9), os.Remove(keyFile(dir, certEtcd))); err != nil {
+		t.Fatal(err)
+	}
+	issued(t, dir, Options{})
+	if err := verify(load(t, dir, certEtcd), load(t, dir, authorityEtcd), "127.0.0.1", time.Now()); err != nil {
+		t.Error(err)
 	}
 }
 
 func TestKeysArePrivate(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := ensurePKI(dir, Options{}.withDefaults(), epoch); err != nil {
-		t.Fatal(err)
-	}
+	issued(t, dir, Options{})
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		t.Fatal(err)
@@ -164,18 +93,8 @@ func TestKeysArePrivate(t *testing.T) {
 
 func TestEtcdDoesNotTrustTheClusterAuthority(t *testing.T) {
 	dir := t.TempDir()
-	if _, err := ensurePKI(dir, Options{}.withDefaults(), epoch); err != nil {
-		t.Fatal(err)
-	}
-	etcd, _, err := readPair(dir, authorityEtcd)
-	if err != nil {
-		t.Fatal(err)
-	}
-	admin, _, err := readPair(dir, string(Admin))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := admin.CheckSignatureFrom(etcd); err == nil {
+	issued(t, dir, Options{})
+	if err := load(t, dir, string(Admin)).CheckSignatureFrom(load(t, dir, authorityEtcd)); err == nil {
 		t.Error("etcd trusts the administrator's certificate")
 	}
 }

@@ -2,6 +2,7 @@
 package poolcli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,11 +113,21 @@ func (i *importer) run(ctx context.Context, data []byte) error {
 		return err
 	}
 	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
-	i.printf("proxy URL (replace TOKEN, and the address if your gateway has another): %s", proxyurl.ForPool(i.Namespace, i.Name, "", ""))
+	i.printProxyURL()
 	if i.timeout == 0 {
 		return nil
 	}
 	return i.wait(ctx, stored.Revision)
+}
+
+func (i *importer) printProxyURL() {
+	advice, gateway := "replace TOKEN, and the address if your gateway has another", ""
+	// The user may have chosen another cluster, whose gateway is unknown.
+	kubeconfig := cmp.Or(localserver.Kubeconfig(i.kubeconfig), os.Getenv("KUBECONFIG"))
+	if server, ok := localserver.Find(); ok && server.Kubeconfig == kubeconfig {
+		advice, gateway = "replace TOKEN", server.Gateway
+	}
+	i.printf("proxy URL (%s): %s", advice, proxyurl.ForPool(i.Namespace, i.Name, gateway, ""))
 }
 
 func (i *importer) checkArguments() error {

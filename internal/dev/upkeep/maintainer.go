@@ -1,5 +1,5 @@
-// Package upkeep keeps the state directory of `fairlead server` usable for years: it renews certificates, writes
-// backups, watches the disk, and prepares the data for new versions.
+// Package upkeep keeps the state directory of `fairlead server` usable for years: it writes backups,
+// watches the disk, and prepares the data for new versions.
 package upkeep
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// checkEvery is short because the clock can jump past a certificate's expiry. A check takes a few milliseconds.
+	// checkEvery is short because a disk can fill quickly. A check takes a few milliseconds.
 	checkEvery = 10 * time.Second
 	// taskTimeout bounds one round of maintenance.
 	taskTimeout = 10 * time.Minute
@@ -30,16 +30,11 @@ const (
 	dailyPrefix, dailySuffix = "fairlead-", ".backup"
 )
 
-// Stack is the part of local.Stack that needs maintenance.
-type Stack interface {
-	RenewCertificates(context.Context) error
-	Defragment(context.Context) error
-}
-
 // Maintainer performs the periodic maintenance of a running server.
 type Maintainer struct {
 	StateDir string
-	Stack    Stack
+	// Defragment shrinks etcd's database.
+	Defragment func(context.Context) error
 	// Backup writes a backup to a new file, atomically.
 	Backup func(ctx context.Context, file string) error
 	// KeepBackups is the number of daily backups to retain, at least 1.
@@ -96,7 +91,6 @@ func (m *Maintainer) round(ctx context.Context, now time.Time) {
 	}
 	free, diskErr := checkDisk(m.StateDir)
 	report("disk", free, diskErr)
-	report("certificates", "", m.Stack.RenewCertificates(task))
 
 	// The date in the name decides whether a backup is due, which holds across restarts and changes of the clock.
 	file := filepath.Join(m.StateDir, backupsDir, dailyPrefix+now.UTC().Format(time.DateOnly)+dailySuffix)
@@ -107,7 +101,7 @@ func (m *Maintainer) round(ctx context.Context, now time.Time) {
 	err := m.backUp(task, file)
 	report("backup", file, err)
 	if err == nil && diskErr == nil {
-		if err := m.Stack.Defragment(task); err != nil && ctx.Err() == nil {
+		if err := m.Defragment(task); err != nil && ctx.Err() == nil {
 			m.Log.Warn("cannot defragment etcd; retrying tomorrow", "error", err)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/pkg/atomicfile"
 )
 
 const (
@@ -150,11 +151,7 @@ func record(stateDir string, v Versions) error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(stateDir, versionsFile)
-	if err := writeSynced(file+".new", data); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return atomicfile.Write(filepath.Join(stateDir, versionsFile), data, 0o600)
 }
 
 func checkNoDowngrade(stateDir string, previous, next Versions) error {
@@ -199,15 +196,6 @@ func copyPath(from, to string) error {
 		return fmt.Errorf("copy %s: %w: %s", from, err, out)
 	}
 	return nil
-}
-
-func writeSynced(file string, data []byte) error {
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600) // #nosec G304 -- in the state directory
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	return errors.Join(err, f.Sync(), f.Close())
 }
 
 func exists(path string) bool {

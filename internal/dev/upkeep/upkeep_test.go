@@ -18,11 +18,6 @@ import (
 
 var quiet = slog.New(slog.DiscardHandler)
 
-type countingStack struct{ renewals, defragmentations int }
-
-func (s *countingStack) RenewCertificates(context.Context) error { s.renewals++; return nil }
-func (s *countingStack) Defragment(context.Context) error        { s.defragmentations++; return nil }
-
 func write(t *testing.T, dir, name, text string) {
 	t.Helper()
 	file := filepath.Join(dir, name)
@@ -44,14 +39,18 @@ func backups(t *testing.T, stateDir string) (names []string) {
 }
 
 func TestDailyBackupsAreRotatedOnlyAfterASuccess(t *testing.T) {
-	stack := &countingStack{}
+	defragmentations := 0
 	var failure error
-	m := &Maintainer{StateDir: t.TempDir(), Stack: stack, KeepBackups: 2, Log: quiet, Backup: func(_ context.Context, file string) error {
+	m := &Maintainer{StateDir: t.TempDir(), KeepBackups: 2, Log: quiet, Backup: func(_ context.Context, file string) error {
 		if failure != nil {
 			return failure
 		}
 		return os.WriteFile(file, nil, 0o600)
 	}}
+	m.Defragment = func(context.Context) error {
+		defragmentations++
+		return nil
+	}
 	write(t, m.StateDir, "backups/fairlead-mine.backup", "")
 	day := func(n int) time.Time { return time.Date(2026, 3, n, 12, 0, 0, 0, time.UTC) }
 	want := func(names ...string) {
@@ -64,15 +63,15 @@ func TestDailyBackupsAreRotatedOnlyAfterASuccess(t *testing.T) {
 		m.round(t.Context(), day(n))
 	}
 	want("fairlead-2026-03-06.backup", "fairlead-2026-03-07.backup")
-	if *stack != (countingStack{renewals: 4, defragmentations: 3}) {
-		t.Errorf("calls = %+v, want 4 renewals and 3 defragmentations", *stack)
+	if defragmentations != 3 {
+		t.Errorf("defragmentations = %d, want 3", defragmentations)
 	}
 
 	failure = errors.New("no space left on device")
 	m.round(t.Context(), day(8))
 	want("fairlead-2026-03-06.backup", "fairlead-2026-03-07.backup")
 	down := client.Component{Name: "backup", State: client.ComponentDown, Message: "today's backup is missing: no space left on device"}
-	if got := m.States()[2]; got != down {
+	if got := m.States()[1]; got != down {
 		t.Errorf("state = %+v, want %+v", got, down)
 	}
 

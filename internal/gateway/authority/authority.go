@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -17,6 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"example.com/fairlead/internal/pkg/atomicfile"
+	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/pkg/recent"
 )
 
@@ -24,7 +25,6 @@ const (
 	// maxLeaves sizes the cache of leaf (per-host) certificates. The cache holds up to twice this number.
 	maxLeaves    = 1024
 	leafLifetime = 7 * 24 * time.Hour
-	caLifetime   = 10 * 365 * 24 * time.Hour
 	// backdate allows for clients whose clocks are behind.
 	backdate = time.Hour
 	// maxCommonName is the X.509 limit on the length of a common name.
@@ -61,30 +61,23 @@ func Load(certFile, keyFile string) (*Authority, error) {
 	return &Authority{ca: ca, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
 }
 
-// Ensure creates a self-signed CA unless certFile exists.
+// Ensure creates a self-signed CA that does not expire, unless certFile exists.
 func Ensure(certFile, keyFile string) error {
 	if _, err := os.Stat(certFile); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	ca, err := localcert.Issue(x509.Certificate{
+		Subject: pkix.Name{CommonName: "Fairlead gateway CA " + rand.Text()[:8]},
+		IsCA:    true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}, nil, nil)
 	if err != nil {
 		return err
 	}
-	template := &x509.Certificate{
-		Subject:   pkix.Name{CommonName: "Fairlead gateway CA " + rand.Text()[:8]},
-		NotBefore: time.Now().Add(-backdate), NotAfter: time.Now().Add(caLifetime),
-		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
-	}
-	certificate, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	encodedKey, keyErr := x509.MarshalPKCS8PrivateKey(key)
-	if err := errors.Join(certErr, keyErr); err != nil {
-		return err
-	}
 	// Write the key first, because the next call treats the CA as complete if certFile exists.
-	if err := os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encodedKey}), 0o600); err != nil {
+	if err := atomicfile.Write(keyFile, ca.KeyPEM, 0o600); err != nil {
 		return err
 	}
-	return os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), 0o644) // #nosec G306 -- it is public
+	return atomicfile.Write(certFile, ca.CertPEM, 0o644)
 }
 
 // Certificate returns a certificate for a host name or IP address.
@@ -92,10 +85,11 @@ func (a *Authority) Certificate(host string) (*tls.Certificate, error) {
 	a.mu.Lock()
 	cached, ok := a.leaves.Get(host)
 	a.mu.Unlock()
-	if ok && time.Since(cached.issued) < leafLifetime/2 {
+	// Round drops the monotonic reading, so that a change of the clock also causes a new certificate.
+	now := time.Now().Round(0)
+	if age := now.Sub(cached.issued); ok && age >= 0 && age < leafLifetime/2 {
 		return cached.certificate, nil
 	}
-	now := time.Now()
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: host[:min(len(host), maxCommonName)]},
 		NotBefore: now.Add(-backdate), NotAfter: now.Add(leafLifetime), BasicConstraintsValid: true,

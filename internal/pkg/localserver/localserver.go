@@ -23,6 +23,8 @@ type Server struct {
 	URL        string `json:"url"`
 	TokenFile  string `json:"tokenFile"`
 	Kubeconfig string `json:"kubeconfig"`
+	// Gateway is the URL that crawlers use as their proxy, without a login.
+	Gateway string `json:"gateway"`
 }
 
 // Announce lets Find return s until withdraw is called or the process s.PID exits.

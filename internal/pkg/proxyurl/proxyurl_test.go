@@ -20,3 +20,9 @@ func TestForPool(t *testing.T) {
 		}
 	}
 }
+
+func TestForPoolRetainsTheScheme(t *testing.T) {
+	if got, want := proxyurl.ForPool("team", "vendor", "https://proxy.example:443", "via"), "https://pool%3Dteam%2Fvendor:TOKEN@proxy.example:443"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
