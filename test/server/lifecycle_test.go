@@ -158,6 +158,22 @@ func TestSoakNodeBackupRestoresWithoutReplacingAnInstance(t *testing.T) {
 	})
 }
 
+func TestSoakNodeCopiedFilesRestoreOnANewMachine(t *testing.T) {
+	m := newMachine(t, "")
+	m.start()
+	m.importVendors("vendor", 4)
+	m.addOwnAddresses()
+	m.run("fairlead backup %s/backups/last.backup", stateDir)
+	m.run("%s", strings.ReplaceAll(documented(t, "Back up"), "MACHINE:", ""))
+	m.stop(syscall.SIGKILL)
+	m.killAll()
+	m.run("find %s -mindepth 1 -delete && cp -r fairlead-backup/. %[1]s && chown -R %d %[1]s", stateDir, serviceUser)
+	m.start()
+	m.run("fairlead restore --yes %s/backups/last.backup && cmp fairlead-backup/operator.token %[1]s/operator.token", stateDir)
+	m.awaitOwnAddresses()
+	m.sources("pool=vendor")
+}
+
 // startCluster starts an empty cluster, and returns its kubeconfig.
 func (m *machine) startCluster() string {
 	dir := m.t.TempDir()
