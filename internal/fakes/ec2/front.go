@@ -29,8 +29,8 @@ import (
 
 // Dummy credentials. The other key belongs to a second account.
 const (
-	KeyID      = "AKIAFAIRLEADTEST0001"
-	OtherKeyID = "AKIAFAIRLEADTEST0002"
+	KeyID      = "DUMMYKEY1"
+	OtherKeyID = "DUMMYKEY2"
 	SecretKey  = "dummy-secret-key" // #nosec G101 -- accepted only by this front
 	// Region is the region in Settings. The front serves every region.
 	Region = "eu-west-1"
