@@ -119,7 +119,7 @@ func (i *Instance) replay(c Call) reply {
 }
 
 func (f *Front) describe(c Call) reply {
-	r := f.forward(f.withoutGroupFilter(c))
+	r := f.forward(f.emulateFilters(c))
 	if r.status != http.StatusOK {
 		return r
 	}
@@ -134,23 +134,25 @@ func (f *Front) describe(c Call) reply {
 	return reply{http.StatusOK, root.render()}
 }
 
-// withoutGroupFilter replaces the filter instance.group-id with one for the same instances. Unlike EC2, moto does
-// not match the groups of an instance's primary network interface.
-func (f *Front) withoutGroupFilter(c Call) Call {
-	at := slices.Index(items(c.Form, "Filter.%d.Name"), "instance.group-id")
-	if at < 0 {
-		return c
-	}
-	prefix := fmt.Sprintf("Filter.%d.", at+1)
-	group, ids := c.Form.Get(prefix+"Value.1"), []string{"i-0"}
-	for _, i := range f.instances {
-		if i.State != Terminated && i.Launch.Get(groupParameter) == group {
-			ids = append(ids, i.ID)
+// emulateFilters replaces two filters with one for the IDs of the same instances. moto lacks client-token, and its
+// instance.group-id ignores the groups of the primary network interface.
+func (f *Front) emulateFilters(c Call) Call {
+	for filter, parameter := range map[string]string{"instance.group-id": groupParameter, "client-token": "ClientToken"} {
+		at := slices.Index(items(c.Form, "Filter.%d.Name"), filter)
+		if at < 0 {
+			continue
 		}
-	}
-	c.Form.Set(prefix+"Name", "instance-id")
-	for n, id := range ids {
-		c.Form.Set(fmt.Sprintf("%sValue.%d", prefix, n+1), id)
+		prefix := fmt.Sprintf("Filter.%d.", at+1)
+		value, ids := c.Form.Get(prefix+"Value.1"), []string{"i-0"}
+		for _, i := range f.instances {
+			if i.Launch.Get(parameter) == value {
+				ids = append(ids, i.ID)
+			}
+		}
+		c.Form.Set(prefix+"Name", "instance-id")
+		for n, id := range ids {
+			c.Form.Set(fmt.Sprintf("%sValue.%d", prefix, n+1), id)
+		}
 	}
 	return c
 }

@@ -25,6 +25,12 @@ const (
 //go:embed images.json
 var images []byte
 
+// fastTags runs when Python starts. To read one resource's tags, moto scans those of all resources, so a request
+// would take seconds with a hundred instances.
+const fastTags = `from moto.ec2.models.core import TaggedEC2Resource
+TaggedEC2Resource.get_tags = lambda r: [{"key": k, "value": v} for k, v in r.ec2_backend.tags.get(r.id, {}).items()]
+`
+
 var listening = regexp.MustCompile(`Running on (http://127\.0\.0\.1:\d+)`)
 
 // Moto is a running moto_server. Several fronts can share it, each with its own accounts.
@@ -42,12 +48,12 @@ func StartMoto(ctx context.Context, dir string) (*Moto, error) {
 	}
 	imagesFile, logFile := filepath.Join(dir, "images.json"), filepath.Join(dir, "moto.log")
 	log, err := os.Create(filepath.Clean(logFile))
-	if err := errors.Join(err, os.WriteFile(imagesFile, images, 0o600)); err != nil {
+	if err := errors.Join(err, os.WriteFile(imagesFile, images, 0o600), os.WriteFile(filepath.Join(dir, "sitecustomize.py"), []byte(fastTags), 0o600)); err != nil {
 		return nil, err
 	}
 	defer func() { _ = log.Close() }()
 	m := &Moto{cmd: exec.CommandContext(ctx, program, "--host", "127.0.0.1", "--port", "0")} // #nosec G204 G702 -- a test dependency
-	m.cmd.Env = append(os.Environ(), "MOTO_AMIS_PATH="+imagesFile, "AWS_EC2_METADATA_DISABLED=true", "PYTHONUNBUFFERED=1")
+	m.cmd.Env = append(os.Environ(), "MOTO_AMIS_PATH="+imagesFile, "PYTHONPATH="+dir, "AWS_EC2_METADATA_DISABLED=true", "PYTHONUNBUFFERED=1")
 	m.cmd.Stdout, m.cmd.Stderr = log, log
 	if err := m.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start moto; deploy/tools/setup.sh chaos-ec2 installs it: %w", err)

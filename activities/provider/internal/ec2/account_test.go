@@ -4,6 +4,7 @@ package ec2
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"slices"
 	"strings"
@@ -19,8 +20,14 @@ import (
 func accountHarness(t *testing.T, settings string) providertest.Harness {
 	t.Helper()
 	admin := build(t, providertest.Cluster, settings)
+	// An account remembers client tokens, and every test uses the same instance names. A new provider name gives
+	// this test its own tokens.
+	name := "test-" + strings.ToLower(rand.Text()[:8])
 	h := providertest.Harness{
-		New:          func(clusterID string) provider.Provider { return build(t, clusterID, settings) },
+		New: func(clusterID string) provider.Provider {
+			p, _ := Builder(clusterID)(name, []byte(settings)) // The same settings built admin.
+			return p
+		},
 		HasNoHalt:    "a stopped instance is recreated",
 		HasNoSilence: "a real zone cannot be made unreachable",
 	}

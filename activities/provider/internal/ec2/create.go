@@ -80,15 +80,14 @@ func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Requ
 		if errors.Is(err, provider.ErrQuotaExceeded) {
 			b.stockouts.Record(capacity, err.Error())
 		}
-		// A mismatch means that an earlier call launched the instance, with an older image or other settings.
-		return instance{ID: launched.ID, Token: token}, ignore(err, "IdempotentParameterMismatch")
+		return instance{ID: launched.ID, Token: token}, err
 	}
 	return instance{}, fmt.Errorf("%w: %d instances were terminated at once: %w", provider.ErrInsertFailed, maxTokens, provider.ErrTransient)
 }
 
 // clientToken makes a launch idempotent, also across workers and restarts. It has at most 64 characters.
 func (b *backend) clientToken(req provider.Request, n int) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, b.marks.Cluster, req.Place, req.Name, req.Incarnation, req.InsertNumber, n)))
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, b.marks.Cluster, b.marks.Provider, req.Place, req.Name, req.Incarnation, req.InsertNumber, n)))
 }
 
 func (b *backend) run(ctx context.Context, at scope, d definition, token string) (instance, error) {
@@ -104,7 +103,16 @@ func (b *backend) run(ctx context.Context, at scope, d definition, token string)
 		}
 		return err == nil, ignore(err, codeGroupNotFound, "InvalidSecurityGroupID.NotFound", "InvalidGroup.Duplicate", "InvalidPermission.Duplicate")
 	})
-	return reply.Instance, err
+	if !hasCode(err, "IdempotentParameterMismatch") {
+		return reply.Instance, err
+	}
+	// An earlier call used the token, with an older image or other settings. Its instance may not be listed yet, or
+	// may have lost its tags since it was terminated.
+	earlier, err := b.describe(ctx, at, query{}.filter("client-token", token), nil)
+	if len(earlier) == 0 {
+		return instance{}, err
+	}
+	return earlier[0], nil
 }
 
 // awaitStart waits until the instance is listed, and then briefly until it runs. EC2 accepts some launches and

@@ -204,6 +204,19 @@ func TestAHiddenInstanceIsNotLaunchedTwice(t *testing.T) {
 	}
 }
 
+func TestTheTokenOfAnUntaggedTerminatedInstanceIsSkipped(t *testing.T) {
+	a := newAccount(t, fake.Options{})
+	b, req := a.open(), a.request("a")
+	first := a.create(b, req)
+	err := b.Disown(t.Context(), req.ID)
+	if _, terminateErr := a.Do("TerminateInstances", "InstanceId.1", first.ProviderID); errors.Join(err, terminateErr) != nil {
+		t.Fatal(err, terminateErr)
+	}
+	if second := a.create(a.open(`"tags": {"new": "tag"}`), req); second.ProviderID == first.ProviderID {
+		t.Errorf("Create returned the terminated instance %+v", second)
+	}
+}
+
 func TestFailedLaunches(t *testing.T) {
 	a := newAccount(t, fake.Options{})
 	b := a.open()

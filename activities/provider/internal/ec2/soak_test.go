@@ -19,7 +19,10 @@ func TestSoakContract(t *testing.T) {
 	providertest.Run(t, func(t *testing.T) providertest.Harness {
 		a := newAccount(t, fake.Options{})
 		h := accountHarness(t, a.settings())
-		h.Left, h.Kill = a.Resources, a.kill
+		h.Left = a.Resources
+		h.Kill = func(t *testing.T, call providertest.Call, req provider.Request, steps int) bool {
+			return a.kill(t, h.New(providertest.Cluster), call, req, steps)
+		}
 		h.Silence = func(*testing.T, provider.ID) (string, func()) {
 			a.Inject(fake.Rule{Action: "DescribeInstances", Fault: fake.Fault{Code: "Unavailable"}})
 			return fake.Region, func() { a.Inject() }
@@ -29,7 +32,7 @@ func TestSoakContract(t *testing.T) {
 }
 
 // kill interrupts the call after a number of requests.
-func (a account) kill(t *testing.T, call providertest.Call, req provider.Request, requests int) bool {
+func (a account) kill(t *testing.T, p provider.Provider, call providertest.Call, req provider.Request, requests int) bool {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	a.SetFaults(func(fake.Call) fake.Fault {
@@ -40,7 +43,7 @@ func (a account) kill(t *testing.T, call providertest.Call, req provider.Request
 		return fake.Fault{Code: "Unavailable"}
 	})
 	defer a.SetFaults(nil)
-	err := call.Make(ctx, a.open(), req)
+	err := call.Make(ctx, p, req)
 	if err != nil && ctx.Err() == nil {
 		t.Fatal(err)
 	}
