@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"example.com/fairlead/activities/addon/internal/gate"
@@ -122,7 +123,22 @@ func (a *Activities) checkHolds(ctx context.Context, o *addons.Addon, subject wi
 	}
 	follow, note := g.Follow(ctx, o, sync, subject.Revision, subject.Commit)
 	holds.Follow, holds.Note = wireHold(follow), text.Head(note, maxHoldBytes, "…")
+	noteNewer(&holds, o)
 	return holds, poll, nil
+}
+
+// noteNewer adds to the holds of a plan that it is not for the newest commit, if so.
+func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
+	waits := o.Annotations[addons.AnnotationNewerWaits]
+	if waits == "" {
+		return
+	}
+	_, commit := o.DefinedIn()
+	note := fmt.Sprintf("commit %.7s is the newest that has soaked, while %s", commit, text.Head(waits, maxHoldBytes, "…"))
+	holds.Note = strings.TrimSuffix(note+"; "+holds.Note, "; ")
+	if holds.Schedule.Reason != "" {
+		holds.Schedule.Message += "; " + note
+	}
 }
 
 // freeze returns the hold of a freeze. It trusts a watch that shows none, because every step that writes calls

@@ -40,6 +40,15 @@ func (r *Repo) LastChange(ctx context.Context, tip string, fingerprint func(fs.F
 	return "", Summary{}, errors.New("no recent commit made the change")
 }
 
+// FirstParent returns the first parent of a commit, or "" if it has none.
+func (r *Repo) FirstParent(ctx context.Context, commit string) (string, error) {
+	h, err := r.history(ctx, commit, 0)
+	if err != nil || len(h.tip.ParentHashes) == 0 {
+		return "", err
+	}
+	return h.tip.ParentHashes[0].String(), nil
+}
+
 // lastChange follows the parents of c that have its fingerprint. If it reaches a commit whose parents are not in h,
 // it returns that commit and false.
 func (h *History) lastChange(ctx context.Context, c *object.Commit, fingerprint func(*object.Commit) string) (*object.Commit, bool) {

@@ -26,6 +26,9 @@ func (p *plan) creditWrites(ctx context.Context) {
 	}
 	for i := range p.writes {
 		w := &p.writes[i]
+		if w.newerWaits != "" {
+			continue // it already has the commit that made its change
+		}
 		id, summary, err := p.tip.Repo.LastChange(ctx, p.tip.Commit, func(files fs.FS) string {
 			fingerprint := credit.Fingerprint(fs.ReadFile(files, w.file))
 			// An update may also come from a source in the same repository.

@@ -35,6 +35,8 @@ const (
 type Activities struct {
 	// Events may be nil.
 	Events *events.Recorder
+	// Now is the clock, which New sets to time.Now.
+	Now func() time.Time
 
 	client  client.Client
 	source  *checkout.Source
@@ -45,7 +47,7 @@ type Activities struct {
 
 // New returns the activities. The client must not read from a cache.
 func New(c client.Client, source *checkout.Source) *Activities {
-	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans)}
+	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans), Now: time.Now}
 }
 
 // Sync does the work of Fetch and Apply in one activity. It exists for workflow runs that were started by an older

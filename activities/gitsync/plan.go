@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -30,6 +31,7 @@ type plan struct {
 	// revisions caches the commits of branches and tags.
 	revisions map[string]string
 	digests   *lru.Cache
+	now       time.Time
 	// history returns the tip's recent history. fastForward reports whether the last synced commit is an
 	// ancestor of the tip. Both fetch from git on first use.
 	history     func() (*git.History, error)
@@ -70,6 +72,12 @@ type write struct {
 	name    string
 	spec    addons.AddonSpec
 	pin     string
+	// commit is the tip, unless that must wait and an earlier commit has soaked. newerWaits is then the value of
+	// addons.AnnotationNewerWaits.
+	commit, newerWaits string
+	summary            git.Summary
+	// skipped is the value of addons.AnnotationSkipped, or "".
+	skipped string
 	// hold lists the files for addons.AnnotationPruneWaitsFor. If it is empty, the annotation is left as it is.
 	hold []string
 	// unchangedSince is the value of addons.AnnotationUnchangedSince, or "".
@@ -81,7 +89,7 @@ type write struct {
 // plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
 // be read completely, the plan has an error and no changes.
 func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
-	p := &plan{sync: g, source: a.source, digests: a.digests}
+	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Now()}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
 	// Addons are read before git, so none of them comes from a newer commit than the tip.
@@ -146,6 +154,7 @@ func (p *plan) compare(ctx context.Context) (err error) {
 		}
 	}
 	p.creditWrites(ctx)
+	p.noteSkipped(ctx)
 	err = p.planRemovals()
 	p.listUnread()
 	return err
@@ -184,18 +193,16 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 }
 
 func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.Addon) error {
-	w := write{file: f.Path, current: current, name: f.Name, spec: f.Definition.Addon().Spec}
-	setDefaults(&w.spec)
-	w.spec.ServiceAccountRef = cmp.Or(p.sync.Spec.ServiceAccountRef, w.spec.ServiceAccountRef)
-	p.pinVersion(&w)
-	if err := p.completeSource(ctx, &w); err != nil {
+	w, err := p.newWrite(ctx, f.Path, f.Name, f.Definition.Addon().Spec, current)
+	if err != nil {
 		return err
 	}
+	w = p.preferSoaked(ctx, w)
 	if current != nil {
 		want := p.merge(w, current)
 		// Do not update the Addon only to record a newer commit in its annotations, because every write triggers a
 		// reconcile.
-		if file, _ := current.DefinedIn(); file == f.Path && p.owns(current) &&
+		if file, _ := current.DefinedIn(); file == f.Path && p.owns(current) && current.Annotations[addons.AnnotationNewerWaits] == w.newerWaits &&
 			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(want.Spec, current.Spec) {
 			return nil
 		}
@@ -203,6 +210,16 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 	}
 	p.writes = append(p.writes, w)
 	return nil
+}
+
+// newWrite returns the write for a definition at the tip. It may modify what spec points to.
+func (p *plan) newWrite(ctx context.Context, file, name string, spec addons.AddonSpec, current *addons.Addon) (write, error) {
+	w := write{file: file, current: current, name: name, spec: spec, commit: p.tip.Commit, summary: p.commit}
+	setDefaults(&w.spec)
+	w.spec.ServiceAccountRef = cmp.Or(p.sync.Spec.ServiceAccountRef, w.spec.ServiceAccountRef)
+	p.pinVersion(&w)
+	err := p.completeSource(ctx, &w)
+	return w, err
 }
 
 func (p *plan) owns(a *addons.Addon) bool {
@@ -216,21 +233,19 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	a.Name, a.Spec.Approve, a.Spec.SyncRequest = w.name, base.Spec.Approve, base.Spec.SyncRequest
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitOps, "true")
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitSync, p.sync.Name)
-	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, w.file+"@"+p.tip.Commit)
+	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, w.file+"@"+w.commit)
 	if _, first := base.DefinedIn(); first != "" && p.owns(base) {
 		a.Annotations[addons.AnnotationPrevious] = first + ".." + rollout.LastCommit(p.sync, base)
 	}
-	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(p.commit.Author), truncateLine(p.commit.Subject)
-	if a.Annotations[annotationPin] = w.pin; w.pin == "" {
-		delete(a.Annotations, annotationPin)
-	}
-	delete(a.Annotations, credit.Annotation)
-	if w.changedBy != "" {
-		a.Annotations[credit.Annotation] = w.changedBy
-	}
-	delete(a.Annotations, addons.AnnotationUnchangedSince)
-	if w.unchangedSince != "" {
-		a.Annotations[addons.AnnotationUnchangedSince] = w.unchangedSince
+	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(w.summary.Author), truncateLine(w.summary.Subject)
+	for key, value := range map[string]string{
+		annotationPin: w.pin, credit.Annotation: w.changedBy, addons.AnnotationUnchangedSince: w.unchangedSince,
+		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped,
+	} {
+		a.Annotations[key] = value
+		if value == "" {
+			delete(a.Annotations, key)
+		}
 	}
 	if len(w.hold) > 0 {
 		a.Annotations[addons.AnnotationPruneWaitsFor] = holdText(w.hold)

@@ -1207,6 +1207,77 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              content:
+                description: content has digests of the add-on's inputs from git,
+                  for the clusters that follow this one.
+                properties:
+                  chart:
+                    description: chart is the name and version of source.helm that
+                      the last record describes.
+                    maxLength: 512
+                    type: string
+                  observedGeneration:
+                    description: observedGeneration is the metadata.generation that
+                      the last record describes.
+                    format: int64
+                    type: integer
+                  partial:
+                    description: partial is true if the add-on had content before
+                      the first record.
+                    type: boolean
+                  records:
+                    description: records lists up to 50 versions, oldest first. It
+                      is empty if the content has too many inputs to record.
+                    items:
+                      description: ContentRecord is one version of an add-on's content.
+                      properties:
+                        at:
+                          description: at is when the add-on was given this content.
+                          format: date-time
+                          type: string
+                        attempted:
+                          description: attempted is true once a sync of this content
+                            has started.
+                          type: boolean
+                        digests:
+                          description: |-
+                            digests has 8 bytes for each input, in base64: 4 for its name and 4 for its value. The last record lists all
+                            inputs. Each other record lists those in which it differs from the next.
+                          maxLength: 32768
+                          type: string
+                        failed:
+                          description: failed is true if the add-on was in the phase
+                            Error or Blocked with this content.
+                          type: boolean
+                        hash:
+                          description: hash is the hash, in status.releases, of the
+                            releases that had this content.
+                          maxLength: 128
+                          type: string
+                        healthySeconds:
+                          description: |-
+                            healthySeconds is the longest time for which such a release had been healthy when an upgrade replaced it. It is
+                            cleared if such a release fails, or if a rollback undoes it.
+                          format: int64
+                          type: integer
+                      required:
+                      - at
+                      type: object
+                    maxItems: 50
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  rejected:
+                    description: |-
+                      rejected has up to 384 digests from dropped records whose content was never healthy, oldest first, in the format
+                      of a record's digests.
+                    maxLength: 4096
+                    type: string
+                  sourceCommit:
+                    description: sourceCommit is the commit of source.git that the
+                      last record describes.
+                    maxLength: 64
+                    type: string
+                type: object
               definitionHash:
                 description: |-
                   definitionHash identifies the spec and the files in git at the last sync of the source. It does not cover

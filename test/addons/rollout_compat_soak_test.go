@@ -3,6 +3,7 @@
 package addons_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,11 +12,11 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestSoakCompatFollowAcrossVersions upgrades one of two clusters during a hold. Production must then read the report
-// of a staging cluster that is newer, or older, than itself.
+// TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
+// nothing, and production must then read the report of a staging cluster that is newer, or older, than itself.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
 	for _, release := range []string{"9be99fe7"} {
-		for _, upgraded := range []string{"staging", "production"} {
+		for _, upgraded := range []string{"staging", "production", "both"} {
 			t.Run(release+"/"+upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
 		}
 	}
@@ -32,7 +33,9 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 	p.commit()
 	p.production.awaitHold("shop", "has rolled back")
 
-	map[string]*stage{"staging": p.staging, "production": p.production}[upgraded].upgrade()
+	for _, s := range map[string][]*stage{"staging": {p.staging}, "production": {p.production}, "both": {p.staging, p.production}}[upgraded] {
+		s.upgradeWithoutChanges("shop")
+	}
 
 	// The hold's message names the new commit only after production has read a report from the upgraded pair.
 	p.setTag("shop", failTag+"-again")
@@ -46,6 +49,23 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 	p.commit()
 	p.production.awaitTag("shop", "two")
 	p.checkSoaked("shop")
+}
+
+// upgradeWithoutChanges upgrades a cluster, and checks that a git sync and a reconcile then change nothing.
+func (s *stage) upgradeWithoutChanges(name string) {
+	before := s.awaitAddon(name, "idle", func(st *addons.AddonStatus) bool { return st.Sync == nil })
+	s.upgrade()
+	s.kubectl("annotate", "gitsync/main", "radd/"+name, addons.AnnotationRefresh+"=upgraded")
+	s.kubectl("wait", "gitsync/main", "--for=jsonpath={.status.observedInputs}=1/upgraded", "--timeout="+timeout.String())
+	after := s.awaitAddon(name, "reconciled with digests", func(st *addons.AddonStatus) bool {
+		return st.ObservedInputs != before.Status.ObservedInputs && st.Content != nil
+	})
+	state := func(a *addons.Addon) string {
+		return fmt.Sprint(a.Generation, a.Annotations[addons.AnnotationSource], a.Status.Phase, a.Status.AppliedHash, a.Status.History)
+	}
+	if state(after) != state(before) {
+		s.Errorf("the upgrade changed %s from %s to %s", name, state(before), state(after))
+	}
 }
 
 // upgrade stops all components, and then starts them with the current binary.

@@ -64,7 +64,8 @@ func (s *AddonStatus) Fit() {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
 	}
 	s.Recreated = first(s.Recreated, maxRecreated, recreatedBytes)
-	s.fitPlan()
+	// The digests take their space from the diffs, which the API also serves in full.
+	s.fitPlan(previewBytes - s.Content.fit())
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()
@@ -76,7 +77,7 @@ func (s *AddonStatus) Fit() {
 	s.History = last(s.History, maxHistory, historyBytes)
 }
 
-func (s *AddonStatus) fitPlan() {
+func (s *AddonStatus) fitPlan(previewLimit int) {
 	if s.Plan != nil {
 		s.Plan.Risk = truncate(s.Plan.Risk, messageBytes)
 		for i := range s.Plan.Items {
@@ -91,10 +92,10 @@ func (s *AddonStatus) fitPlan() {
 	items := s.Preview.Items[:min(len(s.Preview.Items), maxPreviewItems)]
 	for i := range items {
 		// Each diff gets an equal share, so that a large one does not crowd out later items.
-		share := previewBytes/len(items) - size(items[i].ObjectRef) - 64
+		share := previewLimit/len(items) - size(items[i].ObjectRef) - 64
 		items[i].Diff = truncate(items[i].Diff, min(share, diffBytes))
 	}
-	s.Preview.Items = first(items, maxPreviewItems, previewBytes)
+	s.Preview.Items = first(items, maxPreviewItems, previewLimit)
 }
 
 func (s *AddonStatus) fitReleases() {

@@ -142,6 +142,9 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	Releases []ReleaseRecord `json:"releases,omitempty"`
+	// content has digests of the add-on's inputs from git, for the clusters that follow this one.
+	// +optional
+	Content *ContentHistory `json:"content,omitempty"`
 	// rollback is set when a rollback starts. It is cleared when the definition changes or the add-on is synced
 	// again.
 	// +optional

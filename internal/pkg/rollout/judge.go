@@ -2,11 +2,13 @@
 package rollout
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -22,6 +24,41 @@ type Change struct {
 	// so that the source changes only together with the definition.
 	SourceCommit string
 	Pinned       bool
+	// Branch is the branch of the GitSync.
+	Branch string
+
+	// Inputs is the proposed content, or nil if it is not known. Running is the content that it would replace.
+	Inputs  Inputs
+	Running Content
+	// Newer has the content of the later commits, if the change is not at the tip of the branch.
+	Newer []Content
+	// Chosen is true if the GitSync chose this commit instead of the tip, so the followed clusters have read it.
+	Chosen bool
+	// Seen is this cluster's own content history, and Now is its clock.
+	Seen []Version
+	Now  time.Time
+}
+
+// describe names the change in a message about one of its edits.
+func (c Change) describe(e edit) string {
+	switch {
+	case strings.HasPrefix(e.name, ChartInput):
+		return c.Chart
+	case c.SourceCommit != "" && !c.Pinned:
+		return fmt.Sprintf("commit %.7s with source commit %.7s", c.FirstCommit, c.SourceCommit)
+	}
+	return fmt.Sprintf("commit %.7s", c.FirstCommit)
+}
+
+// age returns for how long this cluster's latest versions have all satisfied is.
+func (c Change) age(is func(Content) bool) (age time.Duration) {
+	for _, v := range slices.Backward(c.Seen) {
+		if !is(v.Content) {
+			break
+		}
+		age = c.Now.Sub(v.At.Time)
+	}
+	return age
 }
 
 // Git answers the questions about repositories that a verdict depends on.
@@ -34,6 +71,12 @@ type Git interface {
 	SharesSource(theirs *addons.AddonSpec) bool
 	// CoversSource reports whether running the other cluster's files at a commit tests the change's source.
 	CoversSource(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error)
+	// Tip returns the newest commit of the branch that the other cluster's GitSync reads. It returns "" if that branch
+	// is in another repository.
+	Tip(ctx context.Context, theirs GitSync) (string, error)
+	// SourcesCurrent reports whether the change, and the other cluster at the given commit, both have the newest files
+	// of their source.git.
+	SourcesCurrent(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error)
 }
 
 // Verdict is the state of a change in one followed cluster.
@@ -56,86 +99,58 @@ type Judge struct {
 	Git     Git
 }
 
-// requirement is one part of a change, such as its chart version. matches reports whether a run had that part.
-type requirement struct {
-	what    string
-	matches func(Run) (bool, error)
-}
-
-// Verdict judges a change. Each of its parts must have been healthy for j.Soak, though not in the same release: a
-// cluster with its own folder may take a version that the followed cluster has since left behind.
+// Verdict judges a change.
 func (j Judge) Verdict(ctx context.Context, c Change) (Verdict, error) {
 	theirs := j.Report.Find(c.Addon)
-	if theirs == nil {
-		return j.undefined(ctx, c)
-	}
-	requirements, note, err := j.requirements(ctx, c, theirs)
-	if err != nil {
-		return Verdict{}, err
-	}
-	out := Verdict{Note: note}
-	for _, r := range requirements {
-		run, found, err := j.bestRun(theirs.Runs, r)
-		if err != nil {
-			return Verdict{}, err
-		}
-		if !found {
-			return j.notRun(r, theirs)
-		}
-		out.Running = out.Running || !run.HealthySince.IsZero()
-		if !j.Report.soaked(run, j.Soak) {
-			out.Until = run.HealthySince.Add(j.Soak)
-			out.Waits = fmt.Sprintf("%s is soaking in %s until %s", r.what, j.Cluster, out.Until.Format(time.RFC3339))
-		}
-	}
-	return out, nil
-}
-
-func (j Judge) requirements(ctx context.Context, c Change, theirs *Addon) (all []requirement, note string, err error) {
-	shared := false
-	if i := slices.IndexFunc(j.Report.GitSyncs, func(g GitSync) bool { return g.Name == theirs.GitSync }); i >= 0 {
-		shared, err = j.Git.Shares(ctx, j.Report.GitSyncs[i], c.FirstCommit)
-	}
-	if c.Chart != "" {
-		all = append(all, requirement{c.Chart, func(r Run) (bool, error) { return r.Revision == c.Chart, nil }})
-	}
-	if shared {
-		all = append(all, requirement{fmt.Sprintf("commit %.7s", c.FirstCommit), func(r Run) (bool, error) {
-			return j.overlaps(ctx, c, r.FirstCommit, cmp.Or(r.LastCommit, r.FirstCommit))
-		}})
-	}
-	coveredByCommit := shared && c.Pinned
-	if c.SourceCommit != "" && !coveredByCommit && theirs.Files != nil && j.Git.SharesSource(theirs.Files) {
-		return append(all, requirement{fmt.Sprintf("source commit %.7s", c.SourceCommit), func(r Run) (bool, error) {
-			return j.Git.CoversSource(ctx, theirs.Files, r.SourceCommit)
-		}}), "", err
-	}
 	switch {
-	case len(all) == 0:
-		all = []requirement{{"its own definition", func(r Run) (bool, error) { return r.Current, nil }}}
-		note = j.Cluster + " does not read this commit, so only its health was checked"
-	case !shared:
-		note = j.Cluster + " does not read this commit, so only the chart version was compared"
+	case theirs == nil:
+		return j.undefined(ctx, c)
+	case !theirs.HasContent() || c.Inputs == nil:
+		return j.byCommits(ctx, c, theirs)
 	}
-	return all, note, err
+	v, final := j.decide(c, theirs)
+	if v.Waits != "" || final || c.Chosen {
+		return v, nil
+	}
+	read, err := j.hasRead(ctx, c, theirs)
+	if !read || err != nil {
+		return Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe(edit{}))}, err
+	}
+	return v, nil
 }
 
-// bestRun returns a matching run that has soaked, or else the running one if that matches.
-func (j Judge) bestRun(runs []Run, r requirement) (best Run, found bool, err error) {
-	for _, run := range slices.Backward(runs) {
-		soaked := j.Report.soaked(run, j.Soak)
-		if !soaked && run.HealthySince.IsZero() {
-			continue
-		}
-		matches, err := r.matches(run)
-		if err != nil || matches && soaked {
-			return run, matches, err
-		}
-		if matches {
-			best, found = run, true
+// hasRead reports whether the other cluster's content history would show the change if that cluster had it too.
+func (j Judge) hasRead(ctx context.Context, c Change, theirs *Addon) (bool, error) {
+	g := j.Report.gitSyncOf(theirs)
+	if !theirs.Content.Current || g.Failing || slices.Contains(g.Skipped, c.Addon) {
+		return false, nil
+	}
+	if c.SourceCommit != "" && theirs.Files != nil && j.Git.SharesSource(theirs.Files) {
+		current, err := j.Git.SourcesCurrent(ctx, theirs.Files, theirs.Content.SourceCommit)
+		if !current || err != nil {
+			return false, err
 		}
 	}
-	return best, found, nil
+	if g.Name == "" || g.Commit == c.FirstCommit {
+		return true, nil
+	}
+	return j.hasSynced(ctx, c, g)
+}
+
+// hasSynced reports whether the other cluster's GitSync has read its branch since the change was pushed.
+func (j Judge) hasSynced(ctx context.Context, c Change, g GitSync) (bool, error) {
+	tip, err := j.Git.Tip(ctx, g)
+	switch {
+	case err != nil:
+		return false, err
+	case tip == "":
+		// The same change may have been pushed to the other repository at the same time.
+		proposed := append([]Content{sets.KeySet(c.Inputs)}, c.Newer...)
+		return c.age(func(seen Content) bool { return slices.ContainsFunc(proposed, seen.Equal) }) >= g.lag(), nil
+	case g.Branch != c.Branch || tip == c.LastCommit && tip == g.Commit:
+		return g.Commit == tip, nil
+	}
+	return j.overlaps(ctx, c, g.Commit, g.Commit)
 }
 
 // overlaps reports whether one of the commits from first to last has the pending definition. The other cluster
@@ -156,21 +171,6 @@ func (j Judge) overlaps(ctx context.Context, c Change, first, last string) (bool
 	// IsAncestor does not find a commit that is hundreds of commits old, so also infer the order of first from last.
 	overlaps := reached && (notAfter(first, c.LastCommit) || notAfter(last, c.LastCommit) && !notAfter(last, first))
 	return overlaps && err == nil, err
-}
-
-// notRun explains the wait for a requirement that the other cluster has not soaked and is not running.
-func (j Judge) notRun(r requirement, theirs *Addon) (Verdict, error) {
-	v := Verdict{Waits: fmt.Sprintf("%s has not run %s yet", j.Cluster, r.what)}
-	for _, run := range theirs.Runs {
-		matches, err := r.matches(run)
-		if err != nil {
-			return Verdict{}, err
-		}
-		if matches {
-			v.Waits = fmt.Sprintf("%s replaced %s before the end of its soak", j.Cluster, r.what)
-		}
-	}
-	return j.withCause(v, theirs), nil
 }
 
 // withCause adds the state of the other cluster's add-on to a wait.
@@ -219,12 +219,4 @@ func (j Judge) undefined(ctx context.Context, c Change) (Verdict, error) {
 		}
 	}
 	return Verdict{Note: j.Cluster + " does not define " + c.Addon}, nil
-}
-
-// soaked reports whether a run has been healthy for the given time.
-func (r *Report) soaked(run Run, soak time.Duration) bool {
-	if run.HealthySince.IsZero() {
-		return time.Duration(run.HealthySeconds)*time.Second >= soak
-	}
-	return r.Time.Sub(run.HealthySince) >= soak
 }

@@ -27,6 +27,17 @@ func (line) CoversSource(_ context.Context, _ *addons.AddonSpec, commit string) 
 	return commit == "new", nil
 }
 
+func (line) Tip(_ context.Context, theirs GitSync) (string, error) {
+	if theirs.Repo != "shared" {
+		return "", nil
+	}
+	return "q", nil
+}
+
+func (line) SourcesCurrent(_ context.Context, _ *addons.AddonSpec, commit string) (bool, error) {
+	return commit == "new", nil
+}
+
 // running is a release that has been healthy for the given minutes. commits is its range, such as "mo".
 func running(revision, commits string, minutes time.Duration) Run {
 	return Run{
@@ -46,7 +57,7 @@ func reportOf(repo string, runs ...Run) Report {
 	}
 }
 
-func TestVerdict(t *testing.T) {
+func TestVerdictWithoutDigests(t *testing.T) {
 	const notRun = "staging has not run commit m yet"
 	undefined := func(g ...GitSync) Report { return Report{Time: noon, GitSyncs: g} }
 	for name, c := range map[string]struct {

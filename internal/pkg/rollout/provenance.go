@@ -32,6 +32,41 @@ func RecordProvenance(a *addons.Addon, next *addons.AddonStatus, now time.Time) 
 	}
 }
 
+// RecordOutcome updates how the versions in next.Content fared. Call it after RecordProvenance.
+func RecordOutcome(a *addons.Addon, next *addons.AddonStatus) {
+	records := next.Content.Records
+	latest := map[string]*addons.ReleaseRecord{}
+	for i := range next.Releases {
+		latest[next.Releases[i].Hash] = &next.Releases[i]
+	}
+	for i := range records {
+		r := &records[i]
+		switch release := latest[r.Hash]; {
+		case r.Hash == "" || release == nil:
+		case undone(release, next), release.Outcome == addons.OutcomeFailed:
+			r.HealthySeconds = 0
+		default:
+			r.HealthySeconds = max(r.HealthySeconds, release.Provenance.HealthySeconds)
+		}
+	}
+	if len(records) > 0 && next.Content.ObservedGeneration == next.ObservedGeneration {
+		recordPhase(a, next, &records[len(records)-1])
+	}
+}
+
+// recordPhase updates the record of the content that the status describes.
+func recordPhase(a *addons.Addon, s *addons.AddonStatus, r *addons.ContentRecord) {
+	switch {
+	case s.Phase == addons.PhaseSynced:
+		r.Attempted, r.Hash = true, s.AppliedHash
+	case s.Phase == addons.PhaseSyncing && s.Sync != nil && s.Sync.RollbackTo == 0 && s.Sync.Hash != s.AppliedHash:
+		r.Attempted = true
+	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
+		// An earlier commit that cannot be applied must not keep the newest one from the Addon.
+		r.Failed, r.Attempted = true, r.Attempted || a.Annotations[addons.AnnotationNewerWaits] != ""
+	}
+}
+
 // undone reports whether the current rollback goes back past the release.
 func undone(release *addons.ReleaseRecord, s *addons.AddonStatus) bool {
 	// The rollback's own record is newer than its target too, but it has the target's content.

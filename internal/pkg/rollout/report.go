@@ -32,7 +32,12 @@ type GitSync struct {
 	Failing bool `json:"failing"`
 	// Skipped names the add-ons whose definitions were not applied. An unreadable name is empty.
 	Skipped []string `json:"skipped,omitempty"`
+	// IntervalSeconds is how often the branch is polled.
+	IntervalSeconds int64 `json:"intervalSeconds,omitempty"`
 }
+
+// lag is how long after a push the cluster has recorded it, if all is well.
+func (g GitSync) lag() time.Duration { return time.Duration(g.IntervalSeconds+10) * time.Second }
 
 // Addon is the rollout state of one add-on.
 type Addon struct {
@@ -49,6 +54,22 @@ type Addon struct {
 	Files *addons.AddonSpec `json:"files,omitempty"`
 	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first.
 	Runs []Run `json:"runs,omitempty"`
+	// Content is absent in a report from 0.4.0. Otherwise it decides, and Runs only resolves version ranges.
+	Content *ContentReport `json:"content,omitempty"`
+}
+
+// HasContent reports whether the add-on can be judged by its content.
+func (a *Addon) HasContent() bool { return a.Content != nil && len(a.Content.Records) > 0 }
+
+// ContentReport is an add-on's content history, and the state of its running release.
+type ContentReport struct {
+	addons.ContentHistory
+
+	// Current is true if the last record describes the add-on's present definition.
+	Current bool `json:"current"`
+	// HealthyHash and HealthySince describe the running release, if it is healthy and tested.
+	HealthyHash  string    `json:"healthyHash,omitempty"`
+	HealthySince time.Time `json:"healthySince,omitzero"`
 }
 
 // Run is a release that can count towards a soak.
@@ -92,11 +113,20 @@ func (r *Report) Find(name string) *Addon {
 	return &r.Addons[i]
 }
 
+// gitSyncOf returns the GitSync of an add-on, or the zero value.
+func (r *Report) gitSyncOf(a *Addon) GitSync {
+	i := slices.IndexFunc(r.GitSyncs, func(g GitSync) bool { return g.Name == a.GitSync })
+	if i < 0 {
+		return GitSync{}
+	}
+	return r.GitSyncs[i]
+}
+
 // LastCommit returns the newest commit that is known to have a's definition. g is a's GitSync, and must have been
 // read before a.
 func LastCommit(g *addons.GitSync, a *addons.Addon) string {
 	_, first := a.DefinedIn()
-	if g == nil || g.Status.ProblemOf(a.Name) != "" {
+	if g == nil || g.Status.ProblemOf(a.Name) != "" || a.Annotations[addons.AnnotationNewerWaits] != "" {
 		return first
 	}
 	return cmp.Or(g.Status.Commit, first)
@@ -110,6 +140,7 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 		g := &syncs[i]
 		byName[g.Name] = g
 		entry := GitSync{Name: g.Name, Repo: g.Spec.Repo, Branch: g.Status.Branch, Commit: g.Status.Commit, Failing: g.Status.Incomplete()}
+		entry.IntervalSeconds = int64(g.PollInterval() / time.Second)
 		for _, f := range g.Status.Invalid {
 			entry.Skipped = append(entry.Skipped, f.Addon)
 		}
@@ -126,7 +157,7 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 	s := &a.Status
 	out := Addon{
 		Summary: s.Summarize(), Name: a.Name, GitSync: a.Labels[addons.LabelGitSync], Phase: cmp.Or(s.Phase, addons.PhasePending),
-		RolledBack: s.Rollback != nil, Runs: runsOf(a, g),
+		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a),
 	}
 	if s.Health != nil {
 		out.Health = s.Health.Status
@@ -138,6 +169,18 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 		out.Files = &addons.AddonSpec{
 			Source: spec.Source, ValuesFiles: spec.ValuesFiles, Directory: spec.Directory, Kustomize: spec.Kustomize, Decryption: spec.Decryption,
 		}
+	}
+	return out
+}
+
+func contentOf(a *addons.Addon) *ContentReport {
+	h := a.Status.Content
+	if h == nil {
+		return nil
+	}
+	out := &ContentReport{ContentHistory: *h, Current: h.ObservedGeneration == a.Generation}
+	if current := a.Status.CurrentRelease(); current != nil && passing(a, current) && a.DeletionTimestamp.IsZero() {
+		out.HealthyHash, out.HealthySince = current.Hash, healthySince(current)
 	}
 	return out
 }

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/rollout"
 	"example.com/fairlead/internal/pkg/text"
@@ -89,14 +90,18 @@ func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
 // Follow returns the hold of the clusters that sync follows, for the given revision and source commit of a. If
 // there is none, note says what those clusters could not vouch for. a must have been read after sync.
 func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync, revision, sourceCommit string) (hold Hold, note string) {
-	change := changeOf(a, sync, revision, sourceCommit)
-	if onlyInputsChanged(a, change) {
+	if onlyInputsChanged(a, revision, sourceCommit) {
 		return Hold{}, ""
 	}
 	if g.Sources == nil {
 		return Hold{Reason: addons.HoldFollow, Message: "this worker cannot compare commits with followed clusters: its Sources is not a *source.Sources"}, ""
 	}
-	repos := newRepositories(g, a, sync, change)
+	change, err := follow.Pending(ctx, g.Sources, a, sync, revision, sourceCommit, g.Now)
+	if err != nil {
+		g.Log.WarnContext(ctx, "cannot read the inputs of an add-on", "addon", a.Name, "error", err)
+		return Hold{Reason: addons.HoldFollow, Message: "cannot read the change because git is unavailable; the worker's log has the error"}, ""
+	}
+	repos := follow.Git(g.Sources, a, sync, change)
 	var waits, notes []string
 	var ends []time.Time
 	for _, cluster := range sync.Followed() {
@@ -117,21 +122,13 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	return hold, ""
 }
 
-func changeOf(a *addons.Addon, sync *addons.GitSync, revision, sourceCommit string) rollout.Change {
-	c := rollout.Change{Addon: a.Name, LastCommit: rollout.LastCommit(sync, a), SourceCommit: sourceCommit, Pinned: a.SourcePinned()}
-	_, c.FirstCommit = a.DefinedIn()
-	if a.Spec.Source.Helm != nil {
-		c.Chart = revision
-	}
-	return c
-}
-
 // onlyInputsChanged reports whether the add-on already runs this chart and these commits. The plan then comes from
 // something that no other cluster shares, such as a rotated Secret.
-func onlyInputsChanged(a *addons.Addon, c rollout.Change) bool {
+func onlyInputsChanged(a *addons.Addon, revision, sourceCommit string) bool {
 	running := a.Status.CurrentRelease()
-	return running != nil && c.FirstCommit != "" && running.Provenance.FirstCommit == c.FirstCommit &&
-		running.Provenance.SourceCommit == c.SourceCommit && (c.Chart == "" || running.Revision == c.Chart)
+	_, commit := a.DefinedIn()
+	return running != nil && commit != "" && running.Provenance.FirstCommit == commit &&
+		running.Provenance.SourceCommit == sourceCommit && (a.Spec.Source.Helm == nil || running.Revision == revision)
 }
 
 // ask returns one cluster's verdict. Whatever cannot be found out makes the change wait.

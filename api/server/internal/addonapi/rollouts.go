@@ -108,7 +108,7 @@ func (h rollouts) viewOfFollowed(ctx context.Context, cluster addons.FollowedClu
 // withoutEvidence returns the add-ons of a report without the details that only a hold needs.
 func withoutEvidence(report rollout.Report) []rollout.Addon {
 	for i := range report.Addons {
-		report.Addons[i].Files, report.Addons[i].Runs = nil, nil
+		report.Addons[i].Files, report.Addons[i].Runs, report.Addons[i].Content = nil, nil, nil
 	}
 	return httpapi.OrEmpty(report.Addons)
 }

@@ -1,4 +1,4 @@
-package gate
+package follow
 
 import (
 	"bytes"
@@ -23,9 +23,48 @@ type repositories struct {
 	change   rollout.Change
 }
 
-func newRepositories(g Gate, a *addons.Addon, sync *addons.GitSync, change rollout.Change) *repositories {
-	from := &checkout.Source{Git: g.Sources.Git, Secrets: g.Client, Namespace: g.Namespace, BaseURL: g.Sources.GitBase}
-	return &repositories{g.Sources, from, a, sync, change}
+// Git returns the repositories of an add-on and its GitSync, for judging a change.
+func Git(s *source.Sources, a *addons.Addon, sync *addons.GitSync, change rollout.Change) rollout.Git {
+	return &repositories{s, checkoutOf(s), a, sync, change}
+}
+
+func checkoutOf(s *source.Sources) *checkout.Source {
+	return &checkout.Source{Git: s.Git, Secrets: s.Client, Namespace: s.Namespace, BaseURL: s.GitBase}
+}
+
+// Tip implements rollout.Git.
+func (r *repositories) Tip(ctx context.Context, theirs rollout.GitSync) (string, error) {
+	if !r.sameRepository(theirs.Repo, r.sync.Spec.Repo) {
+		return "", nil
+	}
+	repo, err := r.checkout.OpenRepository(ctx, r.sync)
+	if err != nil {
+		return "", err
+	}
+	tip, err := repo.Tip(ctx, theirs.Branch)
+	return tip.Commit, err
+}
+
+// SourcesCurrent implements rollout.Git.
+func (r *repositories) SourcesCurrent(ctx context.Context, theirs *addons.AddonSpec, commit string) (bool, error) {
+	if commit == r.change.SourceCommit {
+		return true, nil
+	}
+	repo, err := r.sources.Repository(account.With(ctx, r.addon), r.addon)
+	if err != nil {
+		return false, err
+	}
+	for spec, read := range map[*addons.AddonSpec]string{theirs: commit, &r.addon.Spec: r.change.SourceCommit} {
+		tip, err := repo.Resolve(ctx, spec.Source.Git.Revision)
+		current := tip == read
+		if !current && err == nil {
+			current, err = sameFiles(ctx, repo, spec, read, tip)
+		}
+		if !current || err != nil {
+			return false, ignoreNotFound(err)
+		}
+	}
+	return true, nil
 }
 
 // Shares implements rollout.Git.

@@ -1,0 +1,265 @@
+package gitsync
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	pipeline "example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/git"
+	"example.com/fairlead/activities/internal/follow"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/gitops/checkout"
+	"example.com/fairlead/internal/pkg/rollout"
+)
+
+var (
+	errConfined  = errors.New("only the add-on's ServiceAccount may open its repository")
+	errInvalid   = errors.New("the commit has no valid definition of the add-on")
+	errNoDigests = errors.New("a followed cluster reports no digests")
+)
+
+// candidate is a write, and the change that it would make.
+type candidate struct {
+	write
+
+	change rollout.Change
+}
+
+// search looks for the newest commit whose content for one add-on has soaked in the followed clusters.
+type search struct {
+	*plan
+
+	newest  write
+	sources *pipeline.Sources
+	reports []rollout.Report
+	// state describes the Addon. floor is the index in state.Seen of the last content that it attempted, or -1.
+	state rollout.Change
+	floor int
+}
+
+// preferSoaked returns the write for the newest commit that has soaked, if the tip must wait and the Addon has not got
+// that far. Otherwise it returns newest, the write for the tip, so that its plan can be seen and approved.
+//
+// This only chooses the commit. The Addon's hold decides whether it may be applied.
+func (p *plan) preferSoaked(ctx context.Context, newest write) write {
+	a := newest.current
+	if a == nil || len(p.sync.Followed()) == 0 {
+		return newest
+	}
+	waited := a.Annotations[addons.AnnotationNewerWaits]
+	if a.Status.Phase == addons.PhaseSynced && waited == "" {
+		return newest // the next poll finds the Addon held, if it is
+	}
+	s := &search{plan: p, newest: newest}
+	s.sources = &pipeline.Sources{Git: p.source.Git, Client: p.source.Secrets, Namespace: p.source.Namespace, GitBase: p.source.BaseURL}
+	w, err := s.run(ctx)
+	switch {
+	case err == nil:
+		return w
+	case waited != "" && busy(&a.Status):
+		return s.unchanged(waited)
+	}
+	// While git or a cluster is unreachable, the tip waits like any other commit, and can be approved.
+	return newest
+}
+
+// busy reports whether the Addon is applying its content, testing it or rolling it back.
+func busy(s *addons.AddonStatus) bool {
+	if s.Content == nil || len(s.Content.Records) == 0 || !s.Content.Records[len(s.Content.Records)-1].Attempted {
+		return false
+	}
+	testing := s.Tests != nil && s.Tests.Result == addons.TestsPending && s.Health != nil && s.Health.Status == addons.HealthHealthy
+	return s.Phase == addons.PhaseSyncing || s.Phase == addons.PhaseSynced && testing
+}
+
+// load reads the followed clusters and the state of the Addon.
+func (s *search) load(ctx context.Context) (err error) {
+	a := s.newest.current
+	s.reports, err = s.followed()
+	if err != nil {
+		return err
+	}
+	for _, report := range s.reports {
+		if theirs := report.Find(a.Name); theirs != nil && !theirs.HasContent() {
+			return errNoDigests
+		}
+	}
+	if !s.mayRead(&a.Spec) {
+		return errConfined
+	}
+	s.state, err = follow.Change(ctx, s.sources, a, s.sync, s.now)
+	s.floor = -1
+	for i, v := range s.state.Seen {
+		if v.Attempted {
+			s.floor = i
+		}
+	}
+	return err
+}
+
+func (s *search) run(ctx context.Context) (write, error) {
+	a := s.newest.current
+	if err := s.load(ctx); err != nil {
+		return s.newest, err
+	}
+	tip, err := s.propose(ctx, s.newest)
+	if err != nil {
+		return s.newest, err
+	}
+	// Name the commit that made the change, so that other commits do not alter the message.
+	_ = s.changes(ctx, s.definitions(a), func(c change) bool { // after an error, the tip is named
+		tip.FirstCommit = c.commit
+		return false
+	})
+	waits, err := s.waits(ctx, tip)
+	if waits == "" || err != nil {
+		return s.newest, err
+	}
+	if busy(&a.Status) && !s.isCurrent(tip) {
+		return s.unchanged(waits), nil // content that must wait does not interrupt a sync
+	}
+	w, err := s.earlier(ctx, tip)
+	if w == nil {
+		return s.newest, err
+	}
+	w.newerWaits = waits
+	return *w, nil
+}
+
+// earlier searches the branch that the source follows, if it does, and then that of the definitions.
+func (s *search) earlier(ctx context.Context, tip rollout.Change) (*write, error) {
+	if tip.SourceCommit != "" && !tip.Pinned {
+		repo, err := s.sources.Repository(ctx, &addons.Addon{Spec: s.newest.spec})
+		if err != nil {
+			return nil, err
+		}
+		found, _ := s.newestOn(ctx, sourceBranch(repo, tip.SourceCommit, s.newest.spec), tip, s.atSource) // the definitions may have one
+		if found != nil {
+			return found, nil
+		}
+	}
+	return s.newestOn(ctx, s.definitions(s.newest.current), tip, s.atDefinition)
+}
+
+// newestOn returns the write for the newest change on a branch that may go ahead, or nil.
+func (s *search) newestOn(ctx context.Context, b branch, tip rollout.Change, at func(context.Context, change) (write, error)) (*write, error) {
+	candidates, reached, err := s.candidates(ctx, b, at)
+	newer := []rollout.Content{sets.KeySet(tip.Inputs)}
+	for _, c := range candidates {
+		content := sets.KeySet(c.change.Inputs)
+		// If the floor is not on the branch, as after a force push, only the Addon's own history shows what is later.
+		later := reached || slices.ContainsFunc(s.state.Seen[s.floor+1:], func(v rollout.Version) bool { return v.Content.Equal(content) })
+		if later && !content.Equal(newer[0]) {
+			c.change.Newer, c.change.SourceCommit = newer, tip.SourceCommit
+			c.change.Chosen = s.isCurrent(c.change) && c.current.Annotations[addons.AnnotationNewerWaits] != ""
+			waits, err := s.waits(ctx, c.change)
+			if err != nil {
+				return nil, err
+			}
+			if waits == "" {
+				return &c.write, nil
+			}
+		}
+		newer = append(newer, content)
+	}
+	return nil, err
+}
+
+// candidates returns the changes on a branch that come after the floor, newest first, and whether it reached the floor.
+func (s *search) candidates(ctx context.Context, b branch, at func(context.Context, change) (write, error)) (all []candidate, reached bool, err error) {
+	floor := s.state.Running
+	if s.floor >= 0 {
+		floor = s.state.Seen[s.floor].Content
+	}
+	running := s.newest.current.Status.Summarize().Running
+	walkErr := s.changes(ctx, b, func(c change) bool {
+		w, invalid := at(ctx, c)
+		if invalid != nil {
+			return true
+		}
+		var proposed rollout.Change
+		proposed, err = s.propose(ctx, w)
+		if err != nil {
+			return false
+		}
+		reached = sets.KeySet(proposed.Inputs).Equal(floor)
+		if !reached {
+			all = append(all, candidate{w, proposed})
+		}
+		// With a version range, the floor's own commit may now offer a newer version.
+		reached = reached || b.content(ctx, c.files, running).Equal(floor)
+		return !reached
+	})
+	// Nothing is backwards for an add-on that was never installed.
+	return all, reached || running == "" && s.floor < 0, errors.Join(err, walkErr)
+}
+
+// atDefinition returns the write for the content of an earlier commit of the GitSync's branch.
+func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
+	spec, valid := follow.Definition(c.files, s.newest.current)
+	if !valid {
+		return write{}, errInvalid
+	}
+	if err := s.source.CheckConfinement(s.sync, &spec); err != nil {
+		return write{}, err
+	}
+	then := *s.plan
+	then.tip = &checkout.Checkout{Tip: git.Tip{Branch: s.tip.Branch, Commit: c.commit}, Repo: s.tip.Repo, FS: c.files}
+	then.commit = c.summary
+	return then.newWrite(ctx, s.newest.file, s.newest.name, follow.WithContent(s.newest.spec, spec), s.newest.current)
+}
+
+// atSource returns the write for the newest definition, with an earlier commit of the branch that its source follows.
+func (s *search) atSource(_ context.Context, c change) (write, error) {
+	w := s.newest
+	w.spec, w.pin = *w.spec.DeepCopy(), ""
+	w.spec.Source.Git.Revision = c.commit
+	return w, nil
+}
+
+// unchanged returns the write that leaves the Addon's content as it is.
+func (s *search) unchanged(newerWaits string) write {
+	w, a := s.newest, s.newest.current
+	w.spec, w.pin, w.newerWaits = follow.WithContent(w.spec, a.Spec), a.Annotations[annotationPin], newerWaits
+	_, w.commit = a.DefinedIn()
+	w.summary = git.Summary{Author: a.Annotations[addons.AnnotationCommitAuthor], Subject: a.Annotations[addons.AnnotationCommitSubject]}
+	return w
+}
+
+// propose returns the change that a write would make.
+func (s *search) propose(ctx context.Context, w write) (c rollout.Change, err error) {
+	if !s.mayRead(&w.spec) {
+		return c, errConfined
+	}
+	c = s.state
+	c.FirstCommit, c.LastCommit, c.Pinned = w.commit, s.tip.Commit, strings.Contains(w.pin, "@")
+	c.Chart = follow.ChartOf(&w.spec, "")
+	c.Inputs, c.SourceCommit, err = follow.Read(ctx, s.sources, &addons.Addon{Spec: w.spec}, "", "")
+	return c, err
+}
+
+// mayRead reports whether the GitSync, which has Fairlead's own identity, may open a spec's source.
+func (s *search) mayRead(spec *addons.AddonSpec) bool {
+	return spec.ServiceAccountRef == nil || spec.Source.Git == nil || spec.Source.Git.Repo == s.sync.Spec.Repo
+}
+
+// isCurrent reports whether the Addon already has the content of a change.
+func (s *search) isCurrent(c rollout.Change) bool {
+	return len(c.Seen) > 0 && c.Seen[len(c.Seen)-1].Content.Equal(sets.KeySet(c.Inputs))
+}
+
+// waits returns what a change waits for in the first cluster that holds it, or "".
+func (s *search) waits(ctx context.Context, c rollout.Change) (string, error) {
+	repos := follow.Git(s.sources, &addons.Addon{Spec: s.newest.spec}, s.sync, c)
+	for i, cluster := range s.sync.Followed() {
+		v, err := rollout.Judge{Cluster: cluster.Name, Report: s.reports[i], Soak: s.sync.SoakTime(), Git: repos}.Verdict(ctx, c)
+		if v.Waits != "" || err != nil {
+			return v.Waits, err
+		}
+	}
+	return "", nil
+}

@@ -1,0 +1,278 @@
+// Package follow reads from git what a cluster needs in order to follow another one, or to be followed: the digests of
+// an add-on's inputs, and the state of the branches.
+package follow
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/util/yaml"
+
+	"example.com/fairlead/activities/addon/folder"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/rollout"
+)
+
+// The digests are stored, and compared between clusters. The same inputs must give the same digests in every version.
+const (
+	// A larger manifest file, such as a vendored release, is one input instead of one for each field.
+	maxSplitBytes = 32 << 10
+	// A longer value cannot be guessed from its digest.
+	maxGuessableBytes = 200
+	// maxPaths bounds the paths that are tried for one add-on.
+	maxPaths = 50_000
+)
+
+var (
+	// These find credentials that were committed in plain text, by the end of an input's name or by its value.
+	credentialName  = regexp.MustCompile(`^Secret/|^file |secretGenerator|(?i:pass(word|wd|phrase)?|pwd|secrets?|token|[a-z_-]key|credentials?|dsn|auth)(\.[^.]*)?$`)
+	credentialValue = regexp.MustCompile(`(?i)(pass|secret|token|[a-z_-]key)\w*\\?["']?\s*[=:]|://[^/\s]*:[^/\s]*@`)
+
+	manifestFile       = regexp.MustCompile(`\.(ya?ml|json)$`)
+	kustomizationFiles = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
+)
+
+// WithContent returns policy with the fields of content that decide what is rendered. The other fields, such as
+// suspend and windows, decide when and how it is applied.
+func WithContent(policy, content addons.AddonSpec) addons.AddonSpec {
+	s, c := policy, content
+	s.Source, s.Namespace, s.ReleaseName, s.HelmVersion, s.CRDs = c.Source, c.Namespace, c.ReleaseName, c.HelmVersion, c.CRDs
+	s.Values, s.ValuesFrom, s.ValuesFiles, s.Parameters = c.Values, c.ValuesFrom, c.ValuesFiles, c.Parameters
+	s.Patches, s.Images, s.Directory, s.Kustomize, s.Omit = c.Patches, c.Images, c.Directory, c.Kustomize, c.Omit
+	s.Substitute, s.Decryption, s.IgnoreMissingValuesFiles = c.Substitute, c.Decryption, c.IgnoreMissingValuesFiles
+	s.SkipHooks, s.CreateNamespace, s.NamespaceMetadata = c.SkipHooks, c.CreateNamespace, c.NamespaceMetadata
+	return s
+}
+
+// ChartOf returns the name and version of spec's chart, or "" if it has no source.helm. For a version range it returns
+// resolved, which is the revision of a release.
+func ChartOf(spec *addons.AddonSpec, resolved string) string {
+	helm := spec.Source.Helm
+	if helm == nil {
+		return ""
+	}
+	if _, isRange := rollout.RangeOf(helm); isRange && resolved != "" {
+		return resolved
+	}
+	return path.Base(helm.Chart) + "-" + helm.Version
+}
+
+// Inputs returns the digests of an add-on's definition and, unless files is nil, of its files in source.git. resolved is
+// as for ChartOf.
+//
+// An input is named by what it sets, not by its file, so that clusters with their own files can be compared. Inputs
+// does not render, decrypt or substitute. It therefore works for content that is broken, and never sees the plain text
+// of a SOPS file or a referenced Secret. It fails only if ctx ends.
+func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files fs.FS) (rollout.Inputs, error) {
+	d := &digester{ctx: ctx, files: files, inputs: rollout.Inputs{}, visited: map[string]bool{}}
+	d.definition(spec, resolved)
+	if source := spec.Source.Git; source != nil && files != nil {
+		for _, name := range spec.ValuesFiles {
+			data, _ := folder.ReadFile(ctx, files, name) // a missing file has no values
+			d.visited[path.Clean(name)] = true
+			d.values(data)
+		}
+		d.source(spec)
+	}
+	return d.inputs, ctx.Err()
+}
+
+type digester struct {
+	ctx     context.Context // stored for the duration of one call of Inputs
+	files   fs.FS
+	inputs  rollout.Inputs
+	visited map[string]bool
+}
+
+func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
+	if helm := spec.Source.Helm; helm != nil {
+		name := path.Base(helm.Chart)
+		d.add(rollout.ChartInput+name, strings.TrimPrefix(strings.TrimPrefix(ChartOf(spec, resolved), name+"-"), "v"))
+		d.add("helm.repo", helm.Repo)
+		d.add("helm.digest", helm.Digest+helm.VersionMetadata)
+	}
+	d.values([]byte(spec.Values))
+	for _, p := range spec.Parameters {
+		d.tree("values."+p.Name, p.Value)
+	}
+	// A git source counts by its files, not by where they are stored.
+	rest := WithContent(addons.AddonSpec{}, *spec)
+	rest.Source, rest.Values, rest.Parameters = addons.AddonSource{}, "", nil
+	data, _ := json.Marshal(rest) // the spec was decoded from JSON
+	// The API server adds this default.
+	data = bytes.ReplaceAll(data, []byte(`,"key":"values.yaml"`), nil)
+	for _, document := range parse(data) {
+		d.tree("spec", document)
+	}
+}
+
+func (d *digester) values(data []byte) {
+	for _, document := range parse(data) {
+		d.tree("values", document)
+	}
+}
+
+func (d *digester) source(spec *addons.AddonSpec) {
+	dir := spec.Source.Git.Path
+	if dir != "" && folder.IsChart(d.files, dir) {
+		chart, _ := folder.Chart(d.ctx, d.files, dir) // a chart that cannot be read has no files
+		d.values(chart["values.yaml"])
+		delete(chart, "values.yaml")
+		for name, data := range chart {
+			d.add("chart/"+name, string(data))
+		}
+		dir = spec.Source.Git.Manifests
+	}
+	if dir == "" {
+		return
+	}
+	selection := cmp.Or(spec.Directory, &addons.Directory{})
+	d.visit(path.Clean(dir), selection.Recurse || len(selection.Include) > 0 || spec.Kustomize != nil)
+	for _, component := range cmp.Or(spec.Kustomize, &addons.Kustomize{}).Components {
+		d.visit(path.Join(dir, component), true)
+	}
+}
+
+// visit adds a file, a kustomization with all that it refers to, or the manifests in a folder.
+func (d *digester) visit(name string, recurse bool) {
+	if d.visited[name] || len(d.visited) > maxPaths {
+		return
+	}
+	d.visited[name] = true
+	switch info, err := fs.Lstat(d.files, name); {
+	case err != nil: // the path may lead through a link, which reading a file follows
+		d.file(name)
+		d.folder(name, recurse)
+	case info.Mode()&fs.ModeSymlink != 0:
+		target, _ := fs.ReadLink(d.files, name) // an unreadable link leads to its own folder
+		d.visit(path.Join(path.Dir(name), target), recurse)
+	case info.IsDir():
+		d.folder(name, recurse)
+	default:
+		d.file(name)
+	}
+}
+
+func (d *digester) folder(dir string, recurse bool) {
+	for _, name := range kustomizationFiles {
+		documents := d.file(path.Join(dir, name))
+		if documents == nil {
+			continue
+		}
+		// Many fields of a kustomization name files, some as key=file, so every string that is a path counts.
+		leaves("", documents, func(_ string, value any) {
+			text, _ := value.(string)
+			d.visit(path.Join(dir, text[strings.LastIndex(text, "=")+1:]), true)
+		})
+		d.visit(path.Join(dir, "charts"), true)
+		return
+	}
+	entries, _ := fs.ReadDir(d.files, dir) // a folder that cannot be read has no files
+	for _, e := range entries {
+		if e.IsDir() && recurse || !e.IsDir() && manifestFile.MatchString(e.Name()) {
+			d.visit(path.Join(dir, e.Name()), recurse)
+		}
+	}
+}
+
+// file adds the fields of the objects in a file, or else the file as a whole. It returns the file's documents.
+func (d *digester) file(name string) []any {
+	data, err := folder.ReadFile(d.ctx, d.files, name)
+	if err != nil {
+		return nil
+	}
+	documents := []any{string(data)}
+	if len(data) <= maxSplitBytes {
+		documents = parse(data)
+	}
+	for _, document := range documents {
+		object, isObject := document.(map[string]any)
+		metadata, _ := object["metadata"].(map[string]any)
+		switch {
+		case !isObject:
+			d.add("file "+path.Base(name), string(data))
+		case metadata["name"] != nil:
+			d.tree(fmt.Sprint(object["kind"], "/", metadata["name"]), object)
+		default:
+			d.tree(path.Base(name), object)
+		}
+	}
+	return documents
+}
+
+func (d *digester) tree(root string, document any) {
+	leaves(root, document, func(name string, value any) {
+		text, _ := json.Marshal(value) // the value was decoded from JSON
+		d.add(name, string(text))
+	})
+}
+
+func (d *digester) add(name, value string) {
+	nameSum, valueSum := sha256.Sum256([]byte(name)), sha256.Sum256([]byte(name+"\x00"+value))
+	// One byte cannot confirm the guess of a weak password: one in 256 of all guesses has it.
+	guessable := len(value) <= maxGuessableBytes && !strings.Contains(value, "ENC[") && value != "true" && value != "false"
+	if guessable && (credentialName.MatchString(name) || credentialValue.MatchString(value)) {
+		clear(valueSum[1:])
+	}
+	d.inputs[rollout.Digest(binary.BigEndian.Uint64(append(nameSum[:4], valueSum[:4]...)))] = name
+}
+
+// parse returns the YAML documents in data. Invalid YAML is one document, a string.
+func parse(data []byte) (documents []any) {
+	decoder := yaml.NewYAMLToJSONDecoder(bytes.NewReader(data))
+	for {
+		var document any
+		err := decoder.Decode(&document)
+		switch {
+		case errors.Is(err, io.EOF):
+			return documents
+		case err != nil:
+			return []any{string(data)}
+		case document != nil:
+			documents = append(documents, document)
+		}
+	}
+}
+
+// leaves calls visit with the name of each scalar in a document. The elements of a list are not named by position
+// if that can be avoided, so that an element that only one cluster has does not rename the others.
+func leaves(name string, node any, visit func(name string, value any)) {
+	switch node := node.(type) {
+	case map[string]any:
+		if len(node) == 0 {
+			visit(name, node)
+		}
+		for key, child := range node {
+			leaves(name+"."+key, child, visit)
+		}
+	case []any:
+		var order []any
+		for i, child := range node {
+			object, isObject := child.(map[string]any)
+			if !isObject {
+				leaves(name, child, visit)
+				order = append(order, child)
+				continue
+			}
+			key, _ := object["name"].(string)
+			key = cmp.Or(key, strconv.Itoa(i))
+			leaves(name+"."+key, object, visit)
+			order = append(order, key)
+		}
+		visit(name, order)
+	default:
+		visit(name, node)
+	}
+}

@@ -1,0 +1,89 @@
+package rollout
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// ChartInput prefixes the name of the input that holds a chart's version.
+const ChartInput = "the version of chart "
+
+// Digest identifies one input of an add-on, such as a value or a file. Its upper half is a hash of the input's name,
+// and its lower half a hash of the value.
+type Digest uint64
+
+// Content is the set of an add-on's inputs. It may have several values for one name, as when an overlay overrides
+// its base.
+type Content = sets.Set[Digest]
+
+// Inputs maps each digest of some content to the name of its input.
+type Inputs map[Digest]string
+
+// Version is a record of a ContentHistory, with its content decoded.
+type Version struct {
+	addons.ContentRecord
+
+	Content Content
+}
+
+// Versions decodes a history, which may be nil. The oldest version is first.
+func Versions(h *addons.ContentHistory) []Version {
+	if h == nil {
+		return nil
+	}
+	out := make([]Version, len(h.Records))
+	var content Content
+	for i, record := range slices.Backward(h.Records) {
+		content = content.SymmetricDifference(Decode(record.Digests))
+		out[i] = Version{record, content}
+	}
+	return out
+}
+
+// Append adds content to a history, unless the last record already has it.
+func Append(h *addons.ContentHistory, content Content, at time.Time) {
+	if n := len(h.Records); n > 0 {
+		difference := Decode(h.Records[n-1].Digests).SymmetricDifference(content)
+		if len(difference) == 0 {
+			return
+		}
+		h.Records[n-1].Digests = Encode(difference)
+	}
+	h.Records = append(h.Records, addons.ContentRecord{Digests: Encode(content), At: metav1.NewTime(at.Truncate(time.Second))})
+}
+
+// Encode returns content in the format of ContentRecord.Digests.
+func Encode(content Content) string {
+	var data []byte
+	for _, d := range sets.List(content) {
+		data = binary.BigEndian.AppendUint64(data, uint64(d))
+	}
+	return base64.StdEncoding.EncodeToString(data)
+}
+
+// Decode is the inverse of Encode.
+func Decode(text string) Content {
+	data, _ := base64.StdEncoding.DecodeString(text) // only Fairlead writes the text
+	content := Content{}
+	for ; len(data) >= 8; data = data[8:] {
+		content.Insert(Digest(binary.BigEndian.Uint64(data)))
+	}
+	return content
+}
+
+// hasName reports whether content has any value for the input of d.
+func hasName(content Content, d Digest) bool {
+	for other := range content {
+		if other>>32 == d>>32 {
+			return true
+		}
+	}
+	return false
+}
