@@ -17,6 +17,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
@@ -222,6 +223,7 @@ func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engi
 		s.fail(w, r, err)
 		return
 	}
+	s.gatewayCertificates.Add(r.Header.Get(expiry.Header), s.Clock.Now())
 	httpapi.Respond(w, http.StatusOK, allowance)
 }
 

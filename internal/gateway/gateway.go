@@ -99,7 +99,9 @@ func New(o Options) (*Gateway, error) {
 	if o.Statistics {
 		meter = &traffic.Meter{}
 	}
-	broker, err := slots.New(slots.Options{APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Log: o.Log})
+	broker, err := slots.New(slots.Options{
+		APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Certificates: o.Certificates, Log: o.Log,
+	})
 	if err != nil {
 		return nil, err
 	}

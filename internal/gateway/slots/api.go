@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/traffic"
 )
@@ -78,6 +79,7 @@ type api struct {
 	sendsTraffic bool
 	// gateway and grace are the values of reservation.HeaderGateway and reservation.HeaderGrace.
 	gateway, grace string
+	certificates   func() []expiry.Certificate
 }
 
 func newAPI(o Options) (*api, error) {
@@ -85,7 +87,7 @@ func newAPI(o Options) (*api, error) {
 	if u, err := url.Parse(base); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("invalid API URL %q; use a URL such as http://127.0.0.1:8090", base)
 	}
-	return &api{base: strings.TrimRight(base, "/"), sendsTraffic: o.Traffic != nil, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
+	return &api{base: strings.TrimRight(base, "/"), sendsTraffic: o.Traffic != nil, certificates: o.Certificates, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
 		Transport: &http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second},
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -112,7 +114,7 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	if err != nil {
 		return out, err
 	}
-	req.Header = a.header(token)
+	req.Header = a.header(token, path)
 	if order, ok := any(in).(reservation.Order); ok && order.Prepaid {
 		req.Header.Set(reservation.HeaderPrepaid, "true")
 	}
@@ -130,10 +132,13 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	return out, json.Unmarshal(body, &out)
 }
 
-func (a *api) header(token string) http.Header {
+func (a *api) header(token, path string) http.Header {
 	h := http.Header{
 		"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"},
 		reservation.HeaderGateway: {a.gateway}, reservation.HeaderGrace: {a.grace},
+	}
+	if path == reservation.PathHeartbeat && a.certificates != nil {
+		h.Set(expiry.Header, expiry.Encode(a.certificates()))
 	}
 	if a.sendsTraffic {
 		h.Set(traffic.HeaderCounted, "true")

@@ -25,6 +25,7 @@ import (
 
 	"k8s.io/utils/clock"
 
+	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/pkg/traffic"
 )
@@ -50,7 +51,9 @@ type Options struct {
 	Waiting interface{ Add(float64) }
 	// Traffic, if set, is sent to the API in the background.
 	Traffic *traffic.Meter
-	Log     *slog.Logger
+	// Certificates, if set, are reported with each heartbeat, so that the API can warn of their expiry.
+	Certificates func() []expiry.Certificate
+	Log          *slog.Logger
 }
 
 // Broker acquires slots from the API and assigns them to requests. It is safe for concurrent use.

@@ -51,9 +51,10 @@ func (o Observation) AddByteLimits(limits []api.ByteLimit) {
 	}
 }
 
-// AddCertificates judges certificates. Of several with the same name, the last one counts.
+// AddCertificates judges certificates. Of several with the same name, the one that expires first counts.
 func (o Observation) AddCertificates(certificates []expiry.Certificate, now time.Time) {
-	for _, c := range certificates {
+	lastFirst := func(a, b expiry.Certificate) int { return b.NotAfter.Compare(a.NotAfter) }
+	for _, c := range slices.SortedFunc(slices.Values(certificates), lastFirst) {
 		f := Finding{Type: CertificateExpiring, Active: c.Due(now), Message: c.Describe(now), Remedy: c.Remedy, Since: c.NotAfter, Title: "Certificate expired"}
 		if left := c.NotAfter.Sub(now); left > 0 {
 			f.Warning, f.Title, f.Since = true, "Certificate expires soon", time.Time{}

@@ -109,8 +109,11 @@ func (r *Reports) Add(header string, now time.Time) {
 	for _, c := range []Certificate{GatewayCA, GatewayTLS} {
 		var err error
 		c.NotAfter, err = time.Parse(time.RFC3339, values.Get(c.Name))
-		if err == nil && (!c.NotAfter.After(r.certificates[c.Name].NotAfter) || now.Sub(r.received[c.Name]) > reportLasts) {
+		switch stale := now.Sub(r.received[c.Name]) > reportLasts; {
+		case err == nil && (stale || !c.NotAfter.After(r.certificates[c.Name].NotAfter)):
 			r.certificates[c.Name], r.received[c.Name] = c, now
+		case stale: // the gateways no longer have this certificate
+			delete(r.certificates, c.Name)
 		}
 	}
 }
