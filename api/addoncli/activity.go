@@ -50,7 +50,7 @@ object, which may have been deleted. A pool's name includes its members.`,
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "ACTION", "OUTCOME", "OBJECT", "WHO", "MESSAGE")
 		for _, e := range page.Entries {
 			cause := formatApprover(client.AddonSync{Who: cmp.Or(e.Who, "automatic"), Verified: !e.Unverified})
-			t.Row(formatTime(e.Time), e.Action, e.Outcome, cell(objectOf(e)), cause, oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), e.Message)))
+			t.Row(formatTime(e.Time), e.Action, e.Outcome, cell(objectOf(e)), cause, oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), e.Message))+linkOf(e.CommitURL))
 		}
 		err = t.Flush()
 		if page.More {

@@ -3,6 +3,7 @@ package addoncli
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -38,7 +39,7 @@ was made with an API token, because anyone who can edit the Addon can write a na
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE")
 		for _, h := range a.History {
-			t.Row(formatTime(h.At), cell(h.Revision), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message)))
+			t.Row(formatTime(h.At), cell(h.Revision), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(h.CommitURL))
 		}
 		return t.Flush()
 	})
@@ -50,3 +51,6 @@ func formatApprover(h client.AddonSync) string {
 	}
 	return cell(h.Who) + " (unverified)"
 }
+
+// linkOf returns the suffix that links a row's commit.
+func linkOf(commitURL string) string { return strings.TrimRight(" "+sanitize(commitURL), " ") }

@@ -54,6 +54,8 @@ type Activity struct {
 	Commit  string `json:"commit,omitempty"`
 	Author  string `json:"author,omitempty"`
 	Subject string `json:"subject,omitempty"`
+	// CommitURL is the commit's page on its git host, if it has one.
+	CommitURL string `json:"commitURL,omitempty"`
 }
 
 // ActivityPage is a part of the timeline, newest first.

@@ -21,6 +21,11 @@ type ObjectHealth struct {
 	Hook    bool   `json:"hook,omitempty"`
 	// Leftover marks an object that the add-on no longer renders. It does not count towards the add-on's health.
 	Leftover bool `json:"leftover,omitempty"`
+	// File is the manifest, kustomization or chart template that the object comes from.
+	File string `json:"file,omitempty"`
+	// Owned lists up to 50 of the pods that the object owns, or of the workloads that own them, unhealthy ones first.
+	// Only AddonObjects sets it. It is a pointer, so that ObjectHealth stays comparable.
+	Owned *[]ObjectHealth `json:"owned,omitempty"`
 }
 
 // LiveObject is an object of an add-on as it is in the cluster, with secrets masked.

@@ -70,6 +70,8 @@ type AddonDetails struct {
 	Spec json.RawMessage `json:"spec"`
 	// Definition is the git file that defines the add-on, as file@commit.
 	Definition string `json:"definition"`
+	// ChangedBy is the commit that last changed the definition, or a source in the same repository.
+	ChangedBy *CommitRef `json:"changedBy,omitempty"`
 	// GitSync names the GitSync that manages the add-on.
 	GitSync string `json:"gitSync,omitempty"`
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
@@ -91,6 +93,8 @@ type AddonDetails struct {
 	// Rollback is set when a rollback starts. It is cleared when the add-on's source changes or the add-on is
 	// synced again.
 	Rollback *AddonRollback `json:"rollback"`
+	// Undone is the commit whose change Rollback undid, if that is known.
+	Undone *CommitRef `json:"undone,omitempty"`
 	// RollbackRequest is the number of the release that a requested rollback restores, or 0. It is set until the
 	// rollback succeeds or is canceled.
 	RollbackRequest int `json:"rollbackRequest"`
@@ -131,6 +135,8 @@ type AddonSync struct {
 	Commit  string `json:"commit,omitempty"`
 	Author  string `json:"author,omitempty"`
 	Subject string `json:"subject,omitempty"`
+	// CommitURL is the commit's page on its git host, if it has one.
+	CommitURL string `json:"commitURL,omitempty"`
 }
 
 // Plan is what a sync of an add-on would do. It holds no secret.

@@ -52,6 +52,8 @@ type CommitRef struct {
 	Subject string `json:"subject,omitempty"`
 	// URL is the commit's page on its git host, if it has one.
 	URL string `json:"url,omitempty"`
+	// Reported says whether the commit has a status that tells its author the outcome.
+	Reported string `json:"reported,omitempty"`
 }
 
 // String describes the commit in one line.

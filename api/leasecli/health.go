@@ -104,6 +104,7 @@ func printAttention(t cli.Table, a client.Attention) {
 	field("What", a.Message)
 	if a.Commit != nil {
 		field("Commit", a.Commit.String())
+		field("Author", a.Commit.Reported)
 	}
 	if !a.Since.IsZero() {
 		field("Since", fmt.Sprintf("%s (%s ago)", a.Since.Format(timeLayout), rounded(time.Since(a.Since))))

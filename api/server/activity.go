@@ -49,6 +49,7 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	page := filter.Page(all)
+	s.addons.LinkCommits(ctx, page.Entries)
 	if err != nil {
 		page.Warning = "the timeline is incomplete: " + err.Error()
 	}

@@ -35,6 +35,8 @@ type Addons struct {
 	// CatalogFile extends the built-in catalog of add-ons that are offered for installation. It is read on every
 	// request.
 	CatalogFile string
+	// GitBase is the URL that a repository written as owner/name is relative to, for links to commits.
+	GitBase string
 }
 
 // Sets reads the add-on data that is stored outside the Addon objects: the plans and the key that signs
@@ -65,7 +67,7 @@ func (s *server) addonRoutes() *addonapi.Routes {
 	}
 	return addonapi.New(addonapi.Options{
 		Cache: a.Cache, Objects: a.Objects, Live: a.Live, Namespace: a.Namespace,
-		Git: a.Git, CatalogFile: a.CatalogFile, Charts: a.Charts, Inspector: a.Inspector,
+		Git: a.Git, GitBase: a.GitBase, CatalogFile: a.CatalogFile, Charts: a.Charts, Inspector: a.Inspector,
 		Timeline: s.Activity, Record: s.record, Clock: s.Clock, Log: s.Log,
 		Signer: func(ctx context.Context) (func([]byte) string, error) { return a.Sets.Signer(ctx) },
 		Plan: func(ctx context.Context, addon *addons.Addon) (api.Plan, error) {

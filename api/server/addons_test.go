@@ -165,6 +165,8 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 	w, _ := withAddons(t, addon("demo", fullStatus, func(a *addons.Addon) {
 		a.Annotations[addons.AnnotationRollbackTo] = "1"
 		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Risk: "a downgrade"}
+		a.Status.History = append(a.Status.History, a.Status.History[0])
+		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
 	}))
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")
 	got := r.object(t)

@@ -871,6 +871,7 @@ components:
         author: {type: string}
         subject: {type: string}
         url: {type: string, description: The commit's page on its git host.}
+        reported: {type: string, description: Whether the commit has a status that tells its author the outcome.}
     Component:
       type: object
       required: [name, state]
@@ -1437,6 +1438,8 @@ components:
             observedGeneration: {type: integer, description: The generation that the status describes.}
             spec: {type: object}
             definition: {type: string, description: "Location of the definition in git, as file@commit."}
+            changedBy: {$ref: "#/components/schemas/CommitRef"}
+            undone: {$ref: "#/components/schemas/CommitRef"}
             gitSync: {type: string, description: The GitSync that manages the add-on.}
             warning: {type: string}
             markedForUninstall: {type: boolean, description: Deleting the add-on also deletes its objects.}
@@ -1469,6 +1472,7 @@ components:
         commit: {type: string, description: The git commit that caused the sync.}
         author: {type: string}
         subject: {type: string}
+        commitURL: {type: string}
     ActivityPage:
       type: object
       required: [entries, more]
@@ -1497,6 +1501,7 @@ components:
         commit: {type: string}
         author: {type: string}
         subject: {type: string}
+        commitURL: {type: string}
     ObjectHealth:
       allOf:
         - $ref: "#/components/schemas/ObjectRef"
@@ -1507,6 +1512,8 @@ components:
             message: {type: string}
             hook: {type: boolean}
             leftover: {type: boolean, description: "The add-on no longer renders the object, so its health does not count."}
+            file: {type: string, description: "The manifest, kustomization or chart template."}
+            owned: {type: array, items: {$ref: "#/components/schemas/ObjectHealth"}, description: "In a list, up to 50 pods or workloads that own pods, unhealthy ones first."}
     LiveObject:
       allOf:
         - $ref: "#/components/schemas/ObjectHealth"

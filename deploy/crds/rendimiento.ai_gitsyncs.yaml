@@ -73,6 +73,39 @@ spec:
                 maxLength: 253
                 pattern: ^([^\s-]\S*)?$
                 type: string
+              commitStatus:
+                description: |-
+                  commitStatus posts a status on each commit that changes an add-on, with the credentials of
+                  credentialsSecretRef.
+                properties:
+                  apiURL:
+                    description: |-
+                      apiURL is the root of the host's API, such as https://git.example/gitlab/api/v4. By default it is derived
+                      from repo.
+                    maxLength: 2048
+                    type: string
+                    x-kubernetes-validations:
+                    - message: apiURL must begin with https:// or http://, and have
+                        no credentials or query
+                      rule: self.matches('^https?://[^/@?#]+(/[^?#]*)?$')
+                  cluster:
+                    description: |-
+                      cluster is this cluster's name in a status, such as production in fairlead/production/ADDON. Clusters that
+                      share a repository need different names.
+                    maxLength: 63
+                    pattern: ^[a-zA-Z0-9]([-._a-zA-Z0-9]*[a-zA-Z0-9])?$
+                    type: string
+                  provider:
+                    description: provider is the kind of git host. Use gitea for Forgejo.
+                    enum:
+                    - github
+                    - gitlab
+                    - gitea
+                    type: string
+                required:
+                - cluster
+                - provider
+                type: object
               credentialsSecretRef:
                 description: |-
                   credentialsSecretRef names a Secret in Fairlead's namespace with the repository's credentials. For HTTPS, set
@@ -246,6 +279,8 @@ spec:
             x-kubernetes-validations:
             - message: soak requires follow
               rule: '!has(self.soak) || has(self.follow) && size(self.follow) > 0'
+            - message: commitStatus requires credentialsSecretRef
+              rule: '!has(self.commitStatus) || has(self.credentialsSecretRef)'
           status:
             description: status is the result of the latest sync.
             properties:

@@ -129,7 +129,7 @@ func (r *runner) addAPI(context.Context) error {
 		})
 	}
 	if r.manager.managesAddons() {
-		serving = append(serving, r.cacheAddons)
+		serving = append(serving, r.cacheAddons, r.reportCommits(d))
 	}
 	for _, runnable := range serving {
 		if err := r.mgr.Add(runnable); err != nil {

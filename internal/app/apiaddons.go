@@ -41,6 +41,7 @@ func (r *runner) servedAddons(record func(api.Activity)) *server.Addons {
 		Charts:    r.trackCharts(inspector),
 
 		Git:         &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Log: r.log, Committed: committed},
+		GitBase:     r.addons.gitBaseURL,
 		Live:        r.live,
 		Namespace:   r.addons.system,
 		CatalogFile: r.console.CatalogFile,

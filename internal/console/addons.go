@@ -28,6 +28,32 @@ type addon struct {
 	Inventory inventory `json:"-"`
 }
 
+// RolledBack reports whether the add-on stays at a restored revision, so that its plan would undo the rollback.
+func (a *addon) RolledBack() bool {
+	return a.Rollback != nil && a.Sync == nil && a.RollbackRequest == 0
+}
+
+// Origin returns what to show for a revision. The revision of a git source is the last commit of a push, so Origin
+// prefers the commit that changed the add-on.
+func (a *addon) Origin(revision string) client.CommitRef {
+	if !commitID.MatchString(revision) {
+		return client.CommitRef{ID: revision}
+	}
+	// History has the newest sync first. The oldest sync of a revision is the one that its commit caused.
+	for _, e := range slices.Backward(a.History) {
+		if e.Revision == revision && e.Commit != "" {
+			return client.CommitRef{ID: e.Commit, URL: e.CommitURL}
+		}
+	}
+	if a.ChangedBy != nil && strings.HasSuffix(a.Definition, "@"+revision) {
+		return client.CommitRef{ID: a.ChangedBy.ID, URL: a.ChangedBy.URL}
+	}
+	return client.CommitRef{ID: revision}
+}
+
+// File returns the path of the definition in git.
+func (a *addon) File() string { return a.Definition[:max(0, strings.LastIndex(a.Definition, "@"))] }
+
 func (a *addon) WorkflowID() string { return wire.AddonID(wire.AddonRef{Name: a.Name, UID: a.UID}) }
 
 type gitSync struct {
@@ -35,6 +61,8 @@ type gitSync struct {
 	UID    string               `json:"uid"`
 	Spec   addons.GitSyncSpec   `json:"spec"`
 	Status addons.GitSyncStatus `json:"status"`
+
+	CommitURL string `json:"commitURL"`
 }
 
 func (g gitSync) WorkflowID() string {

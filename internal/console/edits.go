@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	"example.com/fairlead/api/client"
 )
@@ -94,12 +95,18 @@ func revisionList(r *request) error {
 	var data struct {
 		Current   client.Definition
 		Revisions []revision
+		// Commits is the start of the URL of a commit's page, or "".
+		Commits string
 	}
 	if err := r.get("/v1"+r.objectPath()+"/definition", &data.Current); err != nil {
 		return err
 	}
 	if err := r.get("/v1"+r.objectPath()+"/revisions", &data); err != nil {
 		return err
+	}
+	var a client.AddonDetails
+	if r.get("/v1"+r.objectPath(), &a) == nil && a.ChangedBy != nil {
+		data.Commits = strings.TrimSuffix(a.ChangedBy.URL, a.ChangedBy.ID)
 	}
 	for i, rev := range data.Revisions {
 		data.Revisions[i].Diff = diffOf(data.Current.YAML, rev.YAML)

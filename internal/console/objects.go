@@ -30,6 +30,17 @@ func (i inventory) Unhealthy() []client.ObjectHealth {
 	return firstMatching(slices.Clone(i.Objects), func(o client.ObjectHealth) bool { return o.Health != "" && o.Health != "Healthy" })
 }
 
+// branch is an object in the inventory's tree. Addon is empty for a pod or workload that has no page of its own.
+type branch struct {
+	client.ObjectHealth
+	Addon string
+}
+
+// Open reports whether the branch, or anything below it, is not healthy.
+func (b branch) Open() bool {
+	return b.Health != "Healthy" || b.Owned != nil && (*b.Owned)[0].Health != "Healthy"
+}
+
 // inventory returns up to maxObjects of the add-on's objects, with their health. If health cannot be read, it
 // falls back to the object list in the status.
 func (r *request) inventory(a *addon) (i inventory) {

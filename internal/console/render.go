@@ -15,6 +15,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -59,12 +60,13 @@ var notices = map[string]string{
 
 func (c *console) parseTemplates() error {
 	shared, err := template.New("").Funcs(template.FuncMap{
-		"tone": tone, "ago": ago, "short": short, "host": host, "code": withCode,
+		"tone": tone, "ago": ago, "short": short, "host": host, "code": withCode, "commit": commitRef, "isCommit": commitID.MatchString,
 		"number": number, "bytes": text.Bytes, "millis": text.Millis, "failure": failure,
 		"success":  func(c counts) string { return text.Percent(c.SuccessRate()) },
 		"schemes":  func() []string { return []string{"http", "https", "socks5"} },
 		"sum":      func(a, b int64) int64 { return a + b },
 		"any":      func(c counts) bool { return c != counts{} },
+		"branch":   func(addon string, o client.ObjectHealth) branch { return branch{o, addon} },
 		"workflow": c.workflowLink,
 		"sweeps":   func(provider string) string { return c.temporalURL("schedules", wire.SweepID(provider)) },
 	}).ParseFS(assets, "templates/layout.html", "templates/parts.html", "templates/charts.html")
@@ -143,6 +145,10 @@ func ago(t time.Time) string {
 		return "within a minute"
 	}
 	return "just now"
+}
+
+func commitRef(id, author, subject, page string) client.CommitRef {
+	return client.CommitRef{ID: id, Author: author, Subject: subject, URL: page}
 }
 
 // short abbreviates the commit IDs and plan hashes in a text.

@@ -20,7 +20,8 @@ func openWorkflow(r *request) error {
 	}
 	// The ID of an object's workflow has the object's UID, which only a user who may see the object knows.
 	if run := r.console.LastRun(r.Context(), id); run != "" {
-		target += "/" + url.PathEscape(run) + "/history"
+		// Name no tab. The UI then opens its timeline of the steps, which older versions do not have as a tab.
+		target += "/" + url.PathEscape(run)
 	}
 	return r.redirect(target)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/singleflight"
@@ -18,6 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
@@ -65,6 +67,7 @@ type member struct {
 	health.Owned
 
 	hook, leftover bool
+	file           string
 }
 
 // release holds the stored inventory and renders of an add-on.
@@ -86,15 +89,27 @@ func (i *Inspector) Objects(ctx context.Context, addon string) ([]api.ObjectHeal
 	return cached(ctx, i, addon, "", func(ctx context.Context, r *release) ([]api.ObjectHealth, int, error) {
 		all, err := i.assessHealth(ctx, r.members)
 		all = slices.DeleteFunc(all, func(o api.ObjectHealth) bool { return o.Hook && o.Health == string(addons.HealthMissing) })
-		if err != nil || !slices.ContainsFunc(all, func(o api.ObjectHealth) bool { return o.Message != "" }) {
-			return all, len(all), err
+		if err != nil {
+			return nil, 0, err
 		}
-		secrets, err := i.mask(ctx, r)
+		// Building the mask reads Secrets, so do that only if there is a message.
+		secrets := sync.OnceValues(func() (mask.Mask, error) { return i.mask(ctx, r) })
+		safe := func(message string) string {
+			if message == "" {
+				return ""
+			}
+			var m mask.Mask
+			if m, err = secrets(); err != nil {
+				return ""
+			}
+			return text.Middle(m.Leaf(message), maxMessage)
+		}
 		for n := range all {
-			all[n].Message = text.Middle(secrets.Leaf(all[n].Message), maxMessage)
+			all[n].Message = safe(all[n].Message)
 		}
+		read := len(all) + i.addOwned(ctx, all, safe)
 		slices.SortStableFunc(all, func(a, b api.ObjectHealth) int { return cmp.Compare(severity(b.Health), severity(a.Health)) })
-		return all, len(all), err
+		return all, read, err
 	})
 }
 
@@ -179,7 +194,24 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		return nil, err
 	}
 	r.addHooks()
+	r.addFiles()
 	return r, nil
+}
+
+// addFiles names the file of each member. The applied render comes first, and so takes precedence.
+func (r *release) addFiles() {
+	files := map[manifest.ID]string{}
+	for _, set := range slices.Backward(r.rendered) {
+		for _, o := range set.Objects {
+			files[o.ID()] = o.Source
+		}
+		for _, h := range set.Hooks {
+			files[h.ID()] = h.Source
+		}
+	}
+	for n, m := range r.members {
+		r.members[n].file = files[m.ID]
+	}
 }
 
 func (r *release) addHooks() {
@@ -228,7 +260,7 @@ func (i *Inspector) assessHealth(ctx context.Context, members []member) ([]api.O
 		}
 		all[n] = api.ObjectHealth{
 			Object: api.Object{Group: m.Group, Version: versions[m.GroupKind.String()], Kind: m.Kind, Namespace: m.Namespace, Name: m.Name},
-			Health: string(verdicts[n].Status), Message: verdicts[n].Message, Hook: m.hook, Leftover: m.leftover,
+			Health: string(verdicts[n].Status), Message: verdicts[n].Message, Hook: m.hook, Leftover: m.leftover, File: m.file,
 		}
 	}
 	return all, nil

@@ -89,7 +89,7 @@ func (i *Inspector) ownerTreeOf(ctx context.Context, live *unstructured.Unstruct
 		tree.pods = make([]corev1.Pod, 1)
 		return tree, runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &tree.pods[0])
 	}
-	if !mayOwnPods(live) {
+	if live.GetNamespace() == "" || !groupMayOwnPods(live.GroupVersionKind().Group) {
 		return tree, nil
 	}
 	tree.names = map[types.UID]string{live.GetUID(): live.GetName()}
@@ -110,9 +110,8 @@ func (i *Inspector) ownerTreeOf(ctx context.Context, live *unstructured.Unstruct
 	return tree, err
 }
 
-func mayOwnPods(live *unstructured.Unstructured) bool {
-	group := live.GroupVersionKind().Group
-	return live.GetNamespace() != "" && (group == "apps" || group == "batch" || !scheme.Scheme.IsGroupRegistered(group))
+func groupMayOwnPods(group string) bool {
+	return group == "apps" || group == "batch" || !scheme.Scheme.IsGroupRegistered(group)
 }
 
 // selectorOf returns the label selector that narrows the search for a built-in workload's pods. For a custom

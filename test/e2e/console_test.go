@@ -104,7 +104,7 @@ func manageAddonInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo
 	b.checkLayout("compare")
 	b.open(s.http+"/addons/greeter", "Synced")
 	b.click("#restore-1", "rollback to revision 1", "+  greeting: Good morning", "Approve and roll back")
-	b.click("[name=plan]", "Rolled back to revision 1", "Approve and sync")
+	b.click("[name=plan]", "Rolled back to revision 1", "Undo the rollback and sync")
 	greets("Good morning from greeter")
 	b.checkLayout("rolled-back")
 	b.click("[name=plan]", "Synced")

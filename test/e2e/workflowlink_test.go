@@ -31,7 +31,7 @@ func checkWorkflowLinks(t *testing.T, s *stack, b *browser) {
 		link := browse(b, chromedp.Evaluate[string](`document.querySelector('a[href^="/workflow"]').href`))
 		eventually.Sees(t, "the run of "+page+" has "+want, time.Minute, func() (bool, string) {
 			_, target, _ := strings.Cut(s.redirectOf(link), "/workflows/")
-			escaped, run, _ := strings.Cut(strings.TrimSuffix(target, "/history"), "/")
+			escaped, run, _ := strings.Cut(target, "/")
 			id, _ := url.PathUnescape(escaped)
 			var activities []string
 			events := temporal.GetWorkflowHistory(t.Context(), id, run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)

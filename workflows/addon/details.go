@@ -69,12 +69,22 @@ func (r *run) describeStep(s Step) string {
 	return strings.ToLower(string(s.Kind))
 }
 
-// headline summarizes a status in one line.
+// maxHeadline bounds a status's headline, in runes. The Temporal UI's timeline draws it beside the activity's name and
+// bar, and does not wrap it.
+const maxHeadline = 60
+
+// headline summarizes a status by the first clause of its message.
 func headline(st wire.AddonStatus) string {
-	return strings.TrimSuffix("status "+st.Phase+": "+truncateSummary(st.Message), ": ")
+	clause, _, _ := strings.Cut(st.Message, "; ")
+	clause, _, _ = strings.Cut(clause, " (")
+	line := strings.TrimSuffix("status "+st.Phase+": "+clause, ": ")
+	if runes := []rune(line); len(runes) > maxHeadline {
+		return string(runes[:maxHeadline-1]) + "…"
+	}
+	return line
 }
 
-// maxSummaryMessage bounds a message in the summary of an activity, in runes.
+// maxSummaryMessage bounds a message that is quoted in a status or in the summary of an activity, in runes.
 const maxSummaryMessage = 120
 
 func truncateSummary(message string) string {

@@ -40,6 +40,7 @@ type GitSyncList struct {
 // GitSyncSpec locates the definition files.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.soak) || has(self.follow) && size(self.follow) > 0",message="soak requires follow"
+// +kubebuilder:validation:XValidation:rule="!has(self.commitStatus) || has(self.credentialsSecretRef)",message="commitStatus requires credentialsSecretRef"
 type GitSyncSpec struct {
 	// repo is an https:// or ssh:// URL, user@host:path, owner/name (on github.com), or the
 	// absolute path of a local repository.
@@ -80,6 +81,10 @@ type GitSyncSpec struct {
 	// push webhooks.
 	// +optional
 	WebhookSecretRef *SecretRef `json:"webhookSecretRef,omitempty"`
+	// commitStatus posts a status on each commit that changes an add-on, with the credentials of
+	// credentialsSecretRef.
+	// +optional
+	CommitStatus *CommitStatus `json:"commitStatus,omitempty"`
 	// serviceAccountRef confines every Addon of this GitSync to the permissions of a ServiceAccount. A definition
 	// cannot name another account, or take over an Addon that has another account or none.
 	// +optional
@@ -105,6 +110,26 @@ type GitSyncSpec struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	ApproveRemoval string `json:"approveRemoval,omitempty"`
+}
+
+// CommitStatus configures the statuses that a GitSync posts on commits.
+type CommitStatus struct {
+	// provider is the kind of git host. Use gitea for Forgejo.
+	// +kubebuilder:validation:Enum=github;gitlab;gitea
+	// +required
+	Provider string `json:"provider"`
+	// cluster is this cluster's name in a status, such as production in fairlead/production/ADDON. Clusters that
+	// share a repository need different names.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-zA-Z0-9]([-._a-zA-Z0-9]*[a-zA-Z0-9])?$`
+	// +required
+	Cluster string `json:"cluster"`
+	// apiURL is the root of the host's API, such as https://git.example/gitlab/api/v4. By default it is derived
+	// from repo.
+	// +kubebuilder:validation:MaxLength=2048
+	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[^/@?#]+(/[^?#]*)?$')",message="apiURL must begin with https:// or http://, and have no credentials or query"
+	// +optional
+	APIURL string `json:"apiURL,omitempty"`
 }
 
 // GitSyncStatus is the result of the latest sync. Only the GitSync's workflow writes it.

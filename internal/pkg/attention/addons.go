@@ -161,7 +161,18 @@ func gitSyncFindings(g *addons.GitSync) []Finding {
 		approval.Message = fmt.Sprintf("removing %d add-ons at once needs approval: %s", len(p.Addons), strings.Join(p.Addons, ", "))
 		approval.Remedy = fmt.Sprintf("restore their files, or approve with `kubectl patch gitsync %s --type merge -p '{\"spec\":{\"approveRemoval\":%q}}'`", g.Name, p.Hash)
 	}
-	return []Finding{failing, approval}
+	return []Finding{failing, approval, commitStatusFinding(g)}
+}
+
+func commitStatusFinding(g *addons.GitSync) Finding {
+	failure := credit.LedgerOf(g).Failure
+	if failure == nil {
+		return Finding{Type: CommitStatusFailing, Message: "no commit status is failing"}
+	}
+	return Finding{
+		Type: CommitStatusFailing, Active: true, Warning: true, Grace: healingGrace, Message: failure.Message, Since: failure.Since, NextAttempt: failure.RetryAt,
+		Remedy: "check the git host, the GitSync's commitStatus, and the permissions of its credentials; syncs are not affected",
+	}
 }
 
 // notReadySince returns the zero time unless the Ready condition is present and not true.

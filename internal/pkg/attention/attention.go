@@ -20,6 +20,7 @@ const (
 	HoldOverdue         = "hold-overdue"
 	DataRecreated       = "object-recreated"
 	GitSyncFailing      = "git-sync-failing"
+	CommitStatusFailing = "commit-status-failing"
 	PoolStalled         = "pool-stalled"
 	ProxyFailing        = "proxy-failing"
 	ProviderDown        = "provider-down"
@@ -57,6 +58,7 @@ var Titles = map[string][2]string{
 	HoldOverdue:         {"Change waiting unexpectedly long", "Change no longer overdue"},
 	DataRecreated:       {"Object with data recreated", "Recreated objects acknowledged"},
 	GitSyncFailing:      {"Git sync failing", "Git sync recovered"},
+	CommitStatusFailing: {"Commit statuses failing", "Commit statuses recovered"},
 	PoolStalled:         {"Pool stalled", "Pool recovered"},
 	ProxyFailing:        {"Proxy failing", "Proxy recovered"},
 	ProviderDown:        {"Provider down", "Provider recovered"},

@@ -105,7 +105,7 @@ func TestARollbackNamesTheCommitThatItUndid(t *testing.T) {
 	}}
 	items := list(t, a, &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: addons.GitSyncSpec{Repo: "acme/infra"}})
 	wantLines(t, items, "Failure rolled-back Addon web for 30m0s: rolled back to revision 1: not healthy")
-	if diff := cmp.Diff(&api.CommitRef{ID: bad, Author: "Ana", Subject: "Raise the image", URL: "https://github.com/acme/infra/commit/" + bad}, items[0].Commit); diff != "" {
+	if diff := cmp.Diff(&api.CommitRef{ID: bad, Author: "Ana", Subject: "Raise the image", URL: "https://github.com/acme/infra/commit/" + bad, Reported: "not reported to the author: GitSync main has no commitStatus"}, items[0].Commit); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -116,7 +116,7 @@ func TestTheInstallationIsDatedFromItsFirstObservation(t *testing.T) {
 	for _, at := range []time.Time{ago(3).Time, now} {
 		seen = NewObservation()
 		seen.AddComponents([]api.Component{{Name: "temporal", State: api.ComponentDown, Message: "refused"}, {Name: "prober", State: api.ComponentNotConfigured}})
-		seen.AddCertificates([]expiry.Certificate{{Name: "old", What: "it", Effect: "TLS fails", NotAfter: ago(60).Time}, {Name: "new", NotAfter: now.Add(31 * 24 * time.Hour)}}, at)
+		seen.AddCertificates([]expiry.Certificate{{Name: "old", What: "it", Effect: "TLS fails", NotAfter: ago(60).Time}, {Name: "old", NotAfter: now.Add(90 * 24 * time.Hour)}, {Name: "new", NotAfter: now.Add(31 * 24 * time.Hour)}}, at)
 		onsets.Date(seen, at)
 	}
 	delivery := func(receiver, outcome string, minutes time.Duration) *api.Activity {

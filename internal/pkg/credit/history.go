@@ -3,6 +3,7 @@ package credit
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
@@ -18,7 +19,9 @@ var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 func Causing(a *addons.Addon, history []addons.HistoryEntry, revision string) string {
 	moved := movesSource(history, revision)
 	// For a source in its own repository, the GitSync has already found the commit that made the change.
-	if _, read := a.DefinedIn(); moved && revision != read {
+	// The pinned revision is only the last commit of some push.
+	_, read := a.DefinedIn()
+	if pinned := strings.HasSuffix(a.Annotations[addons.AnnotationPin], "@"+revision); moved && revision != read && !pinned {
 		return revision
 	}
 	commit := Of(a).ID
@@ -39,23 +42,31 @@ func movesSource(history []addons.HistoryEntry, revision string) bool {
 type Repos struct {
 	// Base is the URL that owner/name is relative to.
 	Base string
-	// Syncs holds spec.repo by the name of the GitSync.
-	Syncs map[string]string
+	// Syncs holds the GitSyncs by name.
+	Syncs map[string]*addons.GitSync
+}
+
+// InGitSync reports whether the commit of entry i of a's history is in its GitSync's repository, and not in that of its
+// source.
+func InGitSync(a *addons.Addon, i int) bool {
+	e := a.Status.History[i]
+	return a.Spec.Source.Git == nil || a.SourcePinned() || e.Commit == Of(a).ID || !movesSource(a.Status.History[:i], e.Revision)
 }
 
 // Defining returns the commit that last changed a's definition, or nil if a does not come from git.
-func (r Repos) Defining(a *addons.Addon) *api.CommitRef {
-	c := Of(a)
-	return r.link(r.Syncs[a.Labels[addons.LabelGitSync]], c)
-}
+func (r Repos) Defining(a *addons.Addon) *api.CommitRef { return r.describe(a, Of(a), true) }
 
-// OfSync returns the commit that caused entry i of a's history, or nil.
-func (r Repos) OfSync(a *addons.Addon, i int) *api.CommitRef {
-	e, repo := a.Status.History[i], r.Syncs[a.Labels[addons.LabelGitSync]]
-	if source := a.Spec.Source.Git; source != nil && e.Commit != Of(a).ID && movesSource(a.Status.History[:i], e.Revision) {
-		repo = source.Repo
+// URL returns the page of a commit that changed a, or "" if it has none or its repository is not known.
+func (r Repos) URL(a *addons.Addon, commit string) string {
+	i := slices.IndexFunc(a.Status.History, func(e addons.HistoryEntry) bool { return e.Commit == commit })
+	switch {
+	case commit == "":
+	case i >= 0:
+		return r.page(a, commit, InGitSync(a, i))
+	case a.Spec.Source.Git == nil, a.SourcePinned(), commit == Of(a).ID:
+		return r.page(a, commit, true)
 	}
-	return r.link(repo, Commit{e.Commit, e.Author, e.Subject})
+	return ""
 }
 
 // Pending returns the commit whose change is not applied yet, or nil.
@@ -68,9 +79,9 @@ func (r Repos) Pending(a *addons.Addon) *api.CommitRef {
 	case id == Of(a).ID:
 		return r.Defining(a)
 	case last >= 0 && history[last].Revision == id: // the failed sync has found the author
-		return r.OfSync(a, last)
+		return r.ofSync(a, last)
 	case a.Spec.Source.Git != nil:
-		return r.link(a.Spec.Source.Git.Repo, Commit{ID: id})
+		return r.describe(a, Commit{ID: id}, false)
 	}
 	return nil
 }
@@ -80,16 +91,37 @@ func (r Repos) Undone(a *addons.Addon) *api.CommitRef {
 	rolledBack := false
 	for i, e := range slices.Backward(a.Status.History) {
 		if rolledBack && e.Purpose == "" {
-			return r.OfSync(a, i)
+			return r.ofSync(a, i)
 		}
 		rolledBack = rolledBack || e.Purpose == addons.PurposeRollback
 	}
 	return nil
 }
 
-func (r Repos) link(repo string, c Commit) *api.CommitRef {
+func (r Repos) ofSync(a *addons.Addon, i int) *api.CommitRef {
+	e := a.Status.History[i]
+	return r.describe(a, Commit{e.Commit, e.Author, e.Subject}, InGitSync(a, i))
+}
+
+func (r Repos) describe(a *addons.Addon, c Commit, inGitSync bool) *api.CommitRef {
 	if c.ID == "" {
 		return nil
 	}
-	return &api.CommitRef{ID: c.ID, Author: c.Author, Subject: c.Subject, URL: giturl.CommitPage(giturl.Expand(repo, r.Base), c.ID)}
+	ref := &api.CommitRef{ID: c.ID, Author: c.Author, Subject: c.Subject, URL: r.page(a, c.ID, inGitSync)}
+	if g := r.Syncs[a.Labels[addons.LabelGitSync]]; g != nil && inGitSync {
+		ref.Reported = describeReport(g, a.Name, c.ID)
+	} else if !inGitSync {
+		ref.Reported = "not reported to the author: the commit is not in a GitSync's branch"
+	}
+	return ref
+}
+
+func (r Repos) page(a *addons.Addon, commit string, inGitSync bool) string {
+	var repo string
+	if g := r.Syncs[a.Labels[addons.LabelGitSync]]; g != nil && inGitSync {
+		repo = g.Spec.Repo
+	} else if !inGitSync {
+		repo = a.Spec.Source.Git.Repo
+	}
+	return giturl.CommitPage(giturl.Expand(repo, r.Base), commit)
 }

@@ -30,7 +30,10 @@ func (h inspection) compareReleases(w http.ResponseWriter, r *http.Request) erro
 	}
 	diff := api.ReleaseDiff{From: int(all[from].Number), To: int(all[to].Number)}
 	err = h.inspect(w, r, func(ctx context.Context, name string) (err error) {
-		entries := h.entriesOf(ctx, addon)
+		entries, repos := h.entriesOf(ctx, addon), h.syncs.repos(ctx)
+		for i, e := range entries {
+			entries[i].CommitURL = repos.URL(addon, e.Commit)
+		}
 		for _, release := range all[min(from, to) : max(from, to)+1] {
 			diff.Releases = append(diff.Releases, originOf(release, entries))
 		}
@@ -113,6 +116,7 @@ func originOf(r addons.ReleaseRecord, entries []api.Activity) api.ReleaseOrigin 
 	e := entries[i]
 	origin.Sync = &api.AddonSync{
 		Revision: e.Revision, PlanHash: e.PlanHash, At: e.Time, Outcome: e.Outcome, Message: e.Message, Commit: e.Commit, Author: e.Author, Subject: e.Subject,
+		CommitURL: e.CommitURL,
 	}
 	// The timeline credits an automatic sync to the commit's author, who did not approve it.
 	approved := slices.ContainsFunc(entries, func(o api.Activity) bool { return o.Action == api.ActionApproval && o.PlanHash == e.PlanHash })

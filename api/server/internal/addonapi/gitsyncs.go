@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/gitops"
 	"example.com/fairlead/internal/pkg/attention"
+	"example.com/fairlead/internal/pkg/giturl"
 )
 
 type gitSyncView struct {
@@ -27,6 +28,8 @@ type gitSyncView struct {
 	UID    string               `json:"uid"`
 	Spec   addons.GitSyncSpec   `json:"spec"`
 	Status addons.GitSyncStatus `json:"status"`
+	// CommitURL is the page of status.commit.
+	CommitURL string `json:"commitURL,omitempty"`
 }
 
 type gitSyncRequest struct {
@@ -38,6 +41,7 @@ type gitSyncs struct {
 	live    client.Reader
 	objects remove.Client
 	log     *slog.Logger
+	gitBase string
 }
 
 // list lists the GitSyncs. The list is empty if the CRD is not installed.
@@ -61,7 +65,10 @@ func (h gitSyncs) listGitSyncs(w http.ResponseWriter, r *http.Request) error {
 	}
 	views := make([]gitSyncView, len(all))
 	for i, g := range all {
-		views[i] = gitSyncView{g.Name, string(g.UID), g.Spec, g.Status}
+		views[i] = gitSyncView{Name: g.Name, UID: string(g.UID), Spec: g.Spec, Status: g.Status}
+		if g.Status.Commit != "" {
+			views[i].CommitURL = giturl.CommitPage(giturl.Expand(g.Spec.Repo, h.gitBase), g.Status.Commit)
+		}
 	}
 	httpapi.Respond(w, http.StatusOK, map[string][]gitSyncView{"gitSyncs": views})
 	return nil

@@ -36,6 +36,7 @@ type Inspector interface {
 // inspection serves the live objects and the stored renders of add-ons. All fields but store may be nil.
 type inspection struct {
 	store     store
+	syncs     gitSyncs
 	inspector Inspector
 	comparer  extension.ReleaseComparer
 	images    extension.ImageLister

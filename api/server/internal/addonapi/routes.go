@@ -37,6 +37,7 @@ type Options struct {
 	// Freeze reads and writes the freeze's ConfigMap.
 	Freeze                 client.Client
 	Namespace, CatalogFile string
+	GitBase                string
 	Git                    gitops.Editor
 	Charts                 *outdated.Tracker
 
@@ -69,7 +70,7 @@ type Routes struct {
 
 // New returns the routes.
 func New(o Options) *Routes {
-	return &Routes{o, store{o.Cache, o.Objects}, gitSyncs{o.Live, o.Objects, o.Log}}
+	return &Routes{o, store{o.Cache, o.Objects}, gitSyncs{o.Live, o.Objects, o.Log, o.GitBase}}
 }
 
 // Register adds the routes to r, which must authenticate the caller. serve responds to the errors that remain.
@@ -77,12 +78,12 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	o := a.options
 	route := func(pattern string, h httpapi.Handler) { r.Handle(pattern, serve(a.guard(h))) }
 
-	view := views{a.store, o.Charts}
+	view := views{a.store, a.syncs, o.Charts}
 	route("GET /v1/addons", view.listAddons)
 	route("GET /v1/addons/{name}", view.getAddon)
 	route("GET /v1/chart-versions", view.listChartVersions)
 
-	inspect := inspection{a.store, o.Inspector, o.Comparer, o.Images, o.Timeline}
+	inspect := inspection{a.store, a.syncs, o.Inspector, o.Comparer, o.Images, o.Timeline}
 	route("GET /v1/addons/{name}/objects", inspect.listObjects)
 	route("GET /v1/addons/{name}/objects/{kind}/{object}", inspect.getObject)
 	route("GET /v1/addons/{name}/diff", inspect.compareReleases)

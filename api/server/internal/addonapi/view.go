@@ -68,7 +68,8 @@ type addonDetails struct {
 	ObservedGeneration int64            `json:"observedGeneration"`
 	Spec               addons.AddonSpec `json:"spec"`
 	// Definition is where the Addon is defined in git, as file@commit.
-	Definition string `json:"definition,omitempty"`
+	Definition string         `json:"definition,omitempty"`
+	ChangedBy  *api.CommitRef `json:"changedBy,omitempty"`
 	// GitSync names the GitSync that manages the add-on.
 	GitSync string `json:"gitSync,omitempty"`
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
@@ -83,14 +84,15 @@ type addonDetails struct {
 	LastSynced   *metav1.Time         `json:"lastSynced,omitempty"`
 	Sync         *addons.SyncProgress `json:"sync,omitempty"`
 	// History has the newest sync last.
-	History    []addons.HistoryEntry `json:"history"`
-	Conditions []metav1.Condition    `json:"conditions"`
+	History    []syncView         `json:"history"`
+	Conditions []metav1.Condition `json:"conditions"`
 
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk,omitempty"`
 	// Releases lists the revisions of the add-on's release, newest last.
 	Releases []addons.ReleaseRecord `json:"releases"`
 	Rollback *addons.RollbackStatus `json:"rollback,omitempty"`
+	Undone   *api.CommitRef         `json:"undone,omitempty"`
 	// RollbackRequest is the target revision of a rollback that was requested and has not finished.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
 	// Dependents names the add-ons that list this one in dependsOn.
@@ -100,6 +102,7 @@ type addonDetails struct {
 // views serves the state of add-ons.
 type views struct {
 	store  store
+	syncs  gitSyncs
 	charts *outdated.Tracker
 }
 
@@ -129,6 +132,7 @@ func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	details := detailsOfAddon(addon)
+	details.addCommits(addon, h.syncs.repos(r.Context()))
 	details.NewerVersion = h.newerVersion(addon)
 	if details.Dependents, err = h.store.dependents(r.Context(), addon.Name); err != nil {
 		return err
@@ -188,8 +192,8 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		Warning: warningOf(a), Resolved: a.Status.Resolved, Objects: httpapi.OrEmpty(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
 		Hooks: httpapi.OrEmpty(a.Status.Hooks), HookRuns: httpapi.OrEmpty(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,
-		History: httpapi.OrEmpty(a.Status.History), Conditions: httpapi.OrEmpty(a.Status.Conditions),
-		Releases: httpapi.OrEmpty(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
+		Conditions: httpapi.OrEmpty(a.Status.Conditions),
+		Releases:   httpapi.OrEmpty(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
 	}
 	d.RollbackRequest, _ = a.RollbackRequest()
 	if p := a.Status.Plan; p != nil {

@@ -1,0 +1,53 @@
+package addonapi
+
+import (
+	"context"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/credit"
+)
+
+// syncView is a finished sync.
+type syncView struct {
+	addons.HistoryEntry
+
+	CommitURL string `json:"commitURL,omitempty"`
+}
+
+// repos returns what links commits. If the GitSyncs cannot be read, their commits have no links.
+func (h gitSyncs) repos(ctx context.Context) credit.Repos {
+	repos := credit.Repos{Base: h.gitBase, Syncs: map[string]*addons.GitSync{}}
+	all, _ := h.list(ctx)
+	for i := range all {
+		repos.Syncs[all[i].Name] = &all[i]
+	}
+	return repos
+}
+
+func (d *addonDetails) addCommits(a *addons.Addon, repos credit.Repos) {
+	d.ChangedBy, d.History = repos.Defining(a), []syncView{}
+	if a.Status.Rollback != nil {
+		d.Undone = repos.Undone(a)
+	}
+	for _, e := range a.Status.History {
+		d.History = append(d.History, syncView{e, repos.URL(a, e.Commit)})
+	}
+}
+
+// LinkCommits sets CommitURL of the timeline entries whose add-on still exists.
+func (a *Routes) LinkCommits(ctx context.Context, entries []api.Activity) {
+	if a.store.cache == nil {
+		return
+	}
+	all, _ := a.store.list(ctx) // the timeline reports that error
+	repos, byName := a.syncs.repos(ctx), map[string]*addons.Addon{}
+	for i := range all {
+		byName[all[i].Name] = &all[i]
+	}
+	for i, e := range entries {
+		if addon := byName[e.Name]; addon != nil && e.Kind == "Addon" {
+			entries[i].CommitURL = repos.URL(addon, e.Commit)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+// maxDepth ends the walk if owner references form a cycle.
+const maxDepth = 5
+
+// dependents holds workloads and pods by the object that owns them, which has no version.
+type dependents map[api.Object][]api.ObjectHealth
+
+// addOwned sets Owned of the objects that own pods, and returns how many workloads and pods it has read. Messages are
+// passed through safe. A namespace whose pods the add-on may not list yields no branches.
+func (i *Inspector) addOwned(ctx context.Context, all []api.ObjectHealth, safe func(string) string) (read int) {
+	found, listed := dependents{}, map[string]bool{}
+	for n, o := range all {
+		if o.Namespace == "" || !groupMayOwnPods(o.Group) {
+			continue
+		}
+		if !listed[o.Namespace] {
+			listed[o.Namespace] = true
+			read += i.listDependents(ctx, o.Namespace, found)
+		}
+		all[n].Owned = found.below(o.Object, safe, maxDepth)
+	}
+	return read
+}
+
+func (i *Inspector) listDependents(ctx context.Context, namespace string, found dependents) (read int) {
+	add := func(o metav1.ObjectMeta, h api.ObjectHealth) {
+		read++
+		h.Namespace, h.Name = namespace, o.Name
+		for _, ref := range o.OwnerReferences {
+			owner := api.Object{Group: schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group, Kind: ref.Kind, Namespace: namespace, Name: ref.Name}
+			found[owner] = append(found[owner], h)
+		}
+	}
+	scope := &client.ListOptions{Namespace: namespace, Limit: maxListed}
+	var pods corev1.PodList
+	if i.Cluster.List(ctx, &pods, scope) != nil || len(pods.Items) == 0 {
+		return 0
+	}
+	for n := range pods.Items {
+		pod := describePod(&pods.Items[n])
+		if at := slices.IndexFunc(pod.Containers, func(c api.Container) bool { return c.Failing }); at >= 0 {
+			c := pod.Containers[at]
+			pod.Message = "container " + c.Name + ": " + text.Joined(c.State, c.Message)
+		}
+		add(pods.Items[n].ObjectMeta, api.ObjectHealth{Object: api.Object{Version: "v1", Kind: "Pod"}, Health: pod.Health, Message: pod.Message})
+	}
+	for _, kind := range controllers {
+		var list metav1.PartialObjectMetadataList
+		list.SetGroupVersionKind(kind)
+		_ = i.Cluster.List(ctx, &list, scope) // without this kind, the other branches are still right
+		for _, o := range list.Items {
+			add(o.ObjectMeta, api.ObjectHealth{Object: api.Object{Group: kind.Group, Version: kind.Version, Kind: kind.Kind[:len(kind.Kind)-len("List")]}})
+		}
+	}
+	return read
+}
+
+// below returns up to maxPods branches of owner that end in pods, least healthy first, or nil if it has none. A workload
+// has the health of its least healthy pod.
+func (d dependents) below(owner api.Object, safe func(string) string, depth int) *[]api.ObjectHealth {
+	owner.Version = ""
+	var branches []api.ObjectHealth
+	for _, o := range d[owner] {
+		if o.Kind != "Pod" && depth > 0 {
+			o.Owned = d.below(o.Object, safe, depth-1)
+		}
+		if o.Owned != nil {
+			o.Health = (*o.Owned)[0].Health
+		}
+		if o.Health != "" {
+			branches = append(branches, o)
+		}
+	}
+	if len(branches) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(branches, func(a, b api.ObjectHealth) int { return cmp.Compare(severity(b.Health), severity(a.Health)) })
+	branches = branches[:min(len(branches), maxPods)]
+	for n := range branches {
+		branches[n].Message = safe(branches[n].Message)
+	}
+	return &branches
+}

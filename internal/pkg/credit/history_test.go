@@ -1,0 +1,20 @@
+package credit
+
+import (
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+func TestAPinnedRevisionThatWasNeverAppliedIsNotTheCause(t *testing.T) {
+	pinned, edit := strings.Repeat("1", 40), strings.Repeat("2", 40)
+	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{
+		addons.AnnotationSource: "web.yaml@" + edit, addons.AnnotationPin: "digest@" + pinned,
+	}}}
+	if got := Causing(a, nil, pinned); got != edit {
+		t.Errorf("commit = %s, want the definition's %s", got, edit)
+	}
+}
