@@ -337,6 +337,9 @@ func (p *plan) partLines() (lines []string) {
 	} else if n := len(p.Cooldowns); n > 0 {
 		lines = append(lines, "skip     the saved cooldowns of "+proxyCount(n)+": they may have been cleared since. --only cooldowns starts them")
 	}
+	if n := len(p.Bans); n > 0 {
+		lines = append(lines, fmt.Sprintf("merge    bans of addresses: %d, except those that were cleared here", n))
+	}
 	if p.timelineEntries()+len(p.Usage) > 0 {
 		lines = append(lines, fmt.Sprintf("merge    timeline entries: %d; usage totals: %d", p.timelineEntries(), len(p.Usage)))
 	}
