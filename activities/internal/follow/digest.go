@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/kustomize/api/konfig"
 
 	"example.com/fairlead/activities/addon/folder"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -40,8 +41,7 @@ var (
 	credentialName  = regexp.MustCompile(`^Secret/|^file |secretGenerator|(?i:pass(word|wd|phrase)?|pwd|secrets?|token|[a-z_-]key|credentials?|dsn|auth)(\.[^.]*)?$`)
 	credentialValue = regexp.MustCompile(`(?i)(pass|secret|token|[a-z_-]key)\w*\\?["']?\s*[=:]|://[^/\s]*:[^/\s]*@`)
 
-	manifestFile       = regexp.MustCompile(`\.(ya?ml|json)$`)
-	kustomizationFiles = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
+	manifestFile = regexp.MustCompile(`\.(ya?ml|json)$`)
 )
 
 // WithContent returns policy with the fields of content that decide what is rendered. The other fields, such as
@@ -166,7 +166,7 @@ func (d *digester) visit(name string, recurse bool) {
 }
 
 func (d *digester) folder(dir string, recurse bool) {
-	for _, name := range kustomizationFiles {
+	for _, name := range konfig.RecognizedKustomizationFileNames() {
 		documents := d.file(path.Join(dir, name))
 		if documents == nil {
 			continue

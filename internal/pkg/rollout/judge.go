@@ -27,7 +27,7 @@ type Change struct {
 	// Branch is the branch of the GitSync.
 	Branch string
 
-	// Inputs is the proposed content, or nil if it is not known. Running is the content that it would replace.
+	// Inputs is the proposed content. Running is the content that it would replace.
 	Inputs  Inputs
 	Running Content
 	// Newer has the content of the later commits, if the change is not at the tip of the branch.
@@ -105,7 +105,7 @@ func (j Judge) Verdict(ctx context.Context, c Change) (Verdict, error) {
 	switch {
 	case theirs == nil:
 		return j.undefined(ctx, c)
-	case !theirs.HasContent() || c.Inputs == nil:
+	case !theirs.HasContent():
 		return j.byCommits(ctx, c, theirs)
 	}
 	v, final := j.decide(c, theirs)
