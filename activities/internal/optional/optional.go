@@ -24,7 +24,7 @@ type Interruptible interface {
 }
 
 // AddressHolder is a Retainer that retains an instance's address so that the replacement cannot get it, and
-// releases it in Create. The workflow calls its DeleteRetaining even after a ban.
+// releases it afterwards. The workflow calls its DeleteRetaining even after a ban.
 type AddressHolder interface {
 	provider.Retainer
 	// HoldsAddress only marks the provider, and is never called.

@@ -1,11 +1,14 @@
 package hetzner
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/hetznercloud/hcloud-go/v2/hcloud"
 
+	"example.com/fairlead/activities/provider"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	fake "example.com/fairlead/internal/fakes/hetzner"
 )
 
@@ -86,11 +89,87 @@ func TestSweepReclaimsAnAddressThatCreateFailedToRelease(t *testing.T) {
 		if _, err := w.tryCreate(request("a", 2)); err == nil {
 			w.t.Fatal("Create hid the failure")
 		}
+		<-time.After(holdTime)
 		leftovers, err := w.Leftovers(w.t.Context())
 		if len(leftovers) != 1 || leftovers[0].Name == inst.Name {
 			w.t.Fatalf("Leftovers = %v, %v, want one under a name that no Proxy claims", leftovers, err)
 		}
 		w.must(w.Reclaim(w.t.Context(), leftovers[0].ID))
 		w.has("servers firewalls")
+	})
+}
+
+// replaceBanned replaces the server of a Proxy that has a limit on bans.
+func (w world) replaceBanned(uid string) provider.Instance {
+	w.t.Helper()
+	req := request(uid, 2)
+	req.Spec.Replacement = &crawl.Replacement{Bans: &crawl.BanLimit{Count: 1}}
+	w.must(w.DeleteRetaining(w.t.Context(), req.ID))
+	<-time.After(10 * time.Second)
+	return w.create(req)
+}
+
+func TestReplacementsDoNotGetEachOthersBannedAddresses(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		a, b := w.create(request("a", 1)), w.create(request("b", 1))
+		seen := map[string]bool{a.Host: true, b.Host: true}
+		for _, uid := range []string{"a", "b", "a"} {
+			host := w.replaceBanned(uid).Host
+			if seen[host] {
+				w.t.Fatalf("%s got the banned address %s", uid, host)
+			}
+			seen[host] = true
+		}
+		w.must(w.Delete(w.t.Context(), a.ID))
+		w.must(w.Delete(w.t.Context(), b.ID))
+		w.has("")
+	})
+}
+
+func TestBannedAddressIsReleasedWhenItsHoldExpires(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		inst := w.create(request("a", 1))
+		sweep := func() {
+			leftovers, err := w.Leftovers(w.t.Context())
+			w.must(err)
+			for _, l := range leftovers {
+				if l.Name != inst.Name {
+					w.must(w.Reclaim(w.t.Context(), l.ID))
+				}
+			}
+		}
+		w.replaceBanned("a")
+		sweep()
+		w.has("servers primary_ips firewalls")
+		// Without a sweep, the next replacement releases the expired address.
+		<-time.After(holdTime)
+		w.replaceBanned("a")
+		w.has("servers primary_ips firewalls")
+		<-time.After(holdTime)
+		sweep()
+		w.has("servers firewalls")
+	})
+}
+
+func TestOldestBannedAddressGivesWayToAnotherProxy(t *testing.T) {
+	inWorld(t, fake.Options{AddressLimit: 3}, func(w world) {
+		oldest := w.create(request("a", 1))
+		w.replaceBanned("a")
+		w.replaceBanned("a")
+		if got := w.create(request("b", 1)); got.Host != oldest.Host {
+			w.t.Errorf("address = %s, want %s", got.Host, oldest.Host)
+		}
+		w.has("servers servers primary_ips firewalls")
+	})
+}
+
+func TestServerLimitReleasesNoAddressOfAnotherProxy(t *testing.T) {
+	inWorld(t, fake.Options{ServerLimit: 1}, func(w world) {
+		w.create(request("a", 1))
+		w.replaceBanned("a")
+		if _, err := w.tryCreate(request("b", 1)); !errors.Is(err, provider.ErrQuotaExceeded) {
+			w.t.Fatalf("Create = %v, want ErrQuotaExceeded", err)
+		}
+		w.has("servers primary_ips firewalls")
 	})
 }

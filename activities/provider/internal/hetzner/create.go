@@ -30,7 +30,7 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	return c.validate(req.Place, block(&req.Spec).ServerType)
 }
 
-// Create creates or starts the server, and then releases the address of its predecessor.
+// Create creates or starts the server, and then releases the addresses that need no longer be held.
 func (b *backend) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
 	if err := validateID(req.ID); err != nil {
 		return provider.Instance{}, err
@@ -41,7 +41,7 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 	}
 	server, err := b.awaitBoot(ctx, created)
 	if err == nil && req.Incarnation > 1 {
-		_, err = b.releaseAddresses(ctx, req.Name, server)
+		err = b.releasePredecessors(ctx, req, server)
 	}
 	if err != nil {
 		return provider.Instance{}, err
@@ -105,9 +105,9 @@ func (b *backend) insert(ctx context.Context, req provider.Request) (result hclo
 		retry := false
 		switch {
 		case hcloud.IsError(refusal, hcloud.ErrorCodeResourceLimitExceeded):
-			// A held address counts against the account's limit. A server that may get the old address is better
+			// A held address counts against the account's limit. A server that may get an old address is better
 			// than no server.
-			if retry, err = b.releaseAddresses(ctx, req.Name, nil); retry {
+			if retry, err = b.releaseAtLimit(ctx, req.Name, refusal); retry {
 				b.stockouts.Forget(accountLimit)
 			}
 		case hcloud.IsError(refusal, hcloud.ErrorCodeInvalidInput, hcloud.ErrorCodeNotFound):

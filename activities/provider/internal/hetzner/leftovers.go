@@ -2,6 +2,7 @@ package hetzner
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -27,13 +28,14 @@ func (b *backend) Leftovers(ctx context.Context) ([]provider.Leftover, error) {
 	}
 	var unused []provider.Leftover
 	for _, address := range held {
-		if address.AssigneeID != 0 || address.Protection.Delete {
+		if !releasable(address) {
 			continue
 		}
 		// The sweep retains a leftover that is named after the server of an existing Proxy. Once the successor
-		// exists, report the address under its own name, in case Create was interrupted before it released it.
+		// exists and the hold has expired, report the address under its own name, so that the sweep releases it.
 		id := provider.ID{Place: address.Location.Name, Name: address.Labels[labelHeldFor]}
-		if slices.ContainsFunc(servers, func(s *hcloud.Server) bool { return s.Name == id.Name && heldName(s.Name, s.ID) != address.Name }) {
+		replaced := slices.ContainsFunc(servers, func(s *hcloud.Server) bool { return s.Name == id.Name && heldName(s.Name, s.ID) != address.Name })
+		if replaced && time.Now().After(heldUntil(address)) {
 			id.Name = address.Name
 		}
 		unused = append(unused, provider.Leftover{ID: id, CreatedAt: address.Created})
@@ -56,10 +58,11 @@ func (b *backend) Reclaim(ctx context.Context, id provider.ID) error {
 		}
 		return err
 	}
-	held, err := b.held.Get(ctx, time.Now())
+	// Leftovers has just listed the addresses.
+	held, err := b.held.Get(ctx, time.Now().Add(-time.Minute))
 	for _, address := range held {
 		if address.Name == id.Name || address.Labels[labelHeldFor] == id.Name && address.AssigneeID == 0 {
-			return b.deleteAddress(ctx, address)
+			err = errors.Join(err, b.deleteAddress(ctx, address))
 		}
 	}
 	return err
