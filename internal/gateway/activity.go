@@ -61,8 +61,6 @@ type activity struct {
 	// has sent a request.
 	encrypted, requested bool
 	ticketsDone, greeted bool
-	// followUp is set by a request that follows a response. Only the direction to the target may access it.
-	followUp bool
 	// hello is true if the server's latest record of type handshake is large enough to be a ServerHello. If
 	// applicationData follows such a record, the connection uses TLS 1.3 (see maxFinished12).
 	hello bool
@@ -117,7 +115,6 @@ func (a *activity) Written() {
 }
 
 func (a *activity) request() {
-	a.followUp = a.followUp || a.requested && a.phase != phaseAwaiting
 	a.phase, a.requested, a.pause = phaseAwaiting, true, 0
 }
 

@@ -50,24 +50,20 @@ func TestPerMinuteHoldsAcrossGatewaysAndTheLeaseAPI(t *testing.T) {
 	equal(t, "limit", w.site("other.example").Notes()[0], "Limits of *: 0.1 requests per minute.")
 }
 
-func TestFurtherRequestInAnOpaqueTunnelWaitsForItsTurn(t *testing.T) {
+func TestOpaqueTunnelCountsOnce(t *testing.T) {
 	var requests atomic.Int32
-	s := newSite(t, "targets: [{target: example.com, perMinute: 6}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+	s := newSite(t, "targets: [{target: example.com, perMinute: 0.1}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
 		// Two small responses of one size would pass for session tickets.
 		w.Header().Set("Padding", strings.Repeat("x", int(requests.Add(1))))
 	})
-	g := s.replica(func(o *Options) { o.Wait = 3 * time.Second })
-	_, conn := g.send(anyProxy, http.MethodConnect, "example.com:443", "\r\n")
+	_, conn := s.send(anyProxy, http.MethodConnect, "example.com:443", "\r\n")
 	tunnel := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
-	var served []bool
-	for _, pause := range []time.Duration{0, 10 * time.Second, 0} {
-		s.clock.Step(pause)
+	for range 3 {
 		must(io.WriteString(tunnel, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n"))
-		_, err := http.ReadResponse(bufio.NewReader(tunnel), nil)
-		served = append(served, err == nil)
+		must(http.ReadResponse(bufio.NewReader(tunnel), nil))
 	}
-	equal(t, "served at once, after the interval, and 10 s too early", served, []bool{true, true, false})
-	equal(t, "requests at the site", requests.Load(), 2)
+	equal(t, "requests at the site", requests.Load(), 3)
+	s.expectAfterWait(anyProxy, "http://example.com/", "503 budget_exceeded")
 }
 
 func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {

@@ -63,7 +63,7 @@ func (m *monitor) relay(r *response, hello []byte) {
 }
 
 // Writing implements tunnel.Monitor. If the tunnel gave up its slot while idle (see slots.Hold), Writing blocks
-// until the tunnel has a slot again. It also holds back a further HTTPS request to a limited site until its turn.
+// until the tunnel has a slot again.
 func (m *monitor) Writing(toTarget bool, data []byte) {
 	f := m.failover
 	m.activity.Writing(toTarget, data)
@@ -73,18 +73,14 @@ func (m *monitor) Writing(toTarget bool, data []byte) {
 		f.slots.Served(m.usage.slot, f.target.host, f.suspects)
 	}
 	if len(data) > maxAlert || !m.tls {
-		m.awaitSlot(toTarget)
+		m.awaitSlot()
 	}
 }
 
 // awaitSlot aborts the tunnel if it cannot continue within Options.Wait.
-func (m *monitor) awaitSlot(toTarget bool) {
+func (m *monitor) awaitSlot() {
 	f := m.failover
-	resume := m.hold.Resume
-	if toTarget && m.tls && m.followUp {
-		resume, m.followUp = m.hold.AwaitTurn, false
-	}
-	waited, err := resume(m.ctx)
+	waited, err := m.hold.Resume(m.ctx)
 	if waited > 0 {
 		f.addTraffic(m.usage.slot, &traffic.Event{Wait: waited})
 	}

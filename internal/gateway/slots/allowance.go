@@ -21,7 +21,7 @@ type allowance struct {
 	id    reservation.SiteID
 	limit reservation.Limit
 	// next is the earliest time of the share's next request, at the given rate. used is the time of the latest
-	// request of any kind, which is in the future if a tunnel has booked it.
+	// request of any kind.
 	next, used time.Time
 	rate       float64
 	// open counts the requests in progress, and local those of them that the share paid for.
@@ -131,7 +131,7 @@ func (b *Broker) admits(w *waiter, p *proxy, now time.Time) bool {
 func (b *Broker) spend(w *waiter, s *Slot, now time.Time) {
 	t, _ := b.termsFor(w.Host, now)
 	a := t.allowance
-	s.allowance, a.used = a, later(a.used, now)
+	s.allowance, a.used = a, now
 	a.open++
 	if s.counted {
 		return
@@ -150,24 +150,6 @@ func (b *Broker) spend(w *waiter, s *Slot, now time.Time) {
 		a.turns++
 		a.lastServed = with(a.lastServed, w.account, a.turns)
 	}
-}
-
-// bookTurn reserves the site's next turn for a request in an opaque tunnel, and returns the time until then. If that
-// turn does not come within `within`, or the site is paused, it returns the time to try again. It locks b.mu.
-func (b *Broker) bookTurn(host string, within time.Duration) (pause time.Duration, booked bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.fleet.limits == nil || !b.fleet.limited(host) {
-		return 0, true
-	}
-	a, now := b.allowanceOf(host), b.options.Clock.Now()
-	limit, _ := b.fleet.paced(host, a.limit)
-	at := later(now, a.used.Add(interval(limit.PerMinute*b.share.Share.Portion())))
-	if limit.PerMinute == 0 || at.Sub(now) > within {
-		return retryPause, false
-	}
-	a.used = at
-	return at.Sub(now), true
 }
 
 // endUse frees a slot after a request or tunnel.

@@ -62,25 +62,6 @@ func (h *Hold) Resume(ctx context.Context) (time.Duration, error) {
 	return time.Since(started), err
 }
 
-// AwaitTurn is like Resume, before a further request in an opaque tunnel. The API cannot count such a request without
-// another lease, so each gateway spaces them at its portion of the site's rate.
-func (h *Hold) AwaitTurn(ctx context.Context) (time.Duration, error) {
-	// A parked tunnel takes a turn with its new slot.
-	if h.parked.Load() {
-		return h.Resume(ctx)
-	}
-	for waited := time.Duration(0); waited < h.broker.options.Wait; waited += retryPause {
-		pause, booked := h.broker.bookTurn(h.request.Host, h.broker.options.Wait-waited)
-		if pause > 0 && !sleep(ctx, pause) {
-			return waited, context.Canceled
-		}
-		if booked {
-			return waited + pause, nil
-		}
-	}
-	return h.broker.options.Wait, budgetExceeded(h.request.Host, "perMinute")
-}
-
 // Release ends the claim and frees the tunnel's slot, if any. Call it only after the last Resume has returned.
 func (h *Hold) Release() {
 	b := h.broker
