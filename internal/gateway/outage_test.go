@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
 )
@@ -167,6 +168,24 @@ func TestQuietTokenIsServedDuringAnOutage(t *testing.T) {
 	left := must(w.api.List(t.Context()))[0].Proxy.Name
 	g.cutOff()
 	g.expect(anyProxy, shop, left)
+}
+
+func TestQuietTokenRetainsALeaseInEachPool(t *testing.T) {
+	w := newTestEnv(t)
+	w.stub("a", 10)
+	w.stub("b", 10)
+	other := serve(t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, "c") })
+	w.add("c", other.URL, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "other" })
+	g := w.link(false)
+	g.expect("pool=test:crawler-token", shop, "a", "b")
+	g.expect("pool=other:crawler-token", shop, "c")
+	g.settle(1)
+	w.clock.Step(9 * time.Minute)
+	eventually.Until(t, "a lease is released", func() bool { return len(must(w.api.List(t.Context()))) < 3 })
+	g.cutOff()
+	g.expect("pool=other:crawler-token", shop, "c")
+	resp, _ := g.send("pool=test:crawler-token", http.MethodGet, shop, "\r\n")
+	equal(t, "status in the first pool", resp.StatusCode, http.StatusOK)
 }
 
 func TestSparesLeaveHalfOfAProxyFree(t *testing.T) {

@@ -29,7 +29,7 @@ const (
 	keepSpare        = 30 * time.Second
 	maxSpares        = 256
 	minSpareCapacity = 4
-	// keepLast is how long after its last request an account retains one slot, for a job that runs periodically.
+	// keepLast is how long after its last request to a pool an account retains one slot in it, for a job that runs periodically.
 	keepLast = 15 * time.Minute
 	// yieldSpareAfter is how long a spare slot is withheld from requests that need its capacity. Another gateway's
 	// surplus usually serves them sooner.
@@ -177,12 +177,23 @@ func (s *Slot) spare(now time.Time) bool {
 	switch {
 	case s.GraceSeconds == 0 || a.quota > 0 || p.slotOf(a, s) || slices.Index(p.idle, s) >= max(p.MaxLeases/2, 1):
 		return false
-	case len(a.slots) > 1:
+	case !s.lastInPool():
 		return now.Sub(s.idleSince) < keepSpare && len(a.slots) <= maxSpares && p.MaxLeases >= minSpareCapacity
 	case s.Autoscaled:
-		return now.Sub(a.used) < keepSpare
+		return now.Sub(s.idleSince) < keepSpare
 	}
-	return now.Sub(a.used) < keepLast
+	return now.Sub(s.idleSince) < keepLast
+}
+
+// lastInPool reports whether the account has no other reusable slot in the pool of s.
+func (s *Slot) lastInPool() bool {
+	pool := s.proxy.pool()
+	for other := range s.account.slots {
+		if other != s && !other.retired && other.proxy.pool() == pool {
+			return false
+		}
+	}
+	return true
 }
 
 // yields reports whether the idle slot s is released if its capacity is needed.
