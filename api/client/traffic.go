@@ -79,8 +79,26 @@ type Traffic struct {
 	Points []TrafficCounts `json:"points"`
 	// Refusals explains Total.Refused. It has the 20 latest kinds, newest first.
 	Refusals []Refusal `json:"refusals,omitempty"`
+	// Failures has the 20 latest failed requests, newest first. Unless the query names a site, at most 5 are of one host.
+	Failures []FailedRequest `json:"failures,omitempty"`
 	// Client is set for a query by client, unless the caller is limited to namespaces.
 	Client *Standing `json:"client,omitempty"`
+}
+
+// FailedRequest is a request or tunnel through a gateway that ended without a successful response.
+type FailedRequest struct {
+	Time   time.Time `json:"time"`
+	Client string    `json:"client"`
+	Host   string    `json:"host"`
+	// Proxy (namespace/name) and ExitIP belong to the attempt whose outcome the client got. They are empty if no proxy
+	// was tried.
+	Proxy    string `json:"proxy,omitempty"`
+	ExitIP   string `json:"exitIP,omitempty"`
+	Attempts int    `json:"attempts"`
+	Status   int    `json:"status"`
+	// Reason is banned, rate_limited, http_error or incomplete for a response of the site, and otherwise as in Refusal.
+	Reason  string `json:"reason"`
+	Message string `json:"message,omitempty"`
 }
 
 // TrafficQuery selects a time series. At most one of Pool, Proxy, Site and Client may be set.
@@ -92,6 +110,8 @@ type TrafficQuery struct {
 	Site        string
 	// Client is the name of a token.
 	Client string
+	// Before, if set, omits the failed requests from that time on. It does not affect the counts.
+	Before time.Time
 }
 
 // Site is the traffic to one host.
@@ -157,8 +177,13 @@ type SiteDetails struct {
 	// Limits is nil unless the targets file limits the site.
 	Limits    *SiteLimits    `json:"limits,omitempty"`
 	Slowdowns []SiteSlowdown `json:"slowdowns,omitempty"`
-	// Refusals is as in Traffic.
-	Refusals []Refusal `json:"refusals,omitempty"`
+	// Refusals and Failures are as in Traffic.
+	Refusals []Refusal       `json:"refusals,omitempty"`
+	Failures []FailedRequest `json:"failures,omitempty"`
+	// Bans has the latest ban of each address in the last 7 days, newest first. It is limited like Proxies, but has no
+	// further pages. BanMatches is its length without that limit.
+	Bans       []AddressBan `json:"bans,omitempty"`
+	BanMatches int          `json:"banMatches,omitempty"`
 }
 
 // SiteQuery selects a page of sites, or of one site's proxies.
@@ -173,8 +198,11 @@ type SiteQuery struct {
 
 // Traffic returns a time series. It requires the read or operator scope.
 func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (t Traffic, err error) {
-	query := encodeQuery(map[string]string{"window": string(q.Window), "pool": q.Pool, "proxy": q.Proxy, "site": q.Site, "client": q.Client})
-	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/traffic" + query}, &t); err != nil {
+	parameters := map[string]string{"window": string(q.Window), "pool": q.Pool, "proxy": q.Proxy, "site": q.Site, "client": q.Client}
+	if !q.Before.IsZero() {
+		parameters["before"] = q.Before.UTC().Format(time.RFC3339Nano)
+	}
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/traffic" + encodeQuery(parameters)}, &t); err != nil {
 		return t, fmt.Errorf("get the traffic: %w", err)
 	}
 	return t, nil

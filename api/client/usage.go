@@ -26,6 +26,12 @@ type UsageCounts struct {
 	BytesSent       int64 `json:"bytesSent"`
 	BytesReceived   int64 `json:"bytesReceived"`
 	InstanceSeconds int64 `json:"instanceSeconds"`
+	// RoundingSeconds is the billed time less InstanceSeconds, at providers that bill each started hour. It is negative
+	// for a day that used up an hour that started the day before.
+	RoundingSeconds int64 `json:"roundingSeconds,omitempty"`
+	// Succeeded and Unsuccessful add up to Requests, except for the requests that version 0.4.0 counted.
+	Succeeded    int64 `json:"succeeded,omitempty"`
+	Unsuccessful int64 `json:"unsuccessful,omitempty"`
 }
 
 // Bytes returns the bytes in both directions.
@@ -74,6 +80,8 @@ type Usage struct {
 	Warning string `json:"warning,omitempty"`
 	// Limits lists the byte limits that the caller may view, regardless of the query.
 	Limits []ByteLimit `json:"limits,omitempty"`
+	// Cost is nil unless a pool that the caller may read has a price.
+	Cost *UsageCost `json:"cost,omitempty"`
 }
 
 // ByteLimit is the state of one byte limit of a pool or of a client's token.

@@ -29,8 +29,11 @@ var countColumns = []string{"REQUESTS", "SUCCESS", "BANNED", "LIMITED", "ERRORS"
 // TrafficCommand returns `fairlead traffic`.
 func TrafficCommand() *cobra.Command {
 	var q client.TrafficQuery
+	var before string
 	cmd := statisticsCommand(&q.Window, func(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, _ []string) error {
-		if err := checkFilters(q); err != nil {
+		var err error
+		q.Before, err = parseBefore(before, time.Now())
+		if err = cmp.Or(err, checkFilters(q)); err != nil {
 			return err
 		}
 		if err := qualify(ctx, api, &q); err != nil {
@@ -43,23 +46,25 @@ func TrafficCommand() *cobra.Command {
 		if output == cli.JSON {
 			return cli.PrintJSON(w, traffic)
 		}
-		t := cli.NewTable(w, append([]string{"TIME"}, countColumns...)...)
+		t := newFittedTable(w, append([]string{"TIME"}, countColumns...)...)
 		for i, point := range traffic.Points {
 			if point != (client.TrafficCounts{}) {
 				t.Row(countRow(point, clockTime(traffic.From.Add(time.Duration(i*traffic.StepSeconds)*time.Second)))...)
 			}
 		}
 		t.Row(countRow(traffic.Total, "total")...)
-		return errors.Join(flushWithPeriod(t, traffic.TrafficPeriod), printRefusals(w, traffic.Refusals), printClient(w, q.Client, traffic.Client))
+		return errors.Join(flushWithPeriod(t, traffic.TrafficPeriod), printFailures(w, traffic.Failures), printRefusals(w, traffic.Refusals), printClient(w, q.Client, traffic.Client))
 	})
-	cmd.Use, cmd.Short, cmd.Args = "traffic", "Show requests, bans, refusals, latency and the wait for a lease over the last hour or day", cobra.NoArgs
+	cmd.Use, cmd.Short, cmd.Args = "traffic", "Show requests, bans, refusals, latency and the latest failed requests of the last hour or day", cobra.NoArgs
 	cmd.Example = `  fairlead traffic
   fairlead traffic --window day --pool vendor
-  fairlead traffic --client news-crawler`
+  fairlead traffic --client news-crawler
+  fairlead traffic --site shop.example --before 03:15`
 	cmd.Flags().StringVar(&q.Pool, "pool", "", "show only this pool, as `[namespace/]name`")
 	cmd.Flags().StringVar(&q.Proxy, "proxy", "", "show only this proxy, as `[namespace/]name`")
 	cmd.Flags().StringVar(&q.Site, "site", "", "show only this `host`")
 	cmd.Flags().StringVar(&q.Client, "client", "", "show only the token with this `name`, and whether it is revoked")
+	cmd.Flags().StringVar(&before, "before", "", "list the last day's failed requests before this `time`, such as 03:15 (UTC)")
 	return cmd
 }
 
@@ -72,7 +77,7 @@ func SitesCommand() *cobra.Command {
 		}
 		return showSite(ctx, api, w, output, args[0], q)
 	})
-	cmd.Use, cmd.Short, cmd.Args = "sites [HOST]", "List the crawled sites, or show which proxies fail for one and since when", cli.Needs(1)
+	cmd.Use, cmd.Short, cmd.Args = "sites [HOST]", "List the crawled sites, or show the failing proxies and banned addresses of one", cli.Needs(1)
 	cmd.Example = `  fairlead sites
   fairlead sites shop.example --window day`
 	cmd.Flags().StringVar(&q.Search, "search", "", "`text` that the host, or the proxy's name or exit address, must contain")
@@ -116,7 +121,7 @@ func showSites(ctx context.Context, api *client.Client, w io.Writer, output cli.
 	if output == cli.JSON {
 		return cli.PrintJSON(w, list)
 	}
-	t := cli.NewTable(w, append([]string{"SITE", "FAILING PROXIES", "SINCE"}, countColumns...)...)
+	t := newFittedTable(w, append([]string{"SITE", "FAILING PROXIES", "SINCE"}, countColumns...)...)
 	for _, s := range list.Sites {
 		t.Row(countRow(s.TrafficCounts, s.Host, strconv.Itoa(s.FailingProxies), clockTime(s.FailingSince))...)
 	}
@@ -143,9 +148,9 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	}
 	if site.Matches == 0 && site.FailingProxies == 0 && site.TrafficCounts == (client.TrafficCounts{}) {
 		_, err := fmt.Fprintf(w, "No traffic is recorded for %s in the last %s. In a crawl of many hosts, only the busiest are tracked.\n", site.Host, site.Window)
-		return err
+		return errors.Join(err, printBans(w, &site))
 	}
-	t := cli.NewTable(w, append([]string{"PROXY", "EXIT IP", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
+	t := newFittedTable(w, append([]string{"PROXY", "EXIT IP", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
 	for _, p := range site.Proxies {
 		failure, ends := p.Failure, ""
 		if c := p.Cooldown; c != nil {
@@ -158,12 +163,12 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	}
 	t.Row(countRow(site.TrafficCounts, "total", "", "", "", "")...)
 	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "", "")
-	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printRefusals(w, site.Refusals))
+	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printBans(w, &site), printFailures(w, site.Failures), printRefusals(w, site.Refusals))
 }
 
 // addRemainder adds a row for the traffic that no listed row accounts for, and a note on the number of hidden
 // rows. blanks fills the columns between the name and the counts.
-func addRemainder(t cli.Table, other client.TrafficCounts, hidden int, blanks ...string) {
+func addRemainder(t *fittedTable, other client.TrafficCounts, hidden int, blanks ...string) {
 	if other != (client.TrafficCounts{}) {
 		t.Row(countRow(other, append([]string{"(other)"}, blanks...)...)...)
 	}
@@ -188,7 +193,7 @@ func countRow(c client.TrafficCounts, first ...string) []string {
 	})
 }
 
-func flushWithPeriod(t cli.Table, p client.TrafficPeriod) error {
+func flushWithPeriod(t *fittedTable, p client.TrafficPeriod) error {
 	since := clockTime(p.From)
 	if p.CountingSince.After(p.From) {
 		since = clockTime(p.CountingSince) + ", when the API began to count"

@@ -191,6 +191,7 @@ paths:
         - {name: proxy, in: query, description: namespace/name, schema: {type: string}}
         - {name: site, in: query, description: A host., schema: {type: string}}
         - {name: client, in: query, description: The name of a token., schema: {type: string}}
+        - {name: before, in: query, description: List the last day's failed requests before this time. The counts are not affected., schema: {type: string, format: date-time}}
       responses:
         "200": {description: The time series. It is all zero for a name without traffic., content: {application/json: {schema: {$ref: "#/components/schemas/Traffic"}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -987,20 +988,19 @@ components:
       additionalProperties: false
       required: [bans]
       properties:
-        bans:
-          type: array
-          items:
-            type: object
-            additionalProperties: false
-            required: [target, proxy, endpoint, bannedAt, until, strikes]
-            properties:
-              exitIP: {type: string, description: "Omitted if it was unknown. The ban then applies only to a proxy with the same name and endpoint."}
-              target: {type: string, description: "A host, or empty for leases without a target."}
-              proxy: {type: string, description: The namespace/name of the proxy on which the ban was reported.}
-              endpoint: {type: string, description: "That proxy's scheme://host:port."}
-              bannedAt: {type: string, format: date-time}
-              until: {type: string, format: date-time, description: When the cooldown ends.}
-              strikes: {type: integer, minimum: 0, maximum: 1000, description: Consecutive bans; 0 once the ban is lifted.}
+        bans: {type: array, items: {$ref: "#/components/schemas/AddressBan"}}
+    AddressBan:
+      type: object
+      additionalProperties: false
+      required: [target, proxy, endpoint, bannedAt, until, strikes]
+      properties:
+        exitIP: {type: string, description: "Omitted if it was unknown. The ban then applies only to a proxy with the same name and endpoint."}
+        target: {type: string, description: "A host, or empty for leases without a target."}
+        proxy: {type: string, description: The namespace/name of the proxy on which the ban was reported.}
+        endpoint: {type: string, description: "That proxy's scheme://host:port."}
+        bannedAt: {type: string, format: date-time}
+        until: {type: string, format: date-time, description: When the cooldown ends.}
+        strikes: {type: integer, minimum: 0, maximum: 1000, description: Consecutive bans; 0 once the ban is lifted.}
     RestRequest:
       type: object
       additionalProperties: false
@@ -1134,6 +1134,9 @@ components:
         bytesSent: {type: integer, description: "Bytes on the connection to the proxy, including headers and handshakes."}
         bytesReceived: {type: integer}
         instanceSeconds: {type: integer, description: The time for which managed instances existed.}
+        roundingSeconds: {type: integer, description: "The billed time less instanceSeconds, at providers that bill each started hour. It may be negative for a day."}
+        succeeded: {type: integer}
+        unsuccessful: {type: integer, description: "With succeeded it adds up to requests, except for those that version 0.4.0 counted."}
     UsageRow:
       allOf:
         - $ref: "#/components/schemas/UsageCounts"
@@ -1157,6 +1160,53 @@ components:
         total: {$ref: "#/components/schemas/UsageRow"}
         warning: {type: string, description: Why the totals may be incomplete.}
         limits: {type: array, items: {$ref: "#/components/schemas/ByteLimit"}}
+        cost:
+          type: object
+          description: Set if a pool that the caller may read has a price. Amounts are decimals with 6 places, at the current prices.
+          required: [rows, total, month]
+          properties:
+            rows: {type: array, items: {$ref: "#/components/schemas/Costs"}, description: One for each of the usage's rows.}
+            total: {$ref: "#/components/schemas/Costs"}
+            unpriced: {type: array, items: {type: string}, description: The pools that have matching usage but no price.}
+            month:
+              type: array
+              description: The current month of each priced pool, and then the total of each currency. Only the parameter pool narrows it.
+              items:
+                type: object
+                required: [currency, soFar, forecast]
+                properties:
+                  pool: {type: string}
+                  currency: {type: string}
+                  soFar: {type: string}
+                  forecast: {type: string}
+                  rateSince: {type: string, format: date-time, description: The forecast continues the mean rate since this time.}
+    Costs:
+      type: array
+      description: One entry for each currency.
+      items:
+        type: object
+        required: [currency, amount]
+        properties:
+          currency: {type: string}
+          amount: {type: string}
+          perThousand: {type: string, description: "The cost of 1,000 successful requests. Omitted if none is known to have succeeded."}
+          outcomeHidden: {type: boolean, description: "The amount includes opaque tunnels or requests that version 0.4.0 counted, so perThousand is an upper bound."}
+    FailedRequests:
+      type: array
+      description: The 20 latest requests that ended without a successful response, newest first. Unless the query names a site, at most 5 are of one host.
+      items:
+        type: object
+        required: [time, client, host, attempts, status, reason]
+        properties:
+          time: {type: string, format: date-time}
+          client: {type: string}
+          host: {type: string}
+          proxy: {type: string, description: The namespace/name of the proxy whose outcome the client got. Omitted if none was tried.}
+          exitIP: {type: string}
+          attempts: {type: integer}
+          status: {type: integer}
+          reason: {type: string, description: "banned, rate_limited, http_error or incomplete for a response of the site, and otherwise the reason of a refusal."}
+          message: {type: string}
     ByteLimit:
       type: object
       required: [period, limit, used, resetsAt, message]
@@ -1179,6 +1229,7 @@ components:
             stepSeconds: {type: integer}
             points: {type: array, items: {$ref: "#/components/schemas/TrafficCounts"}, description: "One for each step, starting at `from`."}
             refusals: {$ref: "#/components/schemas/Refusals"}
+            failures: {$ref: "#/components/schemas/FailedRequests"}
             client:
               type: object
               description: Set for a query by client, unless the caller is limited to namespaces.
@@ -1241,6 +1292,9 @@ components:
                 maxConcurrent: {type: integer}
                 includeSubdomains: {type: boolean}
             refusals: {$ref: "#/components/schemas/Refusals"}
+            failures: {$ref: "#/components/schemas/FailedRequests"}
+            bans: {type: array, items: {$ref: "#/components/schemas/AddressBan"}, description: "The latest ban of each address in the last 7 days, newest first. The parameters search and limit apply."}
+            banMatches: {type: integer, description: The number of bans without that limit.}
             slowdowns:
               type: array
               description: The pace for the proxies of each namespace of which the site refused several.

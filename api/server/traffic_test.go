@@ -35,6 +35,9 @@ func TestLeaseReportsShowWhichProxyFailsSinceWhen(t *testing.T) {
 			Host: "shop.example", TrafficCounts: apiclient.TrafficCounts{Requests: 2, Succeeded: 1, Banned: 1, Reported: 2},
 			FailingProxies: 1, Failing: []string{"crawl/a"}, FailingSince: banned,
 		},
+		BanMatches: 1, Bans: []apiclient.AddressBan{
+			{ExitIP: "127.64.0.1", Target: "shop.example", Proxy: "crawl/a", Endpoint: "http://127.64.0.1:3128", BannedAt: banned, Until: cooldown.Until, Strikes: 1},
+		},
 		Matches: 2, Proxies: []apiclient.SiteProxy{
 			{Proxy: "crawl/a", ExitIP: "127.64.0.1", TrafficCounts: apiclient.TrafficCounts{Requests: 1, Banned: 1, Reported: 1}, FailingSince: banned, Failure: "banned", Cooldown: cooldown},
 			{Proxy: "crawl/b", ExitIP: "127.64.1.98", TrafficCounts: apiclient.TrafficCounts{Requests: 1, Succeeded: 1, Reported: 1}, LastSuccess: start},

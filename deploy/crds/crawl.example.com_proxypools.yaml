@@ -212,6 +212,37 @@ spec:
                 x-kubernetes-validations:
                 - message: must be a non-negative number or a percentage such as 25%
                   rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
+              price:
+                description: price lets usage reports show the pool's cost. It does
+                  not affect the members or their selection.
+                properties:
+                  currency:
+                    description: currency is a code in capital letters, such as USD.
+                      Amounts in different currencies are never added or converted.
+                    pattern: ^[A-Z]{3,8}$
+                    type: string
+                  perGB:
+                    description: perGB is the price of 1,000,000,000 bytes that gateways
+                      send or receive, as a quoted decimal such as "3.50".
+                    pattern: ^[0-9]{1,9}([.][0-9]{1,9})?$
+                    type: string
+                  perInstanceHour:
+                    description: |-
+                      perInstanceHour is the price of one managed instance for an hour, as a quoted decimal. A started hour counts in
+                      full if the provider bills it in full.
+                    pattern: ^[0-9]{1,9}([.][0-9]{1,9})?$
+                    type: string
+                  perMonth:
+                    description: perMonth is a fee for the whole pool, as a quoted
+                      decimal. It is spread evenly over the days of each month.
+                    pattern: ^[0-9]{1,9}([.][0-9]{1,9})?$
+                    type: string
+                required:
+                - currency
+                type: object
+                x-kubernetes-validations:
+                - message: set at least one of perGB, perInstanceHour and perMonth
+                  rule: has(self.perGB) || has(self.perInstanceHour) || has(self.perMonth)
               replicas:
                 description: replicas is the number of Managed proxies to run. If
                   autoscale is set, Fairlead writes this field.

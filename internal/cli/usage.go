@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -26,14 +27,16 @@ func usageCommand() *cobra.Command {
 	c, output, formats := &cli.Connection{Patience: cli.Outlast}, cli.Text, []cli.Output{cli.Text, cli.JSON, outputCSV}
 	cmd := &cobra.Command{
 		Use:   "usage",
-		Short: "Show stored daily totals of requests, bytes and instance hours, and byte limits",
+		Short: "Show stored daily totals of requests, bytes, instance hours and cost, and byte limits",
 		Long: `Totals are stored for 90 days, by pool, client and site. Bytes include headers and handshakes.
+A pool with spec.price also shows its cost, and a forecast for the month.
 ` + usagetable.Note + `
 
 A period is today, yesterday, month, last-month, all, a number of days such as 7d,
 a month such as 2026-03, a date, or a range such as 2026-03-01..2026-03-15.`,
 		Example: `  fairlead usage --compare yesterday
   fairlead usage --pool vendor --period 7d --by day
+  fairlead usage --site shop.example --period month --by pool
   fairlead usage --period last-month --by pool,client -o csv`,
 		Args: cobra.NoArgs,
 		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
@@ -81,14 +84,14 @@ func printUsage(w io.Writer, u client.Usage) error {
 		headings[i] = strings.ToUpper(headings[i])
 	}
 	t := cli.NewTable(w, headings...)
-	for _, r := range u.Rows {
+	for i, r := range u.Rows {
 		var keys []string
 		for _, name := range u.By {
 			keys = append(keys, usagetable.Label(r, name))
 		}
-		t.Row(append(keys, usagetable.Counts(u, r)...)...)
+		t.Row(slices.Concat(keys, usagetable.Counts(u, r), usagetable.RowCosts(u, i))...)
 	}
-	t.Row(slices.Concat([]string{"total"}, make([]string, len(u.By)-1), usagetable.Counts(u, u.Total))...)
+	t.Row(slices.Concat([]string{"total"}, make([]string, len(u.By)-1), usagetable.Counts(u, u.Total), usagetable.RowCosts(u, -1))...)
 	t.Row()
 	if hidden := u.Matches - len(u.Rows); hidden > 0 {
 		t.Row(fmt.Sprintf("The total includes %d more rows; raise --limit or add a filter.", hidden))
@@ -98,6 +101,7 @@ func printUsage(w io.Writer, u client.Usage) error {
 		period += ", compared with " + u.Compared.String()
 	}
 	t.Row("Usage of " + period + ". " + usagetable.Note)
+	addCosts(t, u)
 	if len(u.Limits) > 0 {
 		t.Row()
 		t.Row("LIMIT OF", "PERIOD", "USED", "LIMIT", "SHARE", "RESETS")
@@ -110,4 +114,22 @@ func printUsage(w io.Writer, u client.Usage) error {
 		t.Row(owner, l.Period, text.Bytes(l.Used), text.Bytes(l.Limit), usagetable.Share(l), l.ResetsAt.Format("2006-01-02 15:04Z"))
 	}
 	return t.Flush()
+}
+
+func addCosts(t cli.Table, u client.Usage) {
+	for _, note := range usagetable.CostNotes(u) {
+		t.Row(note)
+	}
+	if u.Cost == nil || len(u.Cost.Month) == 0 {
+		return
+	}
+	t.Row()
+	t.Row("THIS MONTH", "SO FAR", "FORECAST", "AT THE RATE SINCE")
+	for _, f := range u.Cost.Month {
+		since := ""
+		if !f.RateSince.IsZero() {
+			since = f.RateSince.Format("2006-01-02 15:04Z")
+		}
+		t.Row(cmp.Or(f.Pool, "total"), usagetable.Money(f.SoFar, f.Currency), usagetable.Money(f.Forecast, f.Currency), since)
+	}
 }

@@ -113,7 +113,8 @@ func (m metric) chart(t *client.Traffic) chart {
 	stacked := make([]float64, len(t.Points))
 	for _, l := range m.layers {
 		if total, _ := l.value(t.Total); total > 0 || l.Line {
-			l.Total, l.Path = m.format(total), l.draw(t.Points, chartHeight/top, stacked)
+			at := func(column int) (float64, bool) { return l.value(t.Points[column]) }
+			l.Total, l.Path = m.format(total), l.draw(at, chartHeight/top, stacked)
 			c.Layers = append(c.Layers, l)
 		}
 	}
@@ -141,11 +142,11 @@ func (m metric) describe(c counts) string {
 
 // draw returns the layer's SVG path. `stacked` holds the total height of the earlier layers' bars in each column.
 // Each new bar starts at that height, and draw adds the bar's height to the total.
-func (l layer) draw(points []counts, scale float64, stacked []float64) string {
+func (l layer) draw(value func(column int) (v float64, known bool), scale float64, stacked []float64) string {
 	var path strings.Builder
 	joined := false
-	for i, point := range points {
-		v, known := l.value(point)
+	for i := range stacked {
+		v, known := value(i)
 		switch x, height := i*columnWidth, v*scale; {
 		case l.Line && known && joined:
 			fmt.Fprintf(&path, "L%d %.1f", x+columnWidth/2, chartHeight-height)

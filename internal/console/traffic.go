@@ -19,7 +19,9 @@ type trafficCard struct {
 	Charts []chart
 	// Hour and Day are links to the current page that show the last hour and the last day of traffic.
 	Hour, Day string
-	Err       error
+	// Earlier links to the failed requests before the listed ones. Latest is set if the list does not end now.
+	Earlier, Latest string
+	Err             error
 }
 
 // Idle reports whether there was no traffic in the charts' time window.
@@ -61,10 +63,17 @@ func (r *request) traffic(kind, name string) trafficCard {
 		query.Set(kind, name)
 	}
 	t := trafficCard{Hour: r.link("window", string(client.LastHour)), Day: r.link("window", string(client.LastDay))}
+	if before := r.Form.Get("before"); before != "" {
+		query.Set("before", before)
+		t.Latest = r.link("before", "")
+	}
 	if t.Err = r.get("/v1/traffic?"+query.Encode(), &t.Traffic); t.Err == nil && !t.Idle() {
 		for _, m := range metrics {
 			t.Charts = append(t.Charts, m.chart(&t.Traffic))
 		}
+	}
+	if n := len(t.Failures); n > 0 {
+		t.Earlier = r.link("before", t.Failures[n-1].Time.Format(time.RFC3339Nano))
 	}
 	return t
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/usagetable"
@@ -15,6 +16,7 @@ import (
 type usagePage struct {
 	client.Usage
 	Pager pager
+	ByDay *dayCharts
 	// CSV is the link that exports all rows.
 	CSV     string
 	request *request
@@ -32,10 +34,19 @@ type usageGrouping struct {
 	Checked bool
 }
 
-func (p usagePage) Note() string                      { return usagetable.Note }
-func (p usagePage) Headings() []string                { return usagetable.Headings(p.Usage) }
-func (p usagePage) Counts(r client.UsageRow) []string { return usagetable.Counts(p.Usage, r) }
-func (p usagePage) Share(l client.ByteLimit) string   { return usagetable.Share(l) }
+// usagePeriod is a link of the period picker.
+type usagePeriod struct {
+	Text, Link string
+	Current    bool
+}
+
+func (p usagePage) Note() string                         { return usagetable.Note }
+func (p usagePage) Headings() []string                   { return usagetable.Headings(p.Usage) }
+func (p usagePage) Counts(r client.UsageRow) []string    { return usagetable.Counts(p.Usage, r) }
+func (p usagePage) Share(l client.ByteLimit) string      { return usagetable.Share(l) }
+func (p usagePage) Costs(row int) [][]string             { return usagetable.CostLines(p.Usage, row) }
+func (p usagePage) CostNotes() []string                  { return usagetable.CostNotes(p.Usage) }
+func (p usagePage) Money(amount, currency string) string { return usagetable.Money(amount, currency) }
 func (p usagePage) Heading(grouping string) string {
 	return strings.ToUpper(grouping[:1]) + grouping[1:]
 }
@@ -51,6 +62,15 @@ func (p usagePage) Keys(r client.UsageRow) (cells []usageCell) {
 	return cells
 }
 
+func (p usagePage) Periods() (all []usagePeriod) {
+	for _, choice := range [][2]string{
+		{"today", "Today"}, {"yesterday", "Yesterday"}, {"7d", "7 days"}, {"month", "This month"}, {"last-month", "Last month"}, {"all", "90 days"},
+	} {
+		all = append(all, usagePeriod{choice[1], p.request.link("period", choice[0]), p.request.Form.Get("period") == choice[0]})
+	}
+	return all
+}
+
 func (p usagePage) Groupings() (all []usageGrouping) {
 	checked := p.By
 	if checked == nil { // the query was refused
@@ -63,6 +83,10 @@ func (p usagePage) Groupings() (all []usageGrouping) {
 }
 
 func usageReport(r *request) error {
+	// A comparison without a period remains one of today.
+	if r.Form.Get("period")+r.Form.Get("compare") == "" {
+		r.Form.Set("period", "month")
+	}
 	data := usagePage{CSV: "/usage/csv?" + r.usageQuery().Encode(), request: r}
 	var err error
 	data.Pager, err = r.paged(r.usageQuery(), func(query string) (int, error) {
@@ -70,8 +94,23 @@ func usageReport(r *request) error {
 		err := r.get("/v1/usage"+query, &data.Usage)
 		return data.Matches, err
 	})
+	if err == nil {
+		data.ByDay, err = r.usageByDay()
+	}
 	// The form is shown with an error too, so that a mistyped period can be corrected.
 	return r.show("usage", "Usage", data, err)
+}
+
+func (r *request) usageByDay() (*dayCharts, error) {
+	query := r.usageQuery()
+	query.Set("by", "day")
+	query.Del("compare")
+	var u client.Usage
+	if err := r.get("/v1/usage?"+query.Encode(), &u); err != nil {
+		return nil, err
+	}
+	// A site's or client's share of the fixed costs depends on the period, so its days would not add up to the table.
+	return chartsByDay(u, time.Now(), query.Get("site")+query.Get("client") == ""), nil
 }
 
 func usageCSV(r *request) error {

@@ -18,6 +18,7 @@ func TestUsagePageAndExport(t *testing.T) {
 	for path, want := range map[string]string{
 		"/usage?period=" + day:                                  ">=&lt;b&gt;</a>",
 		"/usage?compare=previous&period=" + day:                 `<td class="number">1.5 kB<td class="number">0 B<td class="number">new`,
+		"/usage?period=7d":                                      ": 1.5 kB</title>",
 		"/usage?period=soon":                                    "is not a period",
 		"/usage/csv?by=day&by=client&pool=vendor&period=" + day: "\n" + day + ",'=<b>,2,0,1500,0,1500,0.0000\n",
 	} {

@@ -71,6 +71,7 @@ func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
 		// Only the log and the statistics can name the outcome, because the client has its reply.
 		switch {
 		case errors.Is(err, context.Canceled):
+			x.recordCanceled()
 			return
 		case err != nil:
 			x.options.Log.InfoContext(ctx, "no proxy reached the target", "target", x.target.host, "reason", x.refusalOf(err, &x.failover).Code, "error", err)

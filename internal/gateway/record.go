@@ -104,6 +104,43 @@ func (p *peer) countRefusal(r traffic.Refused, f *failover) {
 		selection = slots.NewSelection(selector.Terms{Exact: map[string]string{"pool": pool}})
 	}
 	p.slots.CountRefusal(r, selection)
+	if f != nil {
+		f.recordFailure(f.latest, r.Status, r.Reason, r.Message)
+	}
+}
+
+// recordFailure lists a request that ended without a successful response. The attempt has no slot if no proxy was
+// tried. The message must not quote the request.
+func (f *failover) recordFailure(a attempt, status int, reason, message string) {
+	if f.meter == nil || f.login == nil || f.target.host == "" {
+		return
+	}
+	failed := traffic.FailedRequest{
+		Refused: traffic.Refused{Token: f.login.token, Host: f.target.host, Status: status, Reason: reason, Message: message},
+		At:      time.Now().UnixNano(), Attempts: f.attempts,
+	}
+	if a.Slot != nil {
+		failed.Proxy, failed.ExitIP = a.Proxy.Name, a.ExitIP
+	} else {
+		failed.Terms = &f.login.selection.Terms
+	}
+	f.slots.RecordFailure(&failed)
+}
+
+// recordIfFailed lists a response that the client got, if it is not a success or if sending its body returned err.
+func (f *failover) recordIfFailed(r *response, err error) {
+	if r.result != traffic.OK {
+		f.recordFailure(r.attempt, r.head.Status, string(r.result), "")
+	} else if err != nil {
+		f.recordFailure(r.attempt, r.head.Status, "incomplete", "a connection closed before the end of the response's body")
+	}
+}
+
+// recordCanceled lists a request that was canceled while it waited for a proxy's response, as after a crawler's timeout.
+func (f *failover) recordCanceled() {
+	if f != nil && f.latest.Slot != nil {
+		f.recordFailure(f.latest, statusClientGone, "client_gone", "the client's connection closed before a response arrived")
+	}
 }
 
 func (f *failover) logAccess(event string, s *slots.Slot, u *usage, status int) {

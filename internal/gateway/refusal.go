@@ -63,6 +63,7 @@ func (p *peer) refusalOf(err error, f *failover) *slots.Refusal {
 // It sends nothing if err is context.Canceled. f may be nil if no proxy was tried.
 func (p *peer) refuse(err error, f *failover) bool {
 	if errors.Is(err, context.Canceled) {
+		f.recordCanceled()
 		return false
 	}
 	reason, body := p.refusalOf(err, f), p.errorPage(err, f)

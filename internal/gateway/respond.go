@@ -32,6 +32,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		r.received.Add(int64(n))
 		r.stopIfCutOff()
 	})
+	x.recordIfFailed(r, err)
 	if err != nil && length == http1.UntilClose {
 		// This body ends when the connection closes, so reset the connection to show that it is truncated. With
 		// Content-Length or chunks, the client detects the truncation itself.

@@ -85,6 +85,10 @@ type ProxyPoolSpec struct {
 	// byteLimit limits the traffic of gateways through the pool. Direct leases are neither counted nor limited.
 	// +optional
 	ByteLimit *ByteLimit `json:"byteLimit,omitempty"`
+
+	// price lets usage reports show the pool's cost. It does not affect the members or their selection.
+	// +optional
+	Price *PoolPrice `json:"price,omitempty"`
 }
 
 // PoolAutoscale sizes a pool so that its members' maxLeases cover the active and waiting leases.

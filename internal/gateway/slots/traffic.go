@@ -19,11 +19,12 @@ const (
 	lastBatchTimeout = 2 * time.Second
 )
 
-// batch holds samples or refusals of one token. The API accepts samples only from a client that leased their proxies.
+// batch holds samples, refusals or failed requests of one token. The API accepts samples only from a client that leased their proxies.
 type batch struct {
 	id, token string
 	samples   []traffic.Sample
 	refusals  []traffic.Refused
+	failures  []traffic.FailedRequest
 }
 
 // Token returns the API token that s was leased with, for traffic.Event.Token.
@@ -33,15 +34,25 @@ func (s *Slot) Token() string { return s.account.token }
 // it drops everything that the client could choose, so that a stranger can neither fill the statistics nor have the
 // gateway send wrong tokens to the API.
 func (b *Broker) CountRefusal(r traffic.Refused, s *Selection) {
-	b.mu.Lock()
-	known := b.accounts[r.Token] != nil
-	b.mu.Unlock()
-	if !known {
+	if !b.knows(r.Token) {
 		b.options.Traffic.Refuse(traffic.Refused{Status: r.Status, Reason: r.Reason, Wait: r.Wait}, "")
 		return
 	}
 	r.Terms = &s.Terms
 	b.options.Traffic.Refuse(r, s.key)
+}
+
+// RecordFailure adds a failed request to the statistics, if f.Token is known to be valid.
+func (b *Broker) RecordFailure(f *traffic.FailedRequest) {
+	if b.knows(f.Token) {
+		b.options.Traffic.Fail(f)
+	}
+}
+
+func (b *Broker) knows(token string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.accounts[token] != nil
 }
 
 // anyToken returns a token that is known to be valid, or "".
@@ -93,13 +104,18 @@ func (b *Broker) takeBatches() (batches []batch) {
 			batches = append(batches, batch{id: rand.Text(), token: token, refusals: refusals})
 		}
 	}
+	for token, all := range b.options.Traffic.TakeFailures() {
+		for failures := range slices.Chunk(all, traffic.BatchRefusals) {
+			batches = append(batches, batch{id: rand.Text(), token: token, failures: failures})
+		}
+	}
 	return batches
 }
 
 // sendBatches sends the batches in order, and returns those that must be retried.
 func (b *Broker) sendBatches(ctx context.Context, batches []batch) []batch {
 	for i, next := range batches {
-		body := traffic.Batch{Now: time.Now().UnixNano(), Samples: next.samples, Refusals: next.refusals, Wire: true}
+		body := traffic.Batch{Now: time.Now().UnixNano(), Samples: next.samples, Refusals: next.refusals, Failures: next.failures, Wire: true}
 		_, err := send[struct{}](ctx, b.api, http.MethodPut, next.token, traffic.PathBatch+next.id, body)
 		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Final {
 			b.options.Log.WarnContext(ctx, "the API rejected traffic statistics", "error", err)

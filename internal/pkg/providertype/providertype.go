@@ -4,6 +4,7 @@
 package providertype
 
 import (
+	"strings"
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -17,6 +18,8 @@ type Description struct {
 	VM bool
 	// BillingPeriod is set if the cloud bills each started period of an instance's life in full.
 	BillingPeriod time.Duration
+	// IDPrefix starts status.providerID. It is required with BillingPeriod, because the API has no providers file.
+	IDPrefix string
 	// Block is the type's block in the spec of a Proxy and in the template of a pool, or nil.
 	Block Block
 }
@@ -48,7 +51,7 @@ var All = []Description{
 		inTemplate: func(t *crawl.ProxyTemplateSpec) *crawl.EC2Settings { return t.EC2 },
 		clearPlace: func(b *crawl.EC2Settings) { b.Zones = nil },
 	}},
-	{Name: "hetzner", VM: true, BillingPeriod: time.Hour, Block: block[crawl.HetznerSettings]{
+	{Name: "hetzner", VM: true, BillingPeriod: time.Hour, IDPrefix: "hcloud://", Block: block[crawl.HetznerSettings]{
 		hashKey:    "Hetzner",
 		inSpec:     func(s *crawl.ProxySpec) **crawl.HetznerSettings { return &s.Hetzner },
 		inTemplate: func(t *crawl.ProxyTemplateSpec) *crawl.HetznerSettings { return t.Hetzner },
@@ -64,6 +67,16 @@ func Named(name string) Description {
 		}
 	}
 	return Description{}
+}
+
+// BillingPeriodOf returns the BillingPeriod of the instance with the given status.providerID.
+func BillingPeriodOf(providerID string) time.Duration {
+	for _, d := range All {
+		if d.IDPrefix != "" && strings.HasPrefix(providerID, d.IDPrefix) {
+			return d.BillingPeriod
+		}
+	}
+	return 0
 }
 
 // Blocks yields the name and the block of each type that has one.

@@ -19,6 +19,9 @@ type Meter struct {
 	index    map[sampleKey]int
 	hosts    map[string]struct{}
 	refusals map[meteredRefusal]*Refused
+
+	failures       []FailedRequest
+	failuresOfKind map[failureKind]int
 }
 
 type sampleKey struct {

@@ -43,6 +43,8 @@ type shard struct {
 	// pairs holds the traffic of each combination of host and proxy. It covers only the hosts in the sites table.
 	pairs    table[Key]
 	refusals table[refusalKey]
+	// failures holds lists in time order, none of which is empty.
+	failures map[failureKind][]storedFailure
 }
 
 // NewStore returns an empty Store. poolOf returns the namespace/name of a proxy's pool, or "" if it has none,
@@ -71,6 +73,9 @@ func (s *Store) AddBatch(id string, b Batch, now time.Time) {
 	}
 	for i := range b.Refusals {
 		s.addRefusal(&b.Refusals[i], b.Client, now)
+	}
+	for i := range b.Failures {
+		s.addFailure(&b.Failures[i], &b, now)
 	}
 }
 
@@ -113,6 +118,7 @@ func (s *Store) shardOf(namespace string, now time.Time) *shard {
 			pools: newTable[string](200, 400, true), proxies: newTable[string](20_000, 24_000, false),
 			sites: newTable[string](500, 1000, true), pairs: newTable[Key](8000, 10_000, false),
 			clients: newTable[string](200, 400, true), refusals: newTable[refusalKey](1000, 2000, false),
+			failures: map[failureKind][]storedFailure{},
 		}
 	}
 	return s.shards[namespace]
@@ -141,7 +147,9 @@ func (s *Store) age(now time.Time) {
 		t.refusals.age(now)
 		t.sites.age(now)
 		t.pairs.age(now)
-		if len(s.period(client.LastDay, now).buckets(&t.total)) == 0 {
+		day := s.period(client.LastDay, now)
+		maps.DeleteFunc(t.failures, func(_ failureKind, list []storedFailure) bool { return list[len(list)-1].Time.Before(day.From) })
+		if len(day.buckets(&t.total)) == 0 && len(t.failures) == 0 {
 			delete(s.shards, namespace)
 		}
 	}
@@ -188,6 +196,7 @@ func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 		}
 	}
 	t := client.Traffic{TrafficPeriod: p.TrafficPeriod, Total: p.sum(entries...).view(), StepSeconds: int(step), Refusals: s.refusals(q, p)}
+	t.Failures = s.failures(q, now)
 	for i := range points {
 		t.Points = append(t.Points, points[i].view())
 	}
@@ -243,6 +252,7 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 		}
 	}
 	site.Other, site.Refusals = other.view(), s.refusals(client.TrafficQuery{Site: host}, p)
+	site.Failures = s.failures(client.TrafficQuery{Site: host, Window: w}, now)
 	site.Other.Refused, site.Other.WaitMillis = 0, 0 // these belong to no proxy
 	return site
 }

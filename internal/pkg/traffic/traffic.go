@@ -70,6 +70,8 @@ type Batch struct {
 	Now      int64     `json:"now"`
 	Samples  []Sample  `json:"samples"`
 	Refusals []Refused `json:"refusals,omitempty"`
+	// Failures has at most BatchRefusals entries.
+	Failures []FailedRequest `json:"failures,omitempty"`
 	// Wire is false for gateways up to version 0.3, which do not count the bytes on the wire.
 	Wire bool `json:"wire,omitempty"`
 	// Client is the name of the sender. The receiver sets it.

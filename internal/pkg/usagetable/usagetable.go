@@ -29,7 +29,7 @@ func Label(r client.UsageRow, name string) string {
 	return Key(r, name)
 }
 
-// Headings names the cells that Counts returns.
+// Headings names the cells that Counts and RowCosts return.
 func Headings(u client.Usage) []string {
 	headings := []string{"Requests", "Tunnels", "Data"}
 	if compares(u) {
@@ -37,6 +37,9 @@ func Headings(u client.Usage) []string {
 	}
 	if hasInstances(u) {
 		headings = append(headings, "Instance hours")
+	}
+	if u.Cost != nil {
+		headings = append(headings, "Cost", "Per 1,000 successes")
 	}
 	return headings
 }
@@ -84,6 +87,7 @@ func WriteCSV(w io.Writer, u client.Usage) error {
 		}
 		records = append(records, record)
 	}
+	appendCostColumns(records, u)
 	return csv.NewWriter(w).WriteAll(records)
 }
 

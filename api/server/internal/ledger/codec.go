@@ -17,6 +17,8 @@ const (
 	separator = "\x00"
 	// countedUntilKey is the key of the record that holds Ledger.countedUntil.
 	countedUntilKey = "instances"
+	// countsOf040 is the number of varints in the records of version 0.4.0.
+	countsOf040 = 5
 )
 
 func (d *day) recordKey(k Key) string {
@@ -33,13 +35,14 @@ func (l *Ledger) changes() []lease.Change {
 }
 
 func (l *Ledger) load(c lease.Change) error {
-	if c.Key == countedUntilKey && decodeNumbers(c.Value, &l.countedUntil) {
+	if c.Key == countedUntilKey && decodeNumbers(c.Value, &l.countedUntil) == 1 {
 		return nil
 	}
 	var n client.UsageCounts
 	parts := strings.Split(c.Key, separator)
 	on, err := parseDate(parts[0])
-	if err != nil || len(parts) != 4 || !decodeNumbers(c.Value, &n.Requests, &n.Tunnels, &n.BytesSent, &n.BytesReceived, &n.InstanceSeconds) {
+	decoded := decodeNumbers(c.Value, &n.Requests, &n.Tunnels, &n.BytesSent, &n.BytesReceived, &n.InstanceSeconds, &n.RoundingSeconds, &n.Succeeded, &n.Unsuccessful)
+	if err != nil || len(parts) != 4 || decoded < countsOf040 {
 		return fmt.Errorf("usage record %q is invalid; it may have been written by a newer version", c.Key)
 	}
 	l.day(on).count(Key{parts[1], parts[2], parts[3]}, n)
@@ -47,7 +50,7 @@ func (l *Ledger) load(c lease.Change) error {
 }
 
 func encodeCounts(n client.UsageCounts) []byte {
-	return encodeNumbers(n.Requests, n.Tunnels, n.BytesSent, n.BytesReceived, n.InstanceSeconds)
+	return encodeNumbers(n.Requests, n.Tunnels, n.BytesSent, n.BytesReceived, n.InstanceSeconds, n.RoundingSeconds, n.Succeeded, n.Unsuccessful)
 }
 
 func encodeNumbers(numbers ...int64) (b []byte) {
@@ -57,13 +60,14 @@ func encodeNumbers(numbers ...int64) (b []byte) {
 	return b
 }
 
-func decodeNumbers(b []byte, numbers ...*int64) (ok bool) {
-	for _, n := range numbers {
+// decodeNumbers returns how many of the numbers b holds.
+func decodeNumbers(b []byte, numbers ...*int64) int {
+	for i, n := range numbers {
 		value, size := binary.Varint(b)
 		if size <= 0 {
-			return false
+			return i
 		}
 		*n, b = value, b[size:]
 	}
-	return true
+	return len(numbers)
 }

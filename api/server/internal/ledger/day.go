@@ -106,7 +106,8 @@ func sum(a, b client.UsageCounts) client.UsageCounts {
 	return client.UsageCounts{
 		Requests: plus(a.Requests, b.Requests), Tunnels: plus(a.Tunnels, b.Tunnels),
 		BytesSent: plus(a.BytesSent, b.BytesSent), BytesReceived: plus(a.BytesReceived, b.BytesReceived),
-		InstanceSeconds: plus(a.InstanceSeconds, b.InstanceSeconds),
+		InstanceSeconds: plus(a.InstanceSeconds, b.InstanceSeconds), RoundingSeconds: plus(a.RoundingSeconds, b.RoundingSeconds),
+		Succeeded: plus(a.Succeeded, b.Succeeded), Unsuccessful: plus(a.Unsuccessful, b.Unsuccessful),
 	}
 }
 

@@ -32,6 +32,19 @@ type Entry struct {
 type Instance struct {
 	Pool  string
 	Since time.Time
+	// BillingPeriod is set if each started period is billed in full. ID then tells the instance from its replacement.
+	BillingPeriod time.Duration
+	ID            string
+}
+
+// rounding returns by how many seconds the billed time exceeds the time between two ages of the instance.
+func (i Instance) rounding(fromAge, toAge int64) int64 {
+	period := int64(i.BillingPeriod / time.Second)
+	if period == 0 {
+		return 0
+	}
+	started := func(age int64) int64 { return (age + period - 1) / period }
+	return (started(toAge)-started(fromAge))*period - (toAge - fromAge)
 }
 
 // Ledger is safe for concurrent use. A method that changes it returns nil only once the change is durable.
@@ -45,6 +58,8 @@ type Ledger struct {
 	batches recent.Map[string, struct{}]
 	// countedUntil is the Unix time up to which instance time has been counted.
 	countedUntil int64
+	// started holds the Unix time at which each instance appeared, by ID. It is nil before the first count.
+	started map[string]int64
 	// unsaved holds the records to write by key. A nil value deletes the record.
 	unsaved map[string][]byte
 }
@@ -79,17 +94,25 @@ func (l *Ledger) Add(ctx context.Context, id string, entries []Entry, now time.T
 // leader's, because instances run while the API is down.
 func (l *Ledger) CountInstances(ctx context.Context, instances []Instance, now time.Time) error {
 	return l.update(ctx, func() {
-		until := now.Unix()
+		until, started := now.Unix(), map[string]int64{}
 		for _, i := range instances {
 			from := max(l.countedUntil, i.Since.Unix(), until-retainedDays*secondsPerDay)
+			start, known := l.started[i.ID]
+			switch {
+			case l.started == nil: // a new leader knows only the age of the instance's Proxy
+				start = i.Since.Unix()
+			case !known:
+				start = from
+			}
+			started[i.ID] = start
 			for from < until {
 				on := date(from / secondsPerDay)
 				to := min(until, (on + 1).start().Unix())
-				l.day(on).add(Key{Pool: i.Pool}, client.UsageCounts{InstanceSeconds: to - from})
+				l.day(on).add(Key{Pool: i.Pool}, client.UsageCounts{InstanceSeconds: to - from, RoundingSeconds: i.rounding(from-start, to-start)})
 				from = to
 			}
 		}
-		l.countedUntil = max(l.countedUntil, until)
+		l.countedUntil, l.started = max(l.countedUntil, until), started
 		l.unsaved[countedUntilKey] = encodeNumbers(l.countedUntil)
 	})
 }

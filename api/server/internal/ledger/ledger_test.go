@@ -25,6 +25,7 @@ type store struct {
 	t       *testing.T
 	path    string
 	journal lease.Journal
+	prices  map[string]Price
 }
 
 func newStore(t *testing.T) *store {
@@ -56,7 +57,7 @@ func (s *store) check(err error) {
 
 func (s *store) query(q client.UsageQuery, now time.Time) client.Usage {
 	s.t.Helper()
-	u, err := s.Query(q, func(Key) bool { return true }, now)
+	u, err := s.Query(q, func(Key) bool { return true }, s.prices, now)
 	s.check(err)
 	return u
 }
@@ -130,11 +131,11 @@ func TestBroadCrawlIsBoundedAndExact(t *testing.T) {
 
 func TestInstanceTimeSpansMidnightAndDowntime(t *testing.T) {
 	s := newStore(t)
-	s.check(s.CountInstances(t.Context(), []Instance{{"a/own", noon.Add(-time.Hour)}}, noon.Add(time.Hour)))
+	s.check(s.CountInstances(t.Context(), []Instance{{Pool: "a/own", Since: noon.Add(-time.Hour)}}, noon.Add(time.Hour)))
 	next := noon.Add(14 * time.Hour)
 	s.restart(next)
 	for range 2 {
-		s.check(s.CountInstances(t.Context(), []Instance{{"a/own", noon.Add(-time.Hour)}, {"a/own", next.Add(-time.Minute)}}, next))
+		s.check(s.CountInstances(t.Context(), []Instance{{Pool: "a/own", Since: noon.Add(-time.Hour)}, {Pool: "a/own", Since: next.Add(-time.Minute)}}, next))
 	}
 	s.want(client.UsageQuery{Period: "2d", By: []string{"day"}}, next, "2026-03-01||| 0 0 43200", "2026-03-02||| 0 0 7260")
 }

@@ -31,7 +31,8 @@ type group struct {
 }
 
 // Query returns all rows for q among the totals for which `visible` is true. It fails only if q is invalid.
-func (l *Ledger) Query(asked client.UsageQuery, visible func(Key) bool, now time.Time) (client.Usage, error) {
+// prices is keyed by pool, and may hold only pools that are wholly visible.
+func (l *Ledger) Query(asked client.UsageQuery, visible func(Key) bool, prices map[string]Price, now time.Time) (client.Usage, error) {
 	q := query{UsageQuery: asked, visible: visible, compared: never}
 	if err := errors.Join(q.parsePeriods(dateOf(now)), q.parseGrouping()); err != nil {
 		return client.Usage{}, err
@@ -44,13 +45,30 @@ func (l *Ledger) Query(asked client.UsageQuery, visible func(Key) bool, now time
 	if oldest := dateOf(now) - retainedDays; first < oldest {
 		u.Warning = fmt.Sprintf("Usage before %s is no longer stored.", oldest)
 	}
-	for g, counts := range l.sums(&q) {
+	sums := l.sums(&q)
+	var costs map[group]charges
+	if len(prices) > 0 {
+		costs, u.Cost = l.costs(&q, prices, now)
+		u.Cost.Rows = [][]client.Cost{}
+	}
+	// A monthly fee needs a row even without usage.
+	for g := range costs {
+		if _, ok := sums[g]; !ok {
+			sums[g] = [2]client.UsageCounts{}
+		}
+	}
+	for g, counts := range sums {
 		u.Rows = append(u.Rows, client.UsageRow{Day: g.day, Pool: g.Pool, Client: g.Client, Site: g.Site, UsageCounts: counts[0], Compared: counts[1]})
 		u.Total.UsageCounts = sum(u.Total.UsageCounts, counts[0])
 		u.Total.Compared = sum(u.Total.Compared, counts[1])
 	}
 	u.Matches = len(u.Rows)
 	slices.SortFunc(u.Rows, largestFirst)
+	if u.Cost != nil {
+		for _, r := range u.Rows {
+			u.Cost.Rows = append(u.Cost.Rows, costs[group{r.Day, Key{r.Pool, r.Client, r.Site}}].view())
+		}
+	}
 	return u, nil
 }
 
@@ -107,9 +125,12 @@ func (l *Ledger) sums(q *query) map[group][2]client.UsageCounts {
 }
 
 func (q *query) selects(k Key) bool {
-	_, pool, _ := strings.Cut(k.Pool, "/")
-	return (q.Pool == "" || q.Pool == k.Pool || q.Pool == pool) && (q.Client == "" || q.Client == k.Client) &&
-		(q.Site == "" || q.Site == k.Site) && q.visible(k)
+	return q.selectsPool(k.Pool) && (q.Client == "" || q.Client == k.Client) && (q.Site == "" || q.Site == k.Site) && q.visible(k)
+}
+
+func (q *query) selectsPool(key string) bool {
+	_, name, _ := strings.Cut(key, "/")
+	return q.Pool == "" || q.Pool == key || q.Pool == name
 }
 
 func (q *query) groupOf(day string, k Key) group {

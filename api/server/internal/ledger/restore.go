@@ -35,7 +35,7 @@ func Check(rows []client.UsageRow, now time.Time) error {
 			return fmt.Errorf("rows[%d]: pool %q must be namespace/name", i, r.Pool)
 		case Name(r.Pool) != r.Pool || Name(r.Client) != r.Client || Name(r.Site) != r.Site:
 			return fmt.Errorf("rows[%d]: a name has control characters or more than %d bytes", i, maxName)
-		case min(r.Requests, r.Tunnels, r.BytesSent, r.BytesReceived, r.InstanceSeconds) < 0:
+		case min(r.Requests, r.Tunnels, r.BytesSent, r.BytesReceived, r.InstanceSeconds, r.Succeeded, r.Unsuccessful) < 0 || r.RoundingSeconds < -r.InstanceSeconds:
 			return fmt.Errorf("rows[%d]: a count is negative", i)
 		}
 	}

@@ -61,7 +61,14 @@ func (t *Traffic) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetai
 	if err = cmp.Or(p.Err, err); err != nil {
 		return apiclient.SiteDetails{}, err
 	}
+	allBans, err := e.AddressBans(r.Context())
+	if err != nil {
+		return apiclient.SiteDetails{}, err
+	}
 	site := t.readableTraffic(r, e).Site(host, window, t.Clock.Now())
+	bans := bansOf(allBans, host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
+	bans = slices.DeleteFunc(bans, func(b apiclient.AddressBan) bool { return !search.Matches(b.Proxy + " " + b.ExitIP) })
+	site.BanMatches, site.Bans = len(bans), bans[:min(len(bans), page.Limit)]
 	addCooldowns(&site, cooldowns, t.readableTraffic(r, e))
 	addRemedies(site.Refusals)
 	site.Limits, site.Slowdowns = t.SiteLimits(host), slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))

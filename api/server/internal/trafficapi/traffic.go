@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"k8s.io/utils/clock"
 
@@ -73,7 +74,7 @@ func (t *Traffic) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.En
 	}
 	who := httpapi.CallerOf(r)
 	refused := dropNotLeased(who, e, &batch)
-	batch.Client = who.Client
+	batch.Client, batch.Failures = who.Client, t.acceptFailures(who, e, batch.Failures)
 	t.attributeRefusals(batch.Refusals, who.Namespaces(team.ScopeCrawler))
 	t.Store(e).AddBatch(who.Client+" "+id, batch, t.Clock.Now())
 	if err := t.Usage.add(r.Context(), e, who.Client, id, batch.OnWire()); err != nil {
@@ -120,9 +121,18 @@ func windowOf(p *httpapi.Parameters) apiclient.Window {
 	return w
 }
 
+func beforeOf(p *httpapi.Parameters) time.Time {
+	before, err := time.Parse(time.RFC3339, p.Get("before"))
+	if err != nil && p.Get("before") != "" {
+		p.Reject("before must be a time such as 2026-03-01T03:15:00Z")
+	}
+	return before
+}
+
 func (t *Traffic) getTraffic(r *http.Request, e *lease.Engine) (apiclient.Traffic, error) {
-	p := httpapi.ParametersOf(r, "window", "pool", "proxy", "site", "client")
+	p := httpapi.ParametersOf(r, "window", "pool", "proxy", "site", "client", "before")
 	q := apiclient.TrafficQuery{Window: windowOf(p), Pool: p.Get("pool"), Proxy: p.Get("proxy"), Site: p.Host("site", p.Get("site")), Client: p.Get("client")}
+	q.Before = beforeOf(p)
 	if min(len(q.Pool), 1)+min(len(q.Proxy), 1)+min(len(q.Site), 1)+min(len(q.Client), 1) > 1 {
 		p.Reject("set at most one of pool, proxy, site and client; GET /v1/usage combines pool, site and client")
 	}

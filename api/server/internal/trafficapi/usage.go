@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math/big"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/ledger"
+	"example.com/fairlead/internal/pkg/providertype"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/traffic"
 )
@@ -60,8 +62,11 @@ func (u *Usage) Maintain(ctx context.Context, e *lease.Engine) error {
 		if p.Status.ProviderID == "" {
 			continue
 		}
-		for range p.Status.Instances {
-			instances = append(instances, ledger.Instance{Pool: ledger.Name(u.Fleet.PoolKey(p.Namespace + "/" + p.Name)), Since: p.CreationTimestamp.Time})
+		for _, record := range p.Status.Instances {
+			instances = append(instances, ledger.Instance{
+				Pool: ledger.Name(u.Fleet.PoolKey(p.Namespace + "/" + p.Name)), Since: p.CreationTimestamp.Time,
+				BillingPeriod: providertype.BillingPeriodOf(p.Status.ProviderID), ID: fmt.Sprint(p.UID, "/", record.Incarnation),
+			})
 		}
 	}
 	if managed {
@@ -103,6 +108,7 @@ func (u *Usage) add(ctx context.Context, e *lease.Engine, client, batchID string
 			Requests: int64(sample.OK) + int64(sample.Banned) + int64(sample.RateLimited) + int64(sample.HTTPErrors) + int64(sample.Failed),
 			Tunnels:  int64(sample.Tunnels) + int64(sample.TunnelsFailed), BytesSent: sample.Sent, BytesReceived: sample.Received,
 		}
+		counts.Succeeded, counts.Unsuccessful = int64(sample.OK), counts.Requests-int64(sample.OK)
 		if sample.Proxy != "" && counts != (apiclient.UsageCounts{}) {
 			key := ledger.Key{Pool: ledger.Name(u.Fleet.PoolKey(sample.Proxy)), Client: name, Site: cmp.Or(sample.Host, apiclient.OtherSites)}
 			entries = append(entries, ledger.Entry{Key: key, UsageCounts: counts})
@@ -126,15 +132,38 @@ func (u *Usage) getUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return err
 	}
 	readable := who.Namespaces(team.ScopeRead)
-	result, err := l.Query(q, func(k ledger.Key) bool { return readable.HasKey(k.Pool) || who.Owns(k.Client) }, u.Clock.Now())
+	result, err := l.Query(q, func(k ledger.Key) bool { return readable.HasKey(k.Pool) || who.Owns(k.Client) }, u.prices(readable), u.Clock.Now())
 	if err != nil {
 		return httpapi.BadRequest("invalid_query", "%v", err)
 	}
 	result.Rows = httpapi.PageOf(result.Rows, page)
+	if result.Cost != nil {
+		result.Cost.Rows = httpapi.PageOf(result.Cost.Rows, page)
+	}
 	// A token's limit covers all namespaces, so its state would reveal the traffic of other teams.
 	result.Limits = u.measure(l, u.configuredLimits(readable, func(client string) bool { return readable == nil || who.Owns(client) }))
 	httpapi.Respond(w, http.StatusOK, result)
 	return nil
+}
+
+// prices returns the prices of the pools in the given namespaces.
+func (u *Usage) prices(namespaces team.Namespaces) map[string]ledger.Price {
+	// The CRD admits only decimals, so an amount that cannot be parsed is unset.
+	amount := func(decimal string) *big.Rat {
+		if r, ok := new(big.Rat).SetString(decimal); ok {
+			return r
+		}
+		return new(big.Rat)
+	}
+	prices := map[string]ledger.Price{}
+	for _, pool := range u.Fleet.Pools(namespaces) {
+		if p := pool.Spec.Price; p != nil {
+			prices[pool.Namespace+"/"+pool.Name] = ledger.Price{
+				Currency: p.Currency, PerGB: amount(p.PerGB), PerHour: amount(p.PerInstanceHour), PerMonth: amount(p.PerMonth), Since: pool.CreationTimestamp.Time,
+			}
+		}
+	}
+	return prices
 }
 
 func (u *Usage) importUsage(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {

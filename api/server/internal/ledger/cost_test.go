@@ -1,0 +1,88 @@
+package ledger
+
+import (
+	"math/big"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/api/lease"
+)
+
+func price(currency, perGB, perHour, perMonth string, since time.Time) Price {
+	amount := func(text string) *big.Rat {
+		r, _ := new(big.Rat).SetString(text)
+		return r
+	}
+	return Price{currency, amount(perGB), amount(perHour), amount(perMonth), since}
+}
+
+func TestCostIsSharedByBytesAndNeverMixesCurrencies(t *testing.T) {
+	s := newStore(t)
+	midnight := noon.Truncate(24 * time.Hour)
+	s.prices = map[string]Price{
+		"a/vendor": price("USD", "0.1", "0", "31", midnight), "a/own": price("EUR", "0", "0.01", "0", midnight), "a/spare": price("USD", "0", "0", "62", midnight),
+	}
+	s.check(s.Add(t.Context(), "1", []Entry{
+		{Key{"a/vendor", "c", "shop.test"}, client.UsageCounts{Requests: 2500, Succeeded: 2000, Unsuccessful: 500, BytesReceived: 3e9}},
+		{Key{"a/vendor", "c", "news.test"}, client.UsageCounts{Tunnels: 5, BytesReceived: 1e9}},
+		{Key{"a/own", "c", "shop.test"}, client.UsageCounts{Requests: 100, Succeeded: 100, Tunnels: 1, BytesReceived: 1e6}},
+		{Key{Pool: "a/own"}, client.UsageCounts{InstanceSeconds: 12 * 3600}},
+		entry("a/free", "c", "shop.test", 1),
+	}, noon))
+	s.restart(noon)
+
+	shop := []client.Cost{
+		{Currency: "EUR", Amount: "0.120000", PerThousand: "1.200000", OutcomeHidden: true}, {Currency: "USD", Amount: "1.050000", PerThousand: "0.525000"},
+	}
+	want := &client.UsageCost{
+		Rows:     [][]client.Cost{shop, {{Currency: "USD", Amount: "0.350000", OutcomeHidden: true}}, {{Currency: "USD", Amount: "2.000000"}}},
+		Total:    []client.Cost{shop[0], {Currency: "USD", Amount: "3.400000", PerThousand: "1.700000", OutcomeHidden: true}},
+		Unpriced: []string{"a/free"},
+		// Half a day of March's 31 has passed, so the usage is multiplied by 62.
+		Month: []client.CostForecast{
+			{Pool: "a/own", Currency: "EUR", SoFar: "0.120000", Forecast: "7.440000", RateSince: midnight},
+			{Pool: "a/spare", Currency: "USD", SoFar: "2.000000", Forecast: "62.000000", RateSince: midnight},
+			{Pool: "a/vendor", Currency: "USD", SoFar: "1.400000", Forecast: "55.800000", RateSince: midnight},
+			{Currency: "EUR", SoFar: "0.120000", Forecast: "7.440000"},
+			{Currency: "USD", SoFar: "3.400000", Forecast: "117.800000"},
+		},
+	}
+	if diff := cmp.Diff(want, s.query(client.UsageQuery{Period: "month", By: []string{"site"}}, noon).Cost); diff != "" {
+		t.Errorf("by site (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff(shop, s.query(client.UsageQuery{Site: "shop.test"}, noon).Cost.Total); diff != "" {
+		t.Errorf("one site (-want +got):\n%s", diff)
+	}
+}
+
+func TestEachStartedHourIsBilledOnce(t *testing.T) {
+	s := newStore(t)
+	s.prices = map[string]Price{"a/own": price("EUR", "0", "1", "0", noon)}
+	for _, step := range []struct {
+		minute   int
+		instance string
+		want     string
+	}{{1, "first", "1.000000"}, {60, "first", "1.000000"}, {61, "first", "2.000000"}, {62, "replacement", "3.000000"}, {121, "replacement", "3.000000"}} {
+		now := noon.Add(time.Duration(step.minute) * time.Minute)
+		if step.minute == 60 {
+			s.restart(now)
+		}
+		s.check(s.CountInstances(t.Context(), []Instance{{Pool: "a/own", Since: noon, ID: step.instance, BillingPeriod: time.Hour}}, now))
+		if got := s.query(client.UsageQuery{}, now).Cost.Total[0].Amount; got != step.want {
+			t.Errorf("cost at minute %d = %s, want %s", step.minute, got, step.want)
+		}
+	}
+}
+
+func TestRecordOfRelease040HasAnUnknownOutcome(t *testing.T) {
+	s := newStore(t)
+	s.prices = map[string]Price{"a/vendor": price("USD", "2", "1", "0", noon)}
+	s.check(s.load(lease.Change{Key: "2026-03-01\x00a/vendor\x00c\x00shop.test", Value: encodeNumbers(10, 0, 0, 1e9, 3600)}))
+	want := []client.Cost{{Currency: "USD", Amount: "3.000000", OutcomeHidden: true}}
+	if diff := cmp.Diff(want, s.query(client.UsageQuery{}, noon).Cost.Total); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
