@@ -1,6 +1,7 @@
 package addoncli_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
 )
 
 const approvedOutput = "approved plan " + planHash + " of add-on demo (1 to create, 1 to prune)\n"
@@ -174,9 +176,16 @@ func manyObjects(a *addons.Addon) {
 	a.Status.ObjectsTotal, a.Finalizers = 5, []string{addons.Finalizer}
 }
 
+func (worker) PlanUninstall(context.Context, string) ([]api.PlanItem, error) {
+	return []api.PlanItem{
+		{Object: api.Object{Kind: "Namespace", Name: "shop"}, Action: "keep", Note: "a Namespace is never pruned"},
+		{Object: api.Object{Group: "apps", Kind: "Deployment", Namespace: "shop", Name: "web"}, Action: "prune"},
+	}, nil
+}
+
 func TestUninstall(t *testing.T) {
 	const (
-		deleteSummary = "add-on demo will be deleted with 2 of its 5 objects; retained: 1 Namespace, 2 PersistentVolumeClaim; objects marked to be kept are retained\n"
+		deleteSummary = "add-on demo will be deleted with 1 of its 2 objects\n  delete  Deployment.apps shop/web\n  retain  Namespace shop: a Namespace is never pruned\n"
 		keepSummary   = "add-on demo will be deleted; its objects (5) keep running unmanaged\n"
 		prompt        = "Continue? [y/N] "
 		uninstalling  = "add-on demo is being uninstalled; fairlead addon list shows it until it is gone\n"

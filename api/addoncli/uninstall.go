@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -19,9 +17,6 @@ const (
 	flagKeepObjects = "keep-objects"
 	flagYes         = "yes"
 )
-
-// retainedKinds lists the kinds that an uninstall retains, because deleting them can destroy data.
-var retainedKinds = []string{"CustomResourceDefinition", "Namespace", "PersistentVolume", "PersistentVolumeClaim", "StorageClass"}
 
 // uninstallOptions holds the flags of `uninstall`.
 type uninstallOptions struct {
@@ -57,7 +52,7 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 	out := cmd.OutOrStdout()
-	if _, err := fmt.Fprintln(out, u.summary(a)+dependentsWarning(a)); err != nil {
+	if _, err := fmt.Fprintln(out, u.summary(ctx, api, a)+dependentsWarning(a)); err != nil {
 		return err
 	}
 	if !u.yes {
@@ -83,34 +78,29 @@ func (u *uninstallOptions) remove(ctx context.Context, api *client.Client, out i
 	return err
 }
 
-// summary describes which objects will be deleted and retained.
-func (u *uninstallOptions) summary(a client.AddonDetails) string {
+// summary names the objects that will be deleted and retained.
+func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a client.AddonDetails) string {
 	name := sanitize(a.Name)
 	if u.keep {
 		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal)
 	}
-	retained := map[string]int{}
-	for _, o := range a.Objects {
-		if slices.Contains(retainedKinds, o.Kind) {
-			retained[o.Kind]++
-		}
+	plan, err := api.PlanUninstall(ctx, a.Name)
+	if err != nil { // the worker may be down, and the uninstall can wait for it
+		return fmt.Sprintf("add-on %s will be deleted with up to %d objects\nwarning: %s", name, a.ObjectsTotal, sanitize(err.Error()))
 	}
-	totalRetained, parts := 0, []string{}
-	for _, kind := range slices.Sorted(maps.Keys(retained)) {
-		totalRetained += retained[kind]
-		parts = append(parts, fmt.Sprintf("%d %s", retained[kind], kind))
+	lines := []string{fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, len(plan.Deleted), len(plan.Deleted)+len(plan.Retained))}
+	for _, item := range plan.Deleted {
+		lines = append(lines, "  delete  "+describeItem(item))
 	}
-	if a.ObjectsTotal == 0 {
-		return fmt.Sprintf("add-on %s will be deleted; it has no objects", name)
+	for _, item := range plan.Retained {
+		lines = append(lines, "  retain  "+describeItem(item)+": "+sanitize(item.Note))
 	}
-	text := fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, a.ObjectsTotal-totalRetained, a.ObjectsTotal)
-	if len(a.Objects) < a.ObjectsTotal {
-		text = fmt.Sprintf("add-on %s will be deleted with up to %d objects", name, a.ObjectsTotal)
-	}
-	if totalRetained > 0 {
-		text += "; retained: " + strings.Join(parts, ", ")
-	}
-	return text + "; objects marked to be kept are retained"
+	return strings.Join(lines, "\n")
+}
+
+// describeItem formats an object as "Deployment.apps shop/web".
+func describeItem(i client.PlanItem) string {
+	return sanitize(strings.TrimSuffix(i.Kind+"."+i.Group, ".") + " " + strings.TrimPrefix(i.Namespace+"/"+i.Name, "/"))
 }
 
 // dependentsWarning returns a warning line that names the add-on's dependents, or "".
@@ -118,7 +108,8 @@ func dependentsWarning(a client.AddonDetails) string {
 	if len(a.Dependents) == 0 {
 		return ""
 	}
-	return "\nwarning: these add-ons depend on it: " + sanitize(strings.Join(a.Dependents, ", "))
+	return "\nwarning: these add-ons depend on it: " + sanitize(strings.Join(a.Dependents, ", ")) +
+		"\nif you are removing them too, uninstall them first; their finalizers may need this add-on"
 }
 
 // requireConfirmation prompts for confirmation, and returns an error if it is refused.

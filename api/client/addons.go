@@ -24,7 +24,7 @@ type Addon struct {
 	// Revision is the pending one if there is a plan.
 	Running string `json:"running"`
 	Pending string `json:"pending"`
-	// WaitingFor is Approval, Dependencies, Health, Resume, Retry, or the reason of a hold. WaitingUntil is when that
+	// WaitingFor is Approval, Dependencies, Dependents, Health, Resume, Retry, or the reason of a hold. WaitingUntil is when that
 	// wait ends, if that is known.
 	WaitingFor   string     `json:"waitingFor"`
 	WaitingUntil *time.Time `json:"waitingUntil,omitempty"`

@@ -78,5 +78,6 @@ func (s *server) addonRoutes() *addonapi.Routes {
 		Inventory: extension.Of[extension.InventoryChecker](a.Sets, "an uninstall is accepted even if the inventory is lost"),
 		Comparer:  extension.Of[extension.ReleaseComparer](a.Inspector, "releases cannot be compared"),
 		Images:    extension.Of[extension.ImageLister](a.Inspector, "images cannot be listed"),
+		Uninstall: extension.Of[extension.UninstallPlanner](a.Inspector, "uninstalls have no preview"),
 	})
 }

@@ -605,6 +605,25 @@ paths:
         "404": {description: "`unknown_addon`, or `unknown_object`: the add-on has no such object.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         "503": {description: "`objects_unavailable`: the worker or the cluster cannot be read.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/uninstall:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    get:
+      operationId: planUninstall
+      summary: List the objects that an uninstall would now delete, and those that it would retain. Changes nothing.
+      responses:
+        "200":
+          description: The add-on's existing objects. A retained one has the reason in `note`.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [deleted, retained]
+                properties:
+                  deleted: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
+                  retained: {type: array, items: {$ref: "#/components/schemas/PlanItem"}}
+        "404": {$ref: "#/components/responses/UnknownAddon"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/images:
     get:
       operationId: listImages
@@ -1421,7 +1440,7 @@ components:
         revision: {type: string, description: "The source revision; while a plan is pending, the one that it would apply."}
         running: {type: string, description: The revision that was last applied; empty before the first install.}
         pending: {type: string, description: The revision of the pending plan.}
-        waitingFor: {type: string, description: "Approval, Dependencies, Health, Resume, Retry, or the reason of a hold."}
+        waitingFor: {type: string, description: "Approval, Dependencies, Dependents, Health, Resume, Retry, or the reason of a hold."}
         waitingUntil: {type: string, format: date-time, description: "When the wait ends, if that is known."}
         newerVersion: {type: string, description: "The latest version of the chart, if it is newer than the running one. Checked hourly."}
         health: {enum: ["", Healthy, Progressing, Degraded, Missing, Unknown], description: Health of the applied objects; empty before the first sync.}

@@ -14,6 +14,9 @@ import (
 
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/cluster"
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/neighbour"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server"
@@ -33,6 +36,7 @@ type addonInspector interface {
 	server.Inspector
 	extension.ReleaseComparer
 	extension.ImageLister
+	extension.UninstallPlanner
 	Newest(ctx context.Context, addon string) (outdated.Newest, error)
 }
 
@@ -71,8 +75,15 @@ func (r *runner) inspector(c *cluster.Cluster) *inspect.Inspector {
 	versions := func(ctx context.Context, a *addons.Addon) (outdated.Newest, error) {
 		return cmp.Or(r.sources.Load(), values).Newest(ctx, a)
 	}
+	looker := func(store kept.Store) *look.Looker {
+		neighbours := &neighbour.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store}
+		if sources := r.sources.Load(); sources != nil {
+			neighbours.Sources = sources
+		}
+		return &look.Looker{Cluster: c, Store: store, Neighbours: neighbours}
+	}
 	return inspect.New(inspect.Options{
-		Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets, Versions: versions,
+		Addons: r.mgr.GetClient(), Cluster: c.Client, Mapper: c.Mapper, OpenStore: sets.open, Values: secrets, Versions: versions, Looker: looker,
 	})
 }
 

@@ -126,7 +126,12 @@ func (r *request) showRemoveForm(problem error) error {
 	if err := r.get("/v1"+r.objectPath(), &a); err != nil {
 		return err
 	}
-	return r.show("remove", a.Name, &a, problem)
+	page := struct {
+		*addon
+		Removal client.UninstallPlan
+	}{addon: &a}
+	a.PlanError = r.get("/v1"+r.objectPath()+"/uninstall", &page.Removal)
+	return r.show("remove", a.Name, page, problem)
 }
 
 func removeAddon(r *request) error {

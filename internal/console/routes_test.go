@@ -85,6 +85,7 @@ var apiRoutes = []route{
 	{"GET /v1/addons/{name}/objects", "", addonReaders(503)},
 	{"GET /v1/addons/{name}/objects/{kind}/{object}", "", addonReaders(503)},
 	{"GET /v1/addons/{name}/diff", "", addonReaders(503)},
+	{"GET /v1/addons/{name}/uninstall", "", addonReaders(503)},
 	{"GET /v1/images", "", addonReaders(503)},
 	{"GET /v1/chart-versions", "", addonReaders(503)},
 	{"GET /v1/addons/{name}/definition", "", addonReaders(409)},

@@ -18,6 +18,7 @@ import (
 
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
@@ -51,6 +52,8 @@ type Options struct {
 	Values func(context.Context, *addons.Addon) ([][]byte, error)
 	// Versions queries the repository of an Addon's chart.
 	Versions func(context.Context, *addons.Addon) (outdated.Newest, error)
+	// Looker returns the planner of uninstalls for a store.
+	Looker func(kept.Store) *look.Looker
 }
 
 // Inspector is safe for concurrent use.

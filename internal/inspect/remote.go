@@ -79,6 +79,8 @@ func (i *Inspector) Handler(sign func([]byte) string) http.Handler {
 			var from, to int32
 			_, _ = fmt.Sscan(q.Get("revisions"), &from, &to) // revision 0 is reported as not stored
 			result, err = i.Compare(r.Context(), q.Get("compare"), from, to)
+		case q.Has("uninstall"):
+			result, err = i.PlanUninstall(r.Context(), q.Get("uninstall"))
 		case q.Has("newest"):
 			result, err = i.Newest(r.Context(), q.Get("newest"))
 		case q.Has("kind"):

@@ -39,6 +39,12 @@ type ImageLister interface {
 	Images(ctx context.Context, addon string) ([]api.Image, error)
 }
 
+// UninstallPlanner extends server.Inspector.
+type UninstallPlanner interface {
+	// PlanUninstall returns the objects that an uninstall would now delete or retain.
+	PlanUninstall(ctx context.Context, addon string) ([]api.PlanItem, error)
+}
+
 // ClusterBound extends object.Providers.
 type ClusterBound interface {
 	// Serves reports whether the providers were built for this cluster ID.

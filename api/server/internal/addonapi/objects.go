@@ -40,6 +40,7 @@ type inspection struct {
 	inspector Inspector
 	comparer  extension.ReleaseComparer
 	images    extension.ImageLister
+	uninstall extension.UninstallPlanner
 	timeline  Timeline
 }
 
@@ -79,6 +80,33 @@ func (h inspection) getObject(w http.ResponseWriter, r *http.Request) error {
 			fmt.Sprintf("add-on %s has no %s %s; see fairlead addon objects %[1]s", httpapi.PathParam(r, "name"), wanted.Kind, wanted.Name))
 	}
 	httpapi.Respond(w, http.StatusOK, live)
+	return nil
+}
+
+func (h inspection) planUninstall(w http.ResponseWriter, r *http.Request) error {
+	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/addons/{name}/uninstall"); err != nil {
+		return err
+	}
+	var items []api.PlanItem
+	err := h.inspect(w, r, func(ctx context.Context, addon string) (err error) {
+		if h.uninstall == nil {
+			return errNoInspector
+		}
+		items, err = h.uninstall.PlanUninstall(ctx, addon)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	plan := api.UninstallPlan{Deleted: []api.PlanItem{}, Retained: []api.PlanItem{}}
+	for _, item := range items {
+		if item.Action == string(addons.ActionPrune) {
+			plan.Deleted = append(plan.Deleted, item)
+		} else {
+			plan.Retained = append(plan.Retained, item)
+		}
+	}
+	httpapi.Respond(w, http.StatusOK, plan)
 	return nil
 }
 

@@ -26,15 +26,20 @@ func writePlanText(out *bufio.Writer, p *api.Plan, a *addons.Addon) error {
 	return err // a bufio.Writer's first error is sticky, so err also covers the earlier writes
 }
 
-// nextStep tells the user what to do about the plan, given the add-on's phase.
+// nextStep tells the user what to do about the plan, given the reason that stops it.
 func nextStep(a *addons.Addon, plan string) string {
-	switch a.Status.Phase {
-	case addons.PhaseOutOfSync:
-		return fmt.Sprintf("approve it with: fairlead addon sync %s --plan %s", a.Name, plan)
-	case addons.PhaseBlocked:
+	approve := fmt.Sprintf("fairlead addon sync %s --plan %s", a.Name, plan)
+	switch waitingFor := a.Status.Summarize().WaitingFor; {
+	case a.Status.Phase == addons.PhaseBlocked:
 		return "the add-on is Blocked; approving the plan does not unblock it"
-	case addons.PhaseError:
+	case a.Status.Phase == addons.PhaseError:
 		return "the sync failed; retry it now with: fairlead addon sync " + a.Name
+	case waitingFor == addons.WaitingForApproval:
+		return "approve it with: " + approve
+	case waitingFor == string(addons.HoldFollow):
+		return "the plan waits for a followed cluster; apply it without waiting with: " + approve
+	case waitingFor != "":
+		return "the plan is waiting for: " + waitingFor
 	}
 	return "no approval is needed; the plan is applied automatically"
 }

@@ -48,6 +48,7 @@ type Options struct {
 	Inspector Inspector
 	Comparer  extension.ReleaseComparer
 	Images    extension.ImageLister
+	Uninstall extension.UninstallPlanner
 
 	Timeline Timeline
 	// Record adds an entry to the timeline.
@@ -83,10 +84,11 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("GET /v1/addons/{name}", view.getAddon)
 	route("GET /v1/chart-versions", view.listChartVersions)
 
-	inspect := inspection{a.store, a.syncs, o.Inspector, o.Comparer, o.Images, o.Timeline}
+	inspect := inspection{a.store, a.syncs, o.Inspector, o.Comparer, o.Images, o.Uninstall, o.Timeline}
 	route("GET /v1/addons/{name}/objects", inspect.listObjects)
 	route("GET /v1/addons/{name}/objects/{kind}/{object}", inspect.getObject)
 	route("GET /v1/addons/{name}/diff", inspect.compareReleases)
+	route("GET /v1/addons/{name}/uninstall", inspect.planUninstall)
 	route("GET /v1/images", inspect.listImages)
 
 	route("GET /v1/addons/{name}/plan", plans{a.store, o.Plan, make(chan struct{}, maxPlanDownloads)}.getPlan)
