@@ -9,6 +9,9 @@ import (
 // emptyCells matches what a spreadsheet leaves in a password that is followed by empty cells.
 var emptyCells = regexp.MustCompile(`[,;]$|,,|;;`)
 
+// quotedCell matches a line that is one CSV cell, in which a spreadsheet doubles each quote.
+var quotedCell = regexp.MustCompile(`^"([^"]|"")*"$`)
+
 // findPadding returns the separators with which a spreadsheet has ended every line, or "". A single one could be the
 // end of a password that all proxies share, so it counts only if the text before it varies.
 func findPadding(text string) string {
@@ -36,6 +39,9 @@ func findPadding(text string) string {
 // parseUnnamed parses a line whose fields neither a header nor a format names.
 func (p *parser) parseUnnamed(line string) {
 	line = strings.TrimSuffix(strings.TrimSpace(trailingComment.ReplaceAllString(line, "")), p.padding)
+	if quotedCell.MatchString(line) {
+		line = `"` + strings.ReplaceAll(line[1:len(line)-1], `""`, `"`) + `"`
+	}
 	for _, text := range splitItems(line) {
 		e, err := parseLine(text)
 		if err == nil && p.list.Doubtful == "" && emptyCells.MatchString(e.Password) && strings.HasSuffix(text, ":"+e.Password) {
