@@ -713,6 +713,7 @@ paths:
                         commit: {type: string, description: The last commit that was synced.}
                         failing: {type: boolean}
                         skipped: {type: array, items: {type: string}, description: The add-ons whose definitions are invalid.}
+                        intervalSeconds: {type: integer, description: How often the branch is polled.}
                   addons: {type: array, items: {$ref: "#/components/schemas/Rollout"}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters:
@@ -927,6 +928,30 @@ components:
               healthySince: {type: string, format: date-time, description: Set for the running release.}
               healthySeconds: {type: integer, description: Set for a release that an upgrade replaced.}
               current: {type: boolean, description: The release is running and matches its definition.}
+        content:
+          type: object
+          description: The Addon's status.content, and the state of the running release. Absent in a report from 0.4.0.
+          properties:
+            observedGeneration: {type: integer}
+            chart: {type: string}
+            sourceCommit: {type: string}
+            partial: {type: boolean, description: The add-on had content before the first record.}
+            rejected: {type: string, description: Digests from dropped records whose content was never healthy.}
+            records:
+              type: array
+              description: The versions of the content, oldest first.
+              items:
+                type: object
+                properties:
+                  digests: {type: string, description: All inputs for the last record; otherwise the difference from the next.}
+                  at: {type: string, format: date-time}
+                  attempted: {type: boolean}
+                  failed: {type: boolean}
+                  hash: {type: string}
+                  healthySeconds: {type: integer}
+            current: {type: boolean, description: The last record describes the add-on's present definition.}
+            healthyHash: {type: string, description: The hash of the running release if that is healthy and tested.}
+            healthySince: {type: string, format: date-time}
     Status:
       type: object
       required: [status]
