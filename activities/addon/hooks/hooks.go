@@ -61,6 +61,9 @@ func (r *Runner) Run(ctx context.Context, h Ran, timeout time.Duration, progress
 	if live != nil && !hasFailed(live) {
 		h = earlier
 	}
+	if err := r.awaitPredecessor(ctx, h, timeout, progress); err != nil {
+		return "", err
+	}
 	o, err := r.ensure(ctx, h)
 	if err != nil {
 		return "", err

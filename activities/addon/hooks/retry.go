@@ -2,8 +2,10 @@ package hooks
 
 import (
 	"context"
+	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -27,6 +29,26 @@ func (r *Runner) lastAttempt(ctx context.Context, h Ran) (Ran, *unstructured.Uns
 		}
 	}
 	return h, live, err
+}
+
+// awaitPredecessor lets the Job of an earlier sync use up its timeout before h replaces it. It does not wait for a
+// Job whose pods cannot start, because the new sync may be the fix.
+func (r *Runner) awaitPredecessor(ctx context.Context, h Ran, timeout time.Duration, progress func(string)) error {
+	if !isJob(h.Unstructured) || h.GetName() == "" {
+		return nil
+	}
+	live, err := r.live(ctx, h.Unstructured)
+	if err != nil || live == nil || h.isCreatorOf(live) || live.GetLabels()[addons.LabelAddon] != r.Addon {
+		return err
+	}
+	if active, _, _ := unstructured.NestedInt64(live.Object, "status", "active"); active == 0 || r.stuck(ctx, live) != "" {
+		return nil
+	}
+	err = r.wait(ctx, live, live.GetCreationTimestamp().Time, timeout, func(state string) { progress("waiting for the Job of an earlier sync; " + state) })
+	if _, failed := errors.AsType[*FailedError](err); failed {
+		return nil
+	}
+	return err
 }
 
 // splitRun splits a run ID before its attempt, which is -1 if the ID has none.

@@ -1,6 +1,7 @@
 package hooks_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // timeOut runs h with a timeout that has passed, and returns the Jobs of the namespace.
@@ -60,4 +62,28 @@ func TestRetryAfterATimeout(t *testing.T) {
 			t.Errorf("UIDs = %s, %s, %s; want three Jobs", first.UID, second.UID, third.UID)
 		}
 	})
+}
+
+func TestNewSyncWaitsForARunningJob(t *testing.T) {
+	w := newWorld(t)
+	h := w.job("migrate", func(h *manifest.Hook) { h.SetLabels(map[string]string{addons.LabelAddon: w.Addon}) })
+	first := w.timeOut(h, "a/pre-upgrade/0/0")[0]
+	w.status(h, "{startTime: "+now+", active: 1}")
+	r := w.run(h, "b/pre-upgrade/0/0", time.Hour)
+	eventually.Until(t, "the new sync reports its wait", func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return strings.Contains(strings.Join(w.progress, "\n"), "earlier sync")
+	})
+	if uid := w.live(h).GetUID(); uid != first.UID {
+		t.Fatalf("UID = %s, want that of the running Job, %s", uid, first.UID)
+	}
+	w.status(h, completed)
+	eventually.Until(t, "the Job is replaced", func() bool {
+		live := w.live(h)
+		return live != nil && live.GetUID() != first.UID
+	})
+	w.status(h, completed)
+	_, err := r.result()
+	w.must(err)
 }
