@@ -34,6 +34,11 @@ func TestSyncWindowsAreCarriedOver(t *testing.T) {
 		},
 		"a yearly deny": {archive: windows("{kind: deny, schedule: '0 0 24 12 *', duration: 48h, applications: [web]}"), has: []string{"0 ready", "repeat daily or weekly"}},
 		"always denied": {archive: windows("{kind: deny, schedule: '* * * * *', duration: 1h, applications: [web]}"), has: []string{"0 ready", "never open"}},
+		"a global project's": {
+			archive: app + projectText("") + archived("global.yaml", "{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: all}, spec: {syncWindows: ["+night+"applications: [web]}]}}") +
+				archived("cm.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: argocd-cm}, data: {globalProjects: '[{projectName: all, labelSelector: {matchExpressions: [{key: a, operator: DoesNotExist}]}}]'}}"),
+			has: []string{"cron: 0 22 * * *"},
+		},
 		"a parent's": {
 			archive: archived("apps/a.yaml", plainApp) + archived("root.yaml", applicationText("root", "path: apps")) + projectText("syncWindows: ["+night+"applications: [root]}]"),
 			has:     []string{"the sync windows of Application argocd/root no longer delay"},
@@ -69,6 +74,11 @@ func TestTimeoutsOfHooksAreCarriedOver(t *testing.T) {
 		"an Argo hook": {
 			archive: app + archived("web/job.yaml", "{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {argocd.argoproj.io/hook: PreSync}}}"),
 			has:     []string{"hookTimeout: 86400\n"},
+		},
+		"an Argo hook in a chart": {
+			archive: app + archived("web/Chart.yaml", "{apiVersion: v2, name: c, version: 1.0.0}") +
+				archived("web/templates/job.yaml", "{apiVersion: batch/v1, kind: Job, metadata: {name: a, annotations: {argocd.argoproj.io/hook: PreSync}}}"),
+			has: []string{"is applied as a regular object"},
 		},
 		"a hook that Argo CD ran": {
 			archive: archived("a.yaml", plainApp+"status: {operationState: {syncResult: {resources: [{kind: Job, hookType: PreSync}]}}}"), has: []string{"hookTimeout: 86400\n"},

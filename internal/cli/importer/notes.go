@@ -25,6 +25,15 @@ func (im *importer) noteFluxOperator(a *app) {
 	}
 }
 
+// noteHooksOfChart warns of the objects in a chart that only Argo CD runs as hooks.
+func (a *app) noteHooksOfChart(d *addon) {
+	for _, o := range d.contents {
+		if annotations := o.GetAnnotations(); d.chart && annotations["argocd.argoproj.io/hook"] != "" && annotations["helm.sh/hook"] == "" {
+			a.note("%s is applied as a regular object instead of a hook; add helm.sh/hook to its template", o.ref())
+		}
+	}
+}
+
 // noteUnread reports a git source whose files are in none of the checkouts.
 func (a *app) noteUnread(d *addon) {
 	if git := d.Spec.Source.Git; d.checkout == nil && git != nil && d.Spec.Source.Helm == nil {

@@ -7,9 +7,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	klabels "k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/yaml"
 )
 
-const kindAppProject = "AppProject"
+const (
+	kindAppProject = "AppProject"
+	// keyGlobalProjects is the key of argocd-cm that lets projects inherit from others.
+	keyGlobalProjects = "globalProjects"
+)
 
 // onlyWildcards matches a list, in JSON, whose entries allow everything.
 var onlyWildcards = regexp.MustCompile(`^\[("\*"|\{("\w+":"\*",?)+\}|,)+\]$`)
@@ -19,18 +27,17 @@ func (im *importer) applyProject(a *app) {
 	if a.kind != kindApplication || len(a.addons) == 0 {
 		return
 	}
-	project, found := im.projectOf(a)
-	if !found {
-		// Files rarely hold the project "default", which Argo CD creates.
-		if name := projectName(a); name != "default" || im.live != nil && im.live.Cluster == nil {
-			a.note("AppProject %s is not in the input, so its sync windows and restrictions are not carried over", name)
+	projects := im.projectsOf(a)
+	// Files rarely hold the project "default", which Argo CD creates.
+	if name := projectName(a); len(projects) == 0 && (name != "default" || im.live != nil && im.live.Cluster == nil) {
+		a.noteUnreadProject(name)
+	}
+	for _, project := range projects {
+		if fields := restrictions(project); len(fields) > 0 {
+			a.note("%s of AppProject %s is not enforced; confine the add-on as a team's (docs/addons/teams.md)", strings.Join(fields, ", "), project.GetName())
 		}
-		return
 	}
-	if fields := restrictions(project); len(fields) > 0 {
-		a.note("%s of AppProject %s is not enforced; confine the add-on as a team's (docs/addons/teams.md)", strings.Join(fields, ", "), project.GetName())
-	}
-	a.convertWindows(project.GetName(), im.windowsOf(a))
+	a.convertWindows(projectName(a), im.windowsOf(a))
 	for _, parent := range withAncestors(a.deployers...) {
 		im.noteWindowsOfParent(a, parent)
 	}
@@ -46,10 +53,46 @@ func (im *importer) noteWindowsOfParent(a, parent *app) {
 
 func projectName(a *app) string { return cmp.Or(a.object.stringAt("spec", "project"), "default") }
 
-// projectOf finds an Application's AppProject, which is in Argo CD's namespace even if the Application is not.
-func (im *importer) projectOf(a *app) (object, bool) {
+func (a *app) noteUnreadProject(name string) {
+	a.note("AppProject %s is not in the input, so its sync windows and restrictions are not carried over", name)
+}
+
+// projectsOf returns an Application's AppProject, followed by the global projects from which that inherits.
+func (im *importer) projectsOf(a *app) []object {
+	own, found := im.findInArgoCD(a, kindAppProject, projectName(a))
+	if !found {
+		return nil
+	}
+	text := im.settings.globalProjects
+	if settings, found := im.findInArgoCD(a, kindConfigMap, "argocd-cm"); found {
+		text = dataOf(settings)[keyGlobalProjects]
+	}
+	var rules []struct {
+		ProjectName   string               `json:"projectName"`
+		LabelSelector metav1.LabelSelector `json:"labelSelector"`
+	}
+	if err := yaml.Unmarshal([]byte(text), &rules); err != nil {
+		a.refuse("%s in argocd-cm: %v", keyGlobalProjects, err)
+	}
+	projects := []object{own}
+	for _, rule := range rules {
+		selector, err := metav1.LabelSelectorAsSelector(&rule.LabelSelector)
+		if err != nil || rule.ProjectName == own.GetName() || !selector.Matches(klabels.Set(own.GetLabels())) {
+			continue
+		}
+		if global, found := im.findInArgoCD(a, kindAppProject, rule.ProjectName); found {
+			projects = append(projects, global)
+		} else {
+			a.noteUnreadProject(rule.ProjectName)
+		}
+	}
+	return projects
+}
+
+// findInArgoCD finds an object in the namespace of Argo CD, which may differ from that of its Application.
+func (im *importer) findInArgoCD(a *app, kind, name string) (object, bool) {
 	for _, namespace := range []string{a.object.stringAt("status", "controllerNamespace"), a.namespace, argoNamespace} {
-		if o, found := im.find(a, ref{kindAppProject, namespace, projectName(a)}); found {
+		if o, found := im.find(a, ref{kind, namespace, name}); found {
 			return o, true
 		}
 	}
@@ -57,19 +100,18 @@ func (im *importer) projectOf(a *app) (object, bool) {
 }
 
 // windowsOf returns the sync windows that apply to an Application.
-func (im *importer) windowsOf(a *app) []syncWindow {
-	project, found := im.projectOf(a)
-	if !found {
-		return nil
+func (im *importer) windowsOf(a *app) (windows []syncWindow) {
+	for _, project := range im.projectsOf(a) {
+		var spec struct {
+			SyncWindows []syncWindow `json:"syncWindows"`
+		}
+		a.decode(project, &spec, append(harmlessIn(kindAppProject), otherFields(project)...)...)
+		windows = append(windows, spec.SyncWindows...)
 	}
-	var spec struct {
-		SyncWindows []syncWindow `json:"syncWindows"`
-	}
-	a.decode(project, &spec, append(harmlessIn(kindAppProject), otherFields(project)...)...)
 	var own argoSpec
 	(&app{}).decode(a.object, &own)
 	im.completeDestination(&own)
-	return slices.DeleteFunc(spec.SyncWindows, func(w syncWindow) bool { return !w.matches(a.name, &own) })
+	return slices.DeleteFunc(windows, func(w syncWindow) bool { return !w.matches(a.name, &own) })
 }
 
 // otherFields names the fields of a project's spec, except its windows and its description.

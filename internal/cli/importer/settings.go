@@ -24,6 +24,8 @@ type settings struct {
 	strictOn, strictOff, oldFlux bool
 	luaHealthChecks              bool
 	keys                         keyKinds
+	// globalProjects is that key of the cluster's argocd-cm.
+	globalProjects string
 }
 
 func (s *settings) observe(text []byte) {
@@ -59,6 +61,7 @@ func (im *importer) observeControllers(ctx context.Context) {
 			if slices.Contains([]string{"kustomize-controller", "argocd-cm"}, o.GetName()) {
 				text, _ := o.MarshalJSON() // cannot fail: o was decoded from JSON
 				im.settings.observe(text)
+				im.settings.globalProjects += dataOf(o)[keyGlobalProjects]
 			}
 		}
 	}

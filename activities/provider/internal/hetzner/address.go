@@ -21,7 +21,7 @@ const labelHeldFor = cloud.MarkPrefix + "held-for"
 // labelHeldUntil is the Unix time until which an address that may be banned is kept from all new servers.
 const labelHeldUntil = cloud.MarkPrefix + "held-until"
 
-// holdTime outlasts the default cooldown of three consecutive bans, and adds at most one billed hour.
+// holdTime outlasts the default cooldown after a third consecutive ban, and adds at most one billed hour.
 const holdTime = 50 * time.Minute
 
 // HoldsAddress implements optional.AddressHolder.
