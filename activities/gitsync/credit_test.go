@@ -33,3 +33,20 @@ func TestAnAddonIsCreditedToTheCommitThatChangedIt(t *testing.T) {
 	w.sync("Synced")
 	wantCredit("a", single, "Retain a")
 }
+
+func TestAMissingFolderIsBlamedOnTheCommitThatRemovedIt(t *testing.T) {
+	w := newFixture(t, files{"addons/web.yaml": "name: web\nnamespace: web\ngit: {path: web}\n", "web/cm.yaml": configMap("a")})
+	w.sync("Synced")
+
+	removal := w.Push("Remove the folder", files{"web": ""})
+	for _, text := range []string{"in the same push", "in a later push"} {
+		w.Push("Edit the README", files{"README.md": text})
+		w.sync("Synced")
+		equal(t, credit.Of(w.addon("web")).ID, removal)
+	}
+
+	restored := w.Push("Restore the folder", files{"web/cm.yaml": configMap("a")})
+	w.sync("Synced")
+	equal(t, credit.Of(w.addon("web")).ID, restored)
+	equal(t, w.addon("web").Spec.Source.Git.Revision, restored)
+}

@@ -15,6 +15,7 @@ import (
 // Content returns a fingerprint of the add-on's files in the repository, for the caller to hash. It changes with
 // every commit that could change the add-on's rendered objects. Content builds the folder without a cluster,
 // decryption keys or the network, so it fails for a kustomization with remote resources or helmCharts.
+// A missing folder has a constant fingerprint, so that only the commit that removed it counts as a change.
 //
 // A GitSync compares fingerprints to decide which commit to pin an Addon to. The same spec and files must
 // therefore give the same fingerprint in every Fairlead version.
@@ -34,6 +35,10 @@ func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (con
 		p := pipeline{pipelineOutput: pipelineOutput{spec: *spec}, in: &inputs{}, repository: repository}
 		p.redact = func(_ string, ciphertext []byte) { content = append(content, ciphertext...) }
 		if err := p.build(ctx, dir); err != nil {
+			// ReadFile follows symlinks in the path, unlike fs.Stat.
+			if _, readErr := folder.ReadFile(ctx, repository, dir); errors.Is(readErr, fs.ErrNotExist) {
+				return []byte("no such folder"), nil
+			}
 			return nil, err
 		}
 		objects, err := manifest.Encode(manifest.Set{Objects: p.folder.Objects})
