@@ -155,3 +155,19 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		s.mustFail(want, args...)
 	}
 }
+
+func TestTablesNameTheCommitThatChangedTheAddon(t *testing.T) {
+	tip, change, later := strings.Repeat("1", 40), strings.Repeat("2", 40), strings.Repeat("3", 40)
+	s := newShell(t, addon("demo", func(a *addons.Addon) {
+		a.Status.Releases = []addons.ReleaseRecord{{Number: 1, Revision: "storage-1.2.3"}, {Number: 2, Revision: tip}}
+		a.Status.History = []addons.HistoryEntry{{Revision: "storage-1.2.3", Commit: later}, {Revision: tip, Commit: change}, {Revision: tip, Commit: later}}
+	}))
+	for _, command := range []string{"history", "releases"} {
+		if got := s.mustRun(command, "demo"); !strings.Contains(got, change) || !strings.Contains(got, "storage-1.2.3") || strings.Contains(got, tip) {
+			t.Errorf("%s printed\n%s\nwant the chart version, and %s instead of %s", command, got, change, tip)
+		}
+		if got := s.mustRun(command, "demo", "-o", "json"); !strings.Contains(got, tip) {
+			t.Errorf("%s -o json printed\n%s\nwant the revision %s", command, got, tip)
+		}
+	}
+}
