@@ -153,6 +153,32 @@ func TestRetryAfterPausesEveryDeliveryToTheReceiver(t *testing.T) {
 	s.wantRequests(http.StatusOK, "Component down: temporal")
 }
 
+func TestTheAttentionItemSaysWhenADeliveryIsRetried(t *testing.T) {
+	const correct = "correct the receiver or its Secret, then run `fairlead notify test`"
+	s := newSite(t)
+	var timeline []*api.Activity
+	s.direct.Settings = func(context.Context) ([]string, string, error) { return []string{"ops"}, "", nil }
+	s.direct.Sender.Record = func(_ context.Context, entries ...api.Activity) error {
+		timeline = append(timeline, &entries[0])
+		return nil
+	}
+	s.temporal = api.ComponentDown
+	s.wantRequests(http.StatusTooManyRequests, "Component down: temporal")
+	for age, want := range map[time.Duration]api.Attention{
+		time.Minute:    {NextAttempt: s.now.Add(150 * time.Second), Retry: "automatic, for up to a day", Remedy: "wait: the receiver sent Retry-After, and Fairlead retries by itself"},
+		time.Hour:      {Retry: "automatic, for up to a day", Remedy: correct},
+		25 * time.Hour: {Retry: "with the next notification", Remedy: correct},
+	} {
+		seen := attention.NewObservation()
+		seen.AddDeliveries(timeline, s.now.Add(age))
+		got := attention.List(seen)[0]
+		want.Message = `"Component down" was not delivered to ops: the receiver answered 429 Too Many Requests; retrying for up to a day, starting at 2027-01-15T08:03:30Z`
+		if diff := cmp.Diff(want, api.Attention{Message: got.Message, NextAttempt: got.NextAttempt, Retry: got.Retry, Remedy: got.Remedy}); diff != "" {
+			t.Errorf("after %s (-want +got):\n%s", age, diff)
+		}
+	}
+}
+
 func TestACertificateNotifies30DaysAheadAndWhenItExpires(t *testing.T) {
 	s := newSite(t)
 	const day, expiring = 24 * time.Hour, "Certificate expiry: gateway-ca"

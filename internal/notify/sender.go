@@ -20,6 +20,7 @@ import (
 
 	"example.com/fairlead/activities/outcome"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/temporal/wire"
 )
@@ -213,9 +214,13 @@ func (s *Sender) record(ctx context.Context, receiver string, failure error, not
 		}
 		if failure != nil {
 			s.Log.WarnContext(ctx, "cannot deliver a notification", "receiver", receiver, "type", n.Type, "name", n.Name, "error", failure)
-			e.Outcome, e.Message = api.SyncFailed, fmt.Sprintf("%q was not delivered to %s: %.500s", title(n), receiver, failure)
+			cause, next := failure.Error(), time.Time{}
+			if later, ok := errors.AsType[*outcome.NotYet](failure); ok {
+				cause, next = later.What, e.Time.Add(later.After)
+			}
+			e.Outcome, e.Message = api.SyncFailed, fmt.Sprintf("%q was not delivered to %s: %.500s", title(n), receiver, cause)
 			if !errors.Is(failure, outcome.ErrPermanent) && n.Type != testType {
-				e.Message += "; retrying for up to a day"
+				e.Message += attention.RetryNote(next)
 			}
 		}
 		entries = append(entries, e)

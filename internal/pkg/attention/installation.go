@@ -15,6 +15,12 @@ import (
 // componentGrace keeps a restart or a failover from notifying.
 const componentGrace = 30 * time.Second
 
+// retrying and the time layout retryStart make up a RetryNote.
+const (
+	retrying   = "; retrying for up to a day"
+	retryStart = ", starting at " + time.RFC3339
+)
+
 // LimitRemoved is the message that resolves the findings of a byte limit that no longer exists.
 const LimitRemoved = "the limit was removed"
 
@@ -81,12 +87,35 @@ func (o Observation) AddDeliveries(timeline []*api.Activity, now time.Time) {
 		case o.Findings[s] != nil:
 			o.Findings[s][0].Since = e.Time
 		default:
-			o.Add(s, Finding{
-				Type: NotificationFailing, Title: "Notifications failing", Active: true, Warning: true, Silent: true, Message: e.Message, Since: e.Time,
-				Retry: "with the next notification", Remedy: "correct the receiver or its Secret, then run `fairlead notify test`",
-			})
+			o.Add(s, failedDelivery(e, now))
 		}
 	}
+}
+
+// RetryNote ends the timeline message of a delivery that will be retried; AddDeliveries reads it back. Next is the end
+// of the receiver's Retry-After, or zero.
+func RetryNote(next time.Time) string {
+	if next.IsZero() {
+		return retrying
+	}
+	return retrying + next.UTC().Format(retryStart)
+}
+
+func failedDelivery(e *api.Activity, now time.Time) Finding {
+	f := Finding{
+		Type: NotificationFailing, Title: "Notifications failing", Active: true, Warning: true, Silent: true, Message: e.Message, Since: e.Time,
+		Retry: "with the next notification", Remedy: "correct the receiver or its Secret, then run `fairlead notify test`",
+	}
+	_, start, retried := strings.Cut(e.Message, retrying)
+	if !retried || now.Sub(e.Time) >= 24*time.Hour {
+		return f
+	}
+	// Only the first failure is in the timeline, so the times of later attempts are not known.
+	f.Retry = "automatic, for up to a day"
+	if next, err := time.Parse(retryStart, start); err == nil && next.After(now) {
+		f.NextAttempt, f.Remedy = next, "wait: the receiver sent Retry-After, and Fairlead retries by itself"
+	}
+	return f
 }
 
 // AddRefusals finds the latest 503 that a gateway sent in the last five minutes.
