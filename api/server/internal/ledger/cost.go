@@ -200,7 +200,10 @@ func (p *pricedPool) month(now time.Time) (soFar, forecast *big.Rat, rateSince t
 	if elapsed < secondsPerDay {
 		recent.RoundingSeconds = 0
 	}
-	return soFar, forecast.Add(forecast, times(p.usageCost(recent), remaining, elapsed)), rateSince
+	forecast.Add(forecast, times(p.instanceCost(recent), remaining, elapsed))
+	// Traffic comes in bursts, so a new pool's traffic counts as that of a whole day.
+	forecast.Add(forecast, times(p.dataCost(recent), remaining, max(elapsed, secondsPerDay)))
+	return soFar, forecast, rateSince
 }
 
 func (p Price) usageCost(c client.UsageCounts) *big.Rat {

@@ -41,13 +41,13 @@ func TestCostIsSharedByBytesAndNeverMixesCurrencies(t *testing.T) {
 		Rows:     [][]client.Cost{shop, {{Currency: "USD", Amount: "0.350000", OutcomeHidden: true}}, {{Currency: "USD", Amount: "2.000000"}}},
 		Total:    []client.Cost{shop[0], {Currency: "USD", Amount: "3.400000", PerThousand: "1.700000", OutcomeHidden: true}},
 		Unpriced: []string{"a/free"},
-		// Half a day of March's 31 has passed, so the usage is multiplied by 62.
+		// Half a day of March's 31 has passed, so instance time is multiplied by 62. The traffic counts as a day's, and 30.5 days remain.
 		Month: []client.CostForecast{
 			{Pool: "a/own", Currency: "EUR", SoFar: "0.120000", Forecast: "7.440000", RateSince: midnight},
 			{Pool: "a/spare", Currency: "USD", SoFar: "2.000000", Forecast: "62.000000", RateSince: midnight},
-			{Pool: "a/vendor", Currency: "USD", SoFar: "1.400000", Forecast: "55.800000", RateSince: midnight},
+			{Pool: "a/vendor", Currency: "USD", SoFar: "1.400000", Forecast: "43.600000", RateSince: midnight},
 			{Currency: "EUR", SoFar: "0.120000", Forecast: "7.440000"},
-			{Currency: "USD", SoFar: "3.400000", Forecast: "117.800000"},
+			{Currency: "USD", SoFar: "3.400000", Forecast: "105.600000"},
 		},
 	}
 	if diff := cmp.Diff(want, s.query(client.UsageQuery{Period: "month", By: []string{"site"}}, noon).Cost); diff != "" {
@@ -84,5 +84,17 @@ func TestRecordOfRelease040HasAnUnknownOutcome(t *testing.T) {
 	want := []client.Cost{{Currency: "USD", Amount: "3.000000", OutcomeHidden: true}}
 	if diff := cmp.Diff(want, s.query(client.UsageQuery{}, noon).Cost.Total); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestForecastExtrapolatesTrafficFromAtLeastADay(t *testing.T) {
+	// The pool has spent 3 USD, and 30.5 days remain.
+	for age, want := range map[time.Duration]string{35 * time.Second: "94.500000", 24 * time.Hour: "94.500000", 48 * time.Hour: "48.750000"} {
+		s := newStore(t)
+		s.prices = map[string]Price{"a/vendor": price("USD", "100", "0", "0", noon.Add(-age))}
+		s.check(s.Add(t.Context(), "1", []Entry{{Key{"a/vendor", "c", "shop.test"}, client.UsageCounts{Requests: 3, BytesReceived: 30e6}}}, noon))
+		if got := s.query(client.UsageQuery{}, noon).Cost.Month[0].Forecast; got != want {
+			t.Errorf("forecast at age %s = %s, want %s", age, got, want)
+		}
 	}
 }
