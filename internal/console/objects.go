@@ -36,9 +36,10 @@ type branch struct {
 	Addon string
 }
 
-// Open reports whether the branch, or anything below it, is not healthy.
+// Open reports whether the branch, or anything below it, is not healthy. An owned object that leads to no pod has no health.
 func (b branch) Open() bool {
-	return b.Health != "Healthy" || b.Owned != nil && (*b.Owned)[0].Health != "Healthy"
+	unhealthy := func(health string) bool { return health != "" && health != "Healthy" }
+	return unhealthy(b.Health) || b.Owned != nil && unhealthy((*b.Owned)[0].Health)
 }
 
 // inventory returns up to maxObjects of the add-on's objects, with their health. If health cannot be read, it

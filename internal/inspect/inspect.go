@@ -110,7 +110,7 @@ func (i *Inspector) Objects(ctx context.Context, addon string) ([]api.ObjectHeal
 		for n := range all {
 			all[n].Message = safe(all[n].Message)
 		}
-		read := len(all) + i.addOwned(ctx, all, safe)
+		read := len(all) + i.addOwned(ctx, r.addon.Spec.Namespace, all, safe)
 		slices.SortStableFunc(all, func(a, b api.ObjectHealth) int { return cmp.Compare(severity(b.Health), severity(a.Health)) })
 		return all, read, err
 	})

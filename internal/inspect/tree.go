@@ -17,22 +17,32 @@ import (
 // maxDepth ends the walk if owner references form a cycle.
 const maxDepth = 5
 
-// dependents holds workloads and pods by the object that owns them, which has no version.
+// ownedKinds are the kinds that the tree shows besides pods. Only their metadata is read.
+var ownedKinds = slices.Concat(controllers, []schema.GroupVersionKind{
+	{Group: "batch", Version: "v1", Kind: "CronJobList"}, {Version: "v1", Kind: "ServiceList"}, {Version: "v1", Kind: "ConfigMapList"},
+	{Version: "v1", Kind: "ServiceAccountList"}, {Version: "v1", Kind: "PersistentVolumeClaimList"},
+})
+
+// dependents holds objects by the object that owns them, which has no version and always has its child's namespace.
 type dependents map[api.Object][]api.ObjectHealth
 
-// addOwned sets Owned of the objects that own pods, and returns how many workloads and pods it has read. Messages are
-// passed through safe. A namespace whose pods the add-on may not list yields no branches.
-func (i *Inspector) addOwned(ctx context.Context, all []api.ObjectHealth, safe func(string) string) (read int) {
+// addOwned sets Owned of the objects that own others, and returns how many objects it has read. Messages are
+// passed through safe. A namespace whose pods the add-on may not list yields no branches. The children of a
+// cluster-scoped owner can be anywhere, including other teams' namespaces, so only those in home are shown.
+func (i *Inspector) addOwned(ctx context.Context, home string, all []api.ObjectHealth, safe func(string) string) (read int) {
 	found, listed := dependents{}, map[string]bool{}
 	for n, o := range all {
-		if o.Namespace == "" || !groupMayOwnPods(o.Group) {
+		owner := o.Object
+		owner.Namespace = cmp.Or(owner.Namespace, home)
+		// An empty namespace would list the whole cluster.
+		if owner.Namespace == "" {
 			continue
 		}
-		if !listed[o.Namespace] {
-			listed[o.Namespace] = true
-			read += i.listDependents(ctx, o.Namespace, found)
+		if !listed[owner.Namespace] {
+			listed[owner.Namespace] = true
+			read += i.listDependents(ctx, owner.Namespace, found)
 		}
-		all[n].Owned = found.below(o.Object, safe, maxDepth)
+		all[n].Owned = found.below(owner, safe, maxDepth)
 	}
 	return read
 }
@@ -48,7 +58,7 @@ func (i *Inspector) listDependents(ctx context.Context, namespace string, found 
 	}
 	scope := &client.ListOptions{Namespace: namespace, Limit: maxListed}
 	var pods corev1.PodList
-	if i.Cluster.List(ctx, &pods, scope) != nil || len(pods.Items) == 0 {
+	if i.Cluster.List(ctx, &pods, scope) != nil {
 		return 0
 	}
 	for n := range pods.Items {
@@ -59,7 +69,7 @@ func (i *Inspector) listDependents(ctx context.Context, namespace string, found 
 		}
 		add(pods.Items[n].ObjectMeta, api.ObjectHealth{Object: api.Object{Version: "v1", Kind: "Pod"}, Health: pod.Health, Message: pod.Message})
 	}
-	for _, kind := range controllers {
+	for _, kind := range ownedKinds {
 		var list metav1.PartialObjectMetadataList
 		list.SetGroupVersionKind(kind)
 		_ = i.Cluster.List(ctx, &list, scope) // without this kind, the other branches are still right
@@ -70,21 +80,20 @@ func (i *Inspector) listDependents(ctx context.Context, namespace string, found 
 	return read
 }
 
-// below returns up to maxPods branches of owner that end in pods, least healthy first, or nil if it has none. A workload
-// has the health of its least healthy pod.
+// below returns up to maxPods branches of owner, least healthy first, or nil if it has none. A workload
+// has the health of its least healthy pod. An object that leads to no pod has no health.
 func (d dependents) below(owner api.Object, safe func(string) string, depth int) *[]api.ObjectHealth {
 	owner.Version = ""
 	var branches []api.ObjectHealth
 	for _, o := range d[owner] {
-		if o.Kind != "Pod" && depth > 0 {
+		// Pods and the other core kinds are leaves.
+		if o.Group != "" && depth > 0 {
 			o.Owned = d.below(o.Object, safe, depth-1)
 		}
 		if o.Owned != nil {
 			o.Health = (*o.Owned)[0].Health
 		}
-		if o.Health != "" {
-			branches = append(branches, o)
-		}
+		branches = append(branches, o)
 	}
 	if len(branches) == 0 {
 		return nil

@@ -30,7 +30,7 @@ func TestTheTreeLeadsToPodsWithTheUnhealthyOnesFirst(t *testing.T) {
 		&corev1.Pod{ObjectMeta: owned("other", "StatefulSet", "web"), Status: ready},
 	).Build()})
 	all := []api.ObjectHealth{{Object: api.Object{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "shop", Name: "web"}, Health: "Progressing"}}
-	i.addOwned(t.Context(), all, func(s string) string { return strings.ReplaceAll(s, "c4nary", "<secret>") })
+	i.addOwned(t.Context(), "shop", all, func(s string) string { return strings.ReplaceAll(s, "c4nary", "<secret>") })
 	var got []string
 	var walk func(indent string, branches []api.ObjectHealth)
 	walk = func(indent string, branches []api.ObjectHealth) {
@@ -48,7 +48,29 @@ func TestTheTreeLeadsToPodsWithTheUnhealthyOnesFirst(t *testing.T) {
 		"    Pod web-2-a Degraded container app: ErrImagePull: <secret>",
 		"  ReplicaSet web-1 Healthy",
 		"    Pod web-1-a Healthy",
+		"  ReplicaSet web-0",
 	}, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestAClusterScopedOwnerShowsChildrenOnlyInTheAddonsNamespace(t *testing.T) {
+	child := func(namespace string) *corev1.ConfigMap {
+		owners := []metav1.OwnerReference{{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "web"}}
+		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "settings", OwnerReferences: owners}}
+	}
+	i := New(Options{Cluster: fake.NewClientBuilder().WithObjects(child("shop"), child("other-team")).Build()})
+	for home, want := range map[string]*[]api.ObjectHealth{
+		"shop": {{Object: api.Object{Version: "v1", Kind: "ConfigMap", Namespace: "shop", Name: "settings"}}},
+		"":     nil,
+	} {
+		all := []api.ObjectHealth{
+			{Object: api.Object{Version: "v1", Kind: "Service", Namespace: "other-team", Name: "web"}},
+			{Object: api.Object{Group: "rbac.authorization.k8s.io", Version: "v1", Kind: "ClusterRole", Name: "web"}},
+		}
+		i.addOwned(t.Context(), home, all, strings.Clone)
+		if diff := cmp.Diff(want, all[1].Owned); diff != "" {
+			t.Errorf("namespace %q (-want +got):\n%s", home, diff)
+		}
 	}
 }
