@@ -39,7 +39,8 @@ func printFailures(w io.Writer, failures []client.FailedRequest) error {
 		return nil
 	}
 	var out strings.Builder
-	out.WriteString("\nLatest failed requests (\"fairlead traffic --before 03:15\" shows earlier ones):\n")
+	oldest := failures[len(failures)-1].Time.UTC().Format(time.RFC3339Nano)
+	fmt.Fprintf(&out, "\nLatest failed requests (\"fairlead traffic --before %s\" shows earlier ones):\n", oldest)
 	for _, f := range failures {
 		fmt.Fprintf(&out, "%s  %d %s  %s to %s\n", clockTime(f.Time), f.Status, f.Reason, f.Client, f.Host)
 		if f.Proxy != "" {

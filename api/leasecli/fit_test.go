@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"example.com/fairlead/api/client"
 )
 
 func TestOnlyATerminalLosesColumns(t *testing.T) {
@@ -26,5 +28,19 @@ func TestBeforeMeansTheLatestOccurrence(t *testing.T) {
 		if got, err := parseBefore(value, now); clockTime(got) != want || (err != nil) != (want == "") {
 			t.Errorf("%s = %s, %v, want %q", value, got, err, want)
 		}
+	}
+}
+
+func TestSuggestedBeforeIsTheOldestListedFailure(t *testing.T) {
+	now := time.Date(2026, 3, 2, 9, 0, 0, 0, time.UTC)
+	oldest := now.Add(-90500 * time.Millisecond)
+	var out strings.Builder
+	if err := printFailures(&out, []client.FailedRequest{{Time: now}, {Time: oldest}}); err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(out.String(), "--before ")
+	value, _, _ := strings.Cut(rest, `"`)
+	if got, err := parseBefore(value, now); err != nil || !got.Equal(oldest) {
+		t.Errorf("--before %s = %s, %v, want %s", value, got, err, oldest)
 	}
 }
