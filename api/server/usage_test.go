@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -100,4 +102,41 @@ func TestInstanceTimeCountsOnlyCreatedInstances(t *testing.T) {
 	w.advance(time.Hour)
 	w.handler.MaintainUsage(once)
 	wantLines(t, "usage", w.usage("", ""), "crawl/own  0 7200")
+}
+
+func TestCostsAreHiddenFromOtherTeams(t *testing.T) {
+	pool := func(namespace, currency string) *crawl.ProxyPool {
+		return &crawl.ProxyPool{
+			ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "vendor", UID: types.UID(namespace)},
+			Spec:       crawl.ProxyPoolSpec{Price: &crawl.PoolPrice{Currency: currency, PerGB: "7", PerMonth: "31"}},
+		}
+	}
+	scoped := func(name, namespaces, scope string) string {
+		return strings.Replace(crawlerIn(name, namespaces), "[crawler]", scope, 1)
+	}
+	w := newTeams(t, scoped("ops", "", "[operator]"), scoped("reader-a", "team-a", "[read]"), crawlerIn("x", "team-a"))
+	pools := &events{cluster: w.cluster}
+	if err := w.handler.WatchPools(t.Context(), pools); err != nil {
+		t.Fatal(err)
+	}
+	pools.handler.OnAdd(pool("team-a", "EUR"), true)
+	pools.handler.OnAdd(pool("team-b", "USD"), true)
+	// Token x sees its own usage of team-b's pool, but must not see what it cost.
+	const rows = `{"rows":[{"day":"2026-03-01","pool":"team-b/vendor","client":"x","bytesSent":1000000000}]}`
+	if r := w.do(http.MethodPut, "/v1/usage", rows, withBearer("ops")); r.code != http.StatusNoContent {
+		t.Fatalf("import: %d %s", r.code, r.text)
+	}
+	for token, want := range map[string][]string{"ops": {"EUR", "USD"}, "reader-a": {"EUR"}, "x": nil} {
+		r := w.do(http.MethodGet, "/v1/usage?period=month", "", withBearer(token))
+		if r.code != http.StatusOK {
+			t.Fatalf("%s: %d %s", token, r.code, r.text)
+		}
+		var got []string
+		for _, currency := range []string{"EUR", "USD"} {
+			if strings.Contains(r.text, currency) {
+				got = append(got, currency)
+			}
+		}
+		wantLines(t, "currencies shown to "+token, got, want...)
+	}
 }
