@@ -43,9 +43,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if o.Ejects() {
 		out.EjectRefusal = a.ejectRefusal(ctx, o)
 	}
-	// A sync in progress may have only hooks or its health check left, and a freeze stops those too. It also
-	// stops tests that could start a rollback.
-	if observed.ToDo() || o.Status.Sync != nil || testsMayRollBack(o) {
+	if mayBeHeld(o, observed) {
 		out.Holds, err = a.holdsOfPlan(ctx, o, observed)
 		if err != nil {
 			return wire.AddonPreview{}, err
@@ -53,6 +51,12 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	}
 	err = classify(a.storeSets(ctx, o.Name, observed, &out))
 	return out, err
+}
+
+// mayBeHeld reports whether there is work for a hold to stop. A sync in progress may have only hooks or its health
+// check left, and a freeze stops those too. It also stops tests that could start a rollback.
+func mayBeHeld(o *addons.Addon, observed *look.Look) bool {
+	return observed.ToDo() || o.Status.Sync != nil || testsMayRollBack(o)
 }
 
 // getClaimed is getActive, but uses the cache if that has the version that the workflow claimed. A later change

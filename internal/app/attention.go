@@ -83,8 +83,11 @@ func (r *runner) addNextAttempts(ctx context.Context, seen attention.Observation
 				continue
 			}
 			described++
-			run, _ := r.temporal.DescribeWorkflowExecution(ctx, f.Workflow, "")
-			for _, pending := range run.GetPendingActivities() {
+			run, err := r.temporal.DescribeWorkflow(ctx, f.Workflow, "")
+			if err != nil {
+				continue
+			}
+			for _, pending := range run.RawResponse.GetPendingActivities() {
 				if next := pending.GetNextAttemptScheduleTime(); next != nil {
 					findings[i].NextAttempt = next.AsTime().Truncate(time.Second)
 				}
@@ -104,7 +107,7 @@ func (r *runner) certificates(ctx context.Context) []expiry.Certificate {
 	if r.manager.managesAddons() {
 		all = append(all, r.gitCertificates(ctx)...)
 	}
-	// The local servers' certificates are renewed automatically, and a component reports if that fails.
+	// The local servers' certificates do not expire.
 	if r.machineHealth != nil {
 		return all
 	}

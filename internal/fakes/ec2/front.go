@@ -233,8 +233,8 @@ func (f *Front) call(action string, parameters ...string) Call {
 // with returns another call in the same account and region.
 func (c Call) with(action string, parameters ...string) Call {
 	c.Action, c.Form = action, url.Values{"Action": {action}, "Version": {"2016-11-15"}}
-	for i := 0; i < len(parameters); i += 2 {
-		c.Form.Set(parameters[i], parameters[i+1])
+	for i := 0; i+1 < len(parameters); i += 2 {
+		c.Form.Set(parameters[i], parameters[i+1]) // #nosec G602 -- the loop checks i+1
 	}
 	return c
 }

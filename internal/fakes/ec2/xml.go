@@ -25,16 +25,21 @@ func parse(document string) *node {
 
 // at returns the first element with the path, and adds it if it is missing.
 func (n *node) at(path ...string) *node {
-	if len(path) == 0 {
-		return n
+	for _, name := range path {
+		n = n.child(name)
 	}
+	return n
+}
+
+func (n *node) child(name string) *node {
 	for _, child := range n.Children {
-		if child.XMLName.Local == path[0] {
-			return child.at(path[1:]...)
+		if child.XMLName.Local == name {
+			return child
 		}
 	}
-	n.Children = append(n.Children, &node{XMLName: xml.Name{Local: path[0]}})
-	return n.at(path...)
+	added := &node{XMLName: xml.Name{Local: name}}
+	n.Children = append(n.Children, added)
+	return added
 }
 
 // render returns the document, in which every address that is not on loopback is replaced.

@@ -145,11 +145,16 @@ func (b *Broker) reviewAllowances(now time.Time) (uses map[reservation.SiteID]re
 			b.share.Recalled[a.id] = kept && use.Keep
 		}
 		switch unused := use == (reservation.SiteUse{}); {
-		case unused && a.open == 0 && !a.queued && now.Sub(a.used) > reservation.StandbyAfter+interval(a.limit.PerMinute):
+		case unused && a.isIdle(now):
 			delete(b.allowances, name)
 		case recalled && !unused:
 			uses[a.id] = use
 		}
 	}
 	return uses, fits
+}
+
+// isIdle reports whether no request has needed the allowance for longer than its limit could delay one.
+func (a *allowance) isIdle(now time.Time) bool {
+	return a.open == 0 && !a.queued && now.Sub(a.used) > reservation.StandbyAfter+interval(a.limit.PerMinute)
 }

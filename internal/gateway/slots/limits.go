@@ -63,7 +63,7 @@ func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
 		}
 		b.throttle(w, t, now)
 	}
-	if w.exceeded == "maxConcurrent" || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
+	if b.mayLackConcurrency(w) {
 		b.evictTunnelTo(w.Host, t.allowance, now)
 	}
 	switch {
@@ -73,6 +73,11 @@ func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
 		b.deliver(w, nil, ErrNoOther)
 	}
 	return false
+}
+
+// mayLackConcurrency reports whether w may be waiting for its host's maxConcurrent, here or at the API.
+func (b *Broker) mayLackConcurrency(w *waiter) bool {
+	return w.exceeded == "maxConcurrent" || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent
 }
 
 // exhaustsProxies reports whether the share of the limit per proxy is spent on every proxy that w could use.
