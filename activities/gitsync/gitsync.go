@@ -10,6 +10,7 @@ import (
 	"go.temporal.io/sdk/activity"
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/client-go/util/retry"
+	"k8s.io/utils/clock"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -35,8 +36,8 @@ const (
 type Activities struct {
 	// Events may be nil.
 	Events *events.Recorder
-	// Now is the clock, which New sets to time.Now.
-	Now func() time.Time
+	// Clock is the real one after New.
+	Clock clock.PassiveClock
 
 	client  client.Client
 	source  *checkout.Source
@@ -47,7 +48,7 @@ type Activities struct {
 
 // New returns the activities. The client must not read from a cache.
 func New(c client.Client, source *checkout.Source) *Activities {
-	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans), Now: time.Now}
+	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans), Clock: clock.RealClock{}}
 }
 
 // Sync does the work of Fetch and Apply in one activity. It exists for workflow runs that were started by an older

@@ -89,7 +89,7 @@ type write struct {
 // plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
 // be read completely, the plan has an error and no changes.
 func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
-	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Now()}
+	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now()}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
 	// Addons are read before git, so none of them comes from a newer commit than the tip.

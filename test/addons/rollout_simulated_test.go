@@ -138,7 +138,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 		Look: &look.Looker{Sources: &source.Sources{Git: c.git, Client: objects}, Neighbours: &neighbour.Directory{Live: objects, Cache: objects, Store: store}},
 	}
 	c.syncer = gitsync.New(objects, &checkout.Source{Git: c.git, Secrets: objects})
-	c.syncer.Now = clock.Now
+	c.syncer.Clock = clock
 	c.must(objects.Create(t.Context(), g))
 	return c
 }

@@ -1,7 +1,5 @@
 //go:build verify
 
-// Package install tests Fairlead as it runs in production: from the Helm chart, or as separate
-// processes with secured connections.
 package install
 
 import (
