@@ -219,7 +219,7 @@ func (a *app) decode(o object, spec any, dropped ...string) {
 	for _, err := range unknown {
 		path := strings.Trim(strings.TrimPrefix(err.Error(), "unknown field "), `"`)
 		if !isAmong(path, dropped) {
-			a.refuse("%sspec.%s cannot be carried over; remove it if the app works without it", prefix, path)
+			a.refuse("%sspec.%s cannot be carried over", prefix, path)
 		}
 	}
 }
