@@ -66,7 +66,7 @@ type contender struct {
 }
 
 // TestSoakArgoCDComparison measures both tools, one after the other, on one API server. APPS sets the number of charts.
-// docs/benchmarks.md has the results and the method.
+// Latencies count from the change or its webhook. Idle figures include Temporal and Redis, but neither tool's API.
 func TestSoakArgoCDComparison(t *testing.T) {
 	if !isolated(t) {
 		return
