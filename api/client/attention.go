@@ -12,7 +12,7 @@ import (
 const (
 	// SeverityFailure means that something does not work.
 	SeverityFailure = "Failure"
-	// SeverityWarning means that something waits for a decision, or will fail if nobody acts.
+	// SeverityWarning means that something waits for a decision, or will fail without intervention.
 	SeverityWarning = "Warning"
 )
 

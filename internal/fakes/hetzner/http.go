@@ -132,7 +132,7 @@ func (c *Cloud) execute(h handler, req request) (reply, *schema.Error) {
 		c.late++
 		c.after(req.fault.Late, func() {
 			c.late--
-			_, _ = h(req) // Nobody receives the reply.
+			_, _ = h(req) // The reply is discarded.
 		})
 		return nil, refuse("timeout", "the request could not be answered in time")
 	}
