@@ -33,8 +33,8 @@ import (
 const (
 	// comparedSamples is the number of apps whose median gives a latency.
 	comparedSamples = 9
-	// comparedIdleTime covers one of Argo CD's comparisons of every app, which recur within 3 minutes.
-	comparedIdleTime = 3 * time.Minute
+	// comparedIdleTime covers one of Fairlead's sweeps of every add-on, and on average two of Argo CD's comparisons of every app.
+	comparedIdleTime = 5 * time.Minute
 
 	comparedTemplate = `
 {apiVersion: v1, kind: ConfigMap, metadata: {name: {{ .Chart.Name }}}, data: {v: {{ .Values.v }}}}
