@@ -25,4 +25,6 @@ type Bans struct {
 	Count int `json:"count"`
 	// Targets names the targets that banned the address, separated by commas.
 	Targets string `json:"targets,omitempty"`
+	// Inherited means that the address was already banned when the proxy got it, and is still cooling down.
+	Inherited bool `json:"inherited,omitempty"`
 }

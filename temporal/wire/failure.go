@@ -9,6 +9,8 @@ const (
 	FailureQuota     = "QuotaExceeded"
 	FailurePermanent = "Permanent"
 	FailureBusy      = "Busy"
+	// FailureNoCapacity is handled like FailureQuota, but a higher quota would not help.
+	FailureNoCapacity = "NoCapacity"
 	// FailureSuperseded means that the workflow acted on outdated state, and must read the object again.
 	FailureSuperseded = "Superseded"
 	// FailureLost means that stored data which the input refers to, such as a plan, is missing and must be

@@ -44,6 +44,8 @@ const (
 	ReasonUnavailable  = "ProviderUnavailable"
 	ReasonWrongCluster = "WrongCluster"
 	ReasonPaused       = "Paused"
+	// ReasonNoCapacity means that the zone is sold out or disabled, or does not offer the machine type.
+	ReasonNoCapacity = "NoCapacity"
 	// ReasonBanned means that the instance is being replaced because its address was banned. For an External
 	// proxy, which has no instance to replace, it only means that the address was banned.
 	ReasonBanned = "Banned"

@@ -26,4 +26,8 @@ type EC2Settings struct {
 	// spot requests a Spot Instance. After an interruption notice, the proxy is drained and replaced.
 	// +optional
 	Spot bool `json:"spot,omitempty"`
+	// onDemandFallback launches an On-Demand Instance if spot is set and the zone has no Spot capacity or quota.
+	// The proxy's next replacement tries Spot again.
+	// +optional
+	OnDemandFallback bool `json:"onDemandFallback,omitempty"`
 }
