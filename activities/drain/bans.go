@@ -22,7 +22,7 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 	case at != in.Address:
 		return wire.Bans{}, notYet("the API still reports Proxy %s at %s:%d; waiting for %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
 	}
-	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
+	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets(), Inherited: proxy.InheritedBan}, nil
 }
 
 // maxTargetListBytes limits the list of targets that banned a proxy. When the workflow replaces a banned proxy, it

@@ -22,6 +22,7 @@ type proxyResponse struct {
 	Port         int32  `json:"port"`
 	ActiveLeases *int   `json:"activeLeases"`
 	Bans         *int   `json:"bans"`
+	InheritedBan bool   `json:"inheritedBan"`
 	Error        string `json:"error"`
 	Cooldowns    []struct {
 		Target string `json:"target"`

@@ -24,6 +24,8 @@ type AddressBan struct {
 	Until time.Time `json:"until"`
 	// Strikes counts consecutive bans. It is 0 once the ban is lifted.
 	Strikes int `json:"strikes"`
+	// AllNamespaces is true if a provider assigned ExitIP. Otherwise the ban applies only in the namespace of Proxy.
+	AllNamespaces bool `json:"allNamespaces,omitempty"`
 }
 
 // AddressBans is the body of the route /v1/bans.

@@ -45,6 +45,8 @@ type ProxyDetails struct {
 	// Bans counts the bans reported within the Proxy's spec.replacement.bans.window. It is 0 if the Proxy has
 	// no ban limit.
 	Bans int `json:"bans"`
+	// InheritedBan means that a Managed proxy with a ban limit is cooling down for a ban that came with its address.
+	InheritedBan bool `json:"inheritedBan,omitempty"`
 }
 
 // Cooldown prevents a proxy from being leased for a target.

@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -20,6 +19,8 @@ type AddressBan struct {
 	Until time.Time
 	// Strikes counts consecutive bans. It is 0 once the ban is lifted.
 	Strikes int
+	// AllNamespaces is true if a provider assigned ExitIP. Otherwise the ban applies only in the namespace of Proxy.
+	AllNamespaces bool
 }
 
 // AddressBans returns the bans of the last 7 days, oldest first, whether or not a proxy still has the address.
@@ -41,7 +42,8 @@ func (e *Engine) AddressBans(_ context.Context) ([]AddressBan, error) {
 		b := AddressBan{Target: r.target, BannedAt: r.bannedAt.UTC(), Until: begin.Add(r.until).UTC(), Strikes: r.strikes}
 		b.Proxy, b.Endpoint, _ = strings.Cut(r.source, " ")
 		if r.address != r.source {
-			b.ExitIP = r.address
+			b.ExitIP = unscoped(r.address)
+			b.AllNamespaces = b.ExitIP == r.address
 		}
 		bans = append(bans, b)
 	}
@@ -58,7 +60,12 @@ func (e *Engine) ImportAddressBans(_ context.Context, bans []AddressBan) error {
 	wall := e.Clock.Now()
 	for _, b := range bans {
 		source := b.Proxy + " " + b.Endpoint
-		r := exitRecord{address: cmp.Or(b.ExitIP, source), target: b.Target, source: source, bannedAt: b.BannedAt, strikes: b.Strikes}
+		r := exitRecord{address: b.ExitIP, target: b.Target, source: source, bannedAt: b.BannedAt, strikes: b.Strikes}
+		if b.ExitIP == "" {
+			r.address = source
+		} else if !b.AllNamespaces {
+			r.address = inNamespaceOf(b.Proxy, b.ExitIP)
+		}
 		// The other installation's clock may be wrong, so both times are clamped.
 		r.since = now + min(max(b.BannedAt.Sub(wall), -banMemory), 0)
 		r.until = now + min(max(b.Until.Sub(wall), -banMemory), 2*maxBan)

@@ -34,6 +34,8 @@ type cooldown struct {
 	strikes int
 	// guessed is true if the latest report gave no length for the cooldown. It is not journaled.
 	guessed bool
+	// inherited is true if the latest ban came with the proxy's address. It is not journaled.
+	inherited bool
 	// trial is the ID of the active trial lease, if any.
 	trial string
 	// blocking is true while the proxy must not be leased for the target: before the deadline in the `until`
@@ -166,7 +168,7 @@ func (e *Engine) ban(p *proxy, r *record, target string, now instant) {
 	case c.strikes > 0 && r.granted <= c.since:
 		return
 	}
-	c.result, c.since, c.trial = ResultBanned, now, ""
+	c.result, c.since, c.trial, c.inherited = ResultBanned, now, "", false
 	c.strikes++
 	e.coolDownUntil(p, c, max(c.until, now+e.banTime(c.strikes)), now)
 }

@@ -66,17 +66,37 @@ func (x *exits) addressOf(p *proxy) string {
 	case p.Rotating:
 		return p.identity()
 	case p.ExitIP != "" || p.address != "":
-		return cmp.Or(p.ExitIP, p.address)
+		return p.scoped(cmp.Or(p.ExitIP, p.address))
 	}
 	// A member of a long list is leasable before its status has the exit address, so the records supply a guess.
 	if r := x.latestBan[p.identity()]; r != nil {
-		return r.address
+		return p.scoped(r.address)
 	}
-	if x.records[p.Host] != nil {
-		return p.Host
+	if host := p.scoped(p.Host); x.records[host] != nil {
+		return host
 	}
 	return p.identity()
 }
+
+// scoped returns the key of an exit address for c. Whoever edits a Proxy controls its probe's reply and an External
+// proxy's host, so only an address that the provider assigned is shared with other namespaces.
+func (c Candidate) scoped(address string) string {
+	if address == c.identity() {
+		return address
+	}
+	if ip := unscoped(address); c.Managed && (ip == c.Host || ip == c.ProviderExitIP) {
+		return ip
+	}
+	return inNamespaceOf(c.Key, address)
+}
+
+// inNamespaceOf returns namespace/ip, for the proxy with the key namespace/name.
+func inNamespaceOf(key, address string) string {
+	namespace, _, _ := strings.Cut(key, "/")
+	return namespace + "/" + unscoped(address)
+}
+
+func unscoped(address string) string { return address[strings.LastIndex(address, "/")+1:] }
 
 // addressFor returns the address that p's cooldown for a target belongs to, or "" if p has none. A cooldown for
 // AllTargets is an operator's decision about one proxy, so it does not follow the exit address.

@@ -43,14 +43,13 @@ func (w *fixture) addressBans() []lease.AddressBan {
 var firstBan = lease.Cooldown{Target: "shop", Result: lease.ResultBanned, Until: start.Add(lease.DefaultBan), Strikes: 1}
 
 func TestBanFollowsItsAddress(t *testing.T) {
-	inOtherNamespace := func(c *lease.Candidate) { c.Key = "other/b" }
 	rotating := func(c *lease.Candidate) { c.Rotating = true }
 	for name, tt := range map[string]struct {
 		next     lease.Candidate
 		inherits bool
 	}{
 		"a replacement":                    {candidate("a", host("10.0.0.2"), exitIP(bannedIP)), true},
-		"a proxy in another namespace":     {candidate("b", host("10.0.0.2"), exitIP(bannedIP), inOtherNamespace), true},
+		"another proxy":                    {candidate("b", host("10.0.0.2"), exitIP(bannedIP)), true},
 		"the same proxy before its probe":  {candidate("a"), true},
 		"an unprobed proxy on that host":   {candidate("b", host(bannedIP)), true},
 		"the same endpoint, another exit":  {candidate("a", exitIP("203.0.113.8")), false},
@@ -188,4 +187,52 @@ func TestRandomLivesWithSharedExits(t *testing.T) {
 		t.Logf("seed %d", *seed+n)
 		sim.run(400)
 	}
+}
+
+// assigned gives a Managed proxy bannedIP.
+func assigned(c *lease.Candidate) { c.Managed, c.ExitIP, c.ProviderExitIP = true, bannedIP, bannedIP }
+
+func TestOnlyAssignedAddressesShareBansAcrossNamespaces(t *testing.T) {
+	other := func(c *lease.Candidate) { c.Key = "other/b" }
+	managed := func(c *lease.Candidate) { c.Managed = true }
+	for name, tt := range map[string]struct {
+		b      lease.Candidate
+		shares bool
+	}{
+		"the provider's exit":       {candidate("b", other, assigned), true},
+		"the provider's host":       {candidate("b", other, managed, host(bannedIP), exitIP(bannedIP)), true},
+		"a Managed proxy's probe":   {candidate("b", other, managed, exitIP(bannedIP)), false},
+		"an External proxy's probe": {candidate("b", other, host(bannedIP), exitIP(bannedIP)), false},
+		"an External proxy's host":  {candidate("b", other, host(bannedIP)), false},
+	} {
+		for reporter, bystander := range map[string]string{"a": "b", "b": "a"} {
+			t.Run(name+"/ban on "+reporter, func(t *testing.T) {
+				w := newFixture(t, candidate("a", assigned), tt.b)
+				w.reportBan(w.acquire(only(reporter)))
+				restored := newFixture(t)
+				restored.must(restored.ImportAddressBans(t.Context(), w.addressBans()))
+				restored.sync(w.fleet...)
+				var want []lease.Cooldown
+				if tt.shares {
+					want = append(want, firstBan)
+				}
+				for _, w := range []*fixture{w, restored} {
+					w.wantCooldowns(reporter, firstBan)
+					w.wantCooldowns(bystander, want...)
+				}
+			})
+		}
+	}
+}
+
+func TestInheritedBanIsNoticedDuringItsCooldown(t *testing.T) {
+	limited := func(c *lease.Candidate) { c.Bans = lease.BanLimit{Count: 5, Window: time.Minute} }
+	w := newFixture(t, candidate("a", assigned, limited), candidate("b", limited))
+	w.reportBan(w.acquire(only("a")))
+	next := candidate("b", assigned, limited)
+	w.Put(next)
+	w.assertEqual("notices", []lease.Notice{{Proxy: next, Banned: true}}, w.Notices())
+	w.assertEqual("inherited by a and b", []bool{false, true}, []bool{w.facts("a").InheritedBan, w.facts("b").InheritedBan})
+	w.advance(lease.DefaultBan)
+	w.assertEqual("inherited after the cooldown", false, w.facts("b").InheritedBan)
 }

@@ -46,8 +46,13 @@ func (e *Engine) locate(p *proxy, now instant) {
 	e.exits.assign(p, address)
 	for _, key := range []string{identity, address} {
 		for _, r := range e.exits.records[key] {
-			e.inherit(p, r, now)
+			if c := e.inherit(p, r, now); c != nil {
+				c.inherited = true
+			}
 		}
+	}
+	if p.hasInheritedBan() {
+		e.noticeIfBanned(p, now)
 	}
 	e.rekey(identity, address, now)
 	for target, c := range p.cooldowns {
@@ -130,12 +135,13 @@ func (e *Engine) share(address, target string, now instant) {
 	}
 }
 
-// inherit gives p what remains of r, unless p already has that cooldown.
-func (e *Engine) inherit(p *proxy, r *exitRecord, now instant) {
+// inherit gives p what remains of r, and returns the cooldown. It returns nil if that changes nothing.
+func (e *Engine) inherit(p *proxy, r *exitRecord, now instant) *cooldown {
 	c := p.cooldowns[r.target]
 	if r.pending(now) && (c == nil || r.strikes > c.strikes || r.until > max(c.until, now)) {
-		e.mergeCooldown(p, r, now)
+		return e.mergeCooldown(p, r, now)
 	}
+	return nil
 }
 
 // mergeCooldown merges r into p's cooldown for the same target. If p has no such cooldown, it creates one

@@ -61,6 +61,9 @@ type Candidate struct {
 	// ExitIP is the address that targets see, in canonical form. Bans follow it to other proxies. If it is empty,
 	// the engine assumes that it has not changed.
 	ExitIP string
+	// ProviderExitIP is the exit address according to a Managed proxy's provider, if that differs from Host. Bans
+	// cross namespaces only for those two addresses.
+	ProviderExitIP string
 }
 
 // Quota limits one client's concurrent usage. Zero means unlimited.
@@ -243,6 +246,8 @@ type Facts struct {
 	// Bans counts the bans reported for the proxy's address within its BanLimit.Window. Only the latest
 	// BanLimit.Count bans are stored, and none if the proxy has no limit.
 	Bans int
+	// InheritedBan means that a Managed proxy with a BanLimit is cooling down for a ban that came with its address.
+	InheritedBan bool
 }
 
 // Budget limits the grants for a target. A limit that is 0 or infinite does not apply, except that a Budget whose

@@ -43,9 +43,19 @@ func (e *Engine) noticeIfDrained(p *proxy) {
 }
 
 func (e *Engine) noticeIfBanned(p *proxy, now instant) {
-	if p.Bans.Count > 0 && !p.Draining && p.bansWithin(now) >= p.Bans.Count {
+	if p.Bans.Count > 0 && !p.Draining && (p.bansWithin(now) >= p.Bans.Count || p.hasInheritedBan()) {
 		e.notices.add(Notice{Proxy: p.Candidate, Banned: true})
 	}
+}
+
+// hasInheritedBan implements Facts.InheritedBan.
+func (p *proxy) hasInheritedBan() bool {
+	for target, c := range p.cooldowns {
+		if c.inherited && target != AllTargets && p.banned(target) {
+			return p.Managed && p.Bans.Count > 0
+		}
+	}
+	return false
 }
 
 // countBan records the time of a ban. It stores only the latest p.Bans.Count times, which are enough to decide

@@ -96,7 +96,7 @@ func (e *Engine) put(c Candidate, now instant) {
 		// The proxy has lost its address and is unusable. It retains its bans, because it may get the same
 		// address back.
 		e.endLeases(p, now)
-		c.Scheme, c.Host, c.Port, c.Healthy = p.Scheme, p.Host, p.Port, false
+		c.Scheme, c.Host, c.Port, c.ProviderExitIP, c.Healthy = p.Scheme, p.Host, p.Port, p.ProviderExitIP, false
 	case !p.sameAddress(c):
 		e.removeProxy(p, now) // bans and leases belong to the old address
 		p = nil

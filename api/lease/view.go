@@ -65,7 +65,7 @@ func (e *Engine) Facts(_ context.Context, uid string) (Facts, error) {
 	if p == nil {
 		err = ErrUnknownProxy
 	} else {
-		f = Facts{Active: len(p.leases), Bans: p.bansWithin(now)}
+		f = Facts{Active: len(p.leases), Bans: p.bansWithin(now), InheritedBan: p.hasInheritedBan()}
 		for _, c := range p.cooldowns {
 			f.Cooldowns = append(f.Cooldowns, e.cooldownView(c))
 		}

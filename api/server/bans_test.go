@@ -8,7 +8,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-const savedBan = `{"bans":[{"exitIP":"203.0.113.7","target":"shop.example","proxy":"old/a","endpoint":"http://10.0.0.1:3128",` +
+const savedBan = `{"bans":[{"exitIP":"203.0.113.7","target":"shop.example","proxy":"crawl/a","endpoint":"http://10.0.0.1:3128",` +
 	`"bannedAt":"2026-03-01T11:55:00Z","until":"2026-03-01T12:05:00Z","strikes":2}]}`
 
 func TestImportedBanAppliesToItsExitAddress(t *testing.T) {
@@ -34,6 +34,9 @@ func TestImportedBanAppliesToItsExitAddress(t *testing.T) {
 				}
 			}))
 			body := strings.Replace(savedBan, "203.0.113.7", tt.banned, 1)
+			if tt.exit == "" { // The provider assigned the address.
+				body = strings.Replace(body, `"strikes":2`, `"strikes":2,"allNamespaces":true`, 1)
+			}
 			if r := w.do(http.MethodPut, "/v1/bans", body); r.code != http.StatusNoContent {
 				t.Fatalf("import: %d %s", r.code, r.text)
 			}
@@ -50,7 +53,7 @@ func TestImportedBanAppliesToItsExitAddress(t *testing.T) {
 func TestInvalidBanIsRefused(t *testing.T) {
 	w := newWorld(t)
 	for field, edit := range map[string][2]string{
-		"exitIP": {"203.0.113.7", "203.0.113"}, "target": {"shop.example", "*"}, "proxy": {"old/a", "a"},
+		"exitIP": {"203.0.113.7", "203.0.113"}, "target": {"shop.example", "*"}, "proxy": {"crawl/a", "a"},
 		"strikes": {`"strikes":2`, `"strikes":-1`}, "bannedAt": {"2026-03-01T11:55:00Z", "0001-01-01T00:00:00Z"},
 	} {
 		r := w.do(http.MethodPut, "/v1/bans", strings.Replace(savedBan, edit[0], edit[1], 1))

@@ -15,7 +15,7 @@ func candidateOf(p *crawl.Proxy) lease.Candidate {
 	bans, window := p.BanLimit()
 	return lease.Candidate{
 		Key: p.Namespace + "/" + p.Name, UID: string(p.UID), Version: p.Status.Sequence,
-		Host: host, Port: port, Scheme: string(p.Scheme()), ExitIP: exitOf(p),
+		Host: host, Port: port, Scheme: string(p.Scheme()), ExitIP: exitOf(p), ProviderExitIP: p.Status.ProviderExitIP,
 		Attributes: p.Spec.Attributes, MaxLeases: maxLeasesOf(p),
 		Healthy: serving(p), Draining: draining(p), LatencyMillis: p.Status.LatencyMillis,
 		Bans: lease.BanLimit{Count: bans, Window: window},

@@ -1018,6 +1018,7 @@ components:
           properties:
             cooldowns: {type: array, items: {$ref: "#/components/schemas/Cooldown"}, description: Sorted by end time.}
             bans: {type: integer, description: Bans reported for this address within spec.replacement.bans.window. It stops at the limit; 0 if no limit is set.}
+            inheritedBan: {type: boolean, description: A Managed proxy with that limit is cooling down for a ban that came with its address.}
     Cooldown:
       type: object
       required: [target, result, until, strikes, trial]
@@ -1045,6 +1046,7 @@ components:
         bannedAt: {type: string, format: date-time}
         until: {type: string, format: date-time, description: When the cooldown ends.}
         strikes: {type: integer, minimum: 0, maximum: 1000, description: Consecutive bans; 0 once the ban is lifted.}
+        allNamespaces: {type: boolean, description: A provider assigned exitIP. Otherwise the ban applies only in the namespace of the proxy.}
     RestRequest:
       type: object
       additionalProperties: false

@@ -48,6 +48,8 @@ type proxyDetails struct {
 	// Bans counts the bans reported for the proxy's address within spec.replacement.bans.window. The count is
 	// capped at spec.replacement.bans.count, and is 0 if that limit is not set.
 	Bans int `json:"bans"`
+	// InheritedBan means that a Managed proxy with a ban limit is cooling down for a ban that came with its address.
+	InheritedBan bool `json:"inheritedBan,omitempty"`
 }
 
 func viewOf(p *crawl.Proxy, active int) proxyView {
@@ -111,7 +113,7 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 		s.fail(w, r, err)
 		return
 	}
-	view := proxyDetails{proxyView: viewOf(p, facts.Active), Cooldowns: []cooldownView{}, Bans: facts.Bans}
+	view := proxyDetails{proxyView: viewOf(p, facts.Active), Cooldowns: []cooldownView{}, Bans: facts.Bans, InheritedBan: facts.InheritedBan}
 	for _, c := range facts.Cooldowns {
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}

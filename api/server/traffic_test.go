@@ -36,7 +36,7 @@ func TestLeaseReportsShowWhichProxyFailsSinceWhen(t *testing.T) {
 			FailingProxies: 1, Failing: []string{"crawl/a"}, FailingSince: banned,
 		},
 		BanMatches: 1, Bans: []apiclient.AddressBan{
-			{ExitIP: "127.64.0.1", Target: "shop.example", Proxy: "crawl/a", Endpoint: "http://127.64.0.1:3128", BannedAt: banned, Until: cooldown.Until, Strikes: 1},
+			{ExitIP: "127.64.0.1", Target: "shop.example", Proxy: "crawl/a", Endpoint: "http://127.64.0.1:3128", BannedAt: banned, Until: cooldown.Until, Strikes: 1, AllNamespaces: true},
 		},
 		Matches: 2, Proxies: []apiclient.SiteProxy{
 			{Proxy: "crawl/a", ExitIP: "127.64.0.1", TrafficCounts: apiclient.TrafficCounts{Requests: 1, Banned: 1, Reported: 1}, FailingSince: banned, Failure: "banned", Cooldown: cooldown},

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxBanTries limits the replacements when the provider keeps reassigning a banned address.
+// maxBanTries limits the replacements when the provider keeps assigning banned addresses.
 const maxBanTries = 3
 
 // Suspicion tracks a possible ban of the proxy's IP address. It starts when the API sends a lease signal (see
@@ -25,6 +25,8 @@ type Suspicion struct {
 	Counted int `json:"counted,omitempty"`
 	// Targets names the targets that banned the address.
 	Targets string `json:"targets,omitempty"`
+	// Inherited means that the instance got an address that was already banned.
+	Inherited bool `json:"inherited,omitempty"`
 }
 
 // recordLeaseSignal records a lease signal, and reports whether it requires a reconcile. The signal carries no
@@ -58,7 +60,7 @@ func (s *State) setBanLimit(limit *wire.BanLimit) {
 	case limit == nil:
 		s.Suspicion = nil
 	case s.Suspicion != nil:
-		s.Suspicion.Counted = 0
+		s.Suspicion.Counted, s.Suspicion.Inherited = 0, false
 	}
 }
 
@@ -67,11 +69,21 @@ func (s *State) recordBans(bans int) {
 	switch sus := s.Suspicion; {
 	case bans >= s.Bans.Count:
 		sus.Counted = bans
+	case sus.Inherited && s.rejectsInheritedBan(bans):
 	case sus.Again:
 		s.Suspicion = &Suspicion{}
 	default:
 		s.Suspicion = nil
 	}
+}
+
+// rejectsInheritedBan reports whether an instance is replaced because its address was already banned. The successor
+// of a banned instance always is, up to maxBanTries. For any other, the inherited ban counts as one more report.
+func (s *State) rejectsInheritedBan(reports int) bool {
+	if last, banned := s.parseBan(s.ReplaceSeen); banned {
+		return last.tries < maxBanTries
+	}
+	return reports+1 >= s.Bans.Count
 }
 
 // ban describes a banned address. The workflow requests a new instance by writing the ban to the Proxy's replace
@@ -80,7 +92,7 @@ func (s *State) recordBans(bans int) {
 // Storing the ban on the Proxy lets it survive a terminated workflow. The next workflow can still detect that the
 // new instance got the same address.
 type ban struct {
-	// tries counts the replacements for this address, including the one that the annotation requests.
+	// tries counts the replacements since the ban was reported, including the one that the annotation requests.
 	tries   int
 	address string
 	summary string
@@ -125,6 +137,12 @@ func decideRunning(s State, want wire.Claim, cur *Record) decision {
 	case s.Suspicion == nil:
 	case s.Suspicion.Counted >= want.Bans.Count:
 		b = ban{1, s.exitAddress(cur), s.banSummary(want)}
+		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
+	case s.Suspicion.Inherited:
+		if !banned {
+			b.tries = 0
+		}
+		b = ban{b.tries + 1, s.exitAddress(cur), s.message(msgBanInherited, cmp.Or(s.Suspicion.Targets, "a target")).text}
 		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
 	default:
 		v.step = Step{Kind: Count, Entry: cur.Entry}

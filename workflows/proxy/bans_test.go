@@ -227,3 +227,24 @@ func TestRestartedWorkflowResumesBanReplacement(t *testing.T) {
 		t.Errorf("step = %+v of an External proxy whose ban was published, want Park", got)
 	}
 }
+
+func TestInheritedBanReplacesUpToTheLimitOfTries(t *testing.T) {
+	for name, tt := range map[string]struct {
+		seen    string
+		reports int
+		want    string
+	}{
+		"a banned instance's successor": {otherBan, 0, "bans/2/127.64.0.1 already banned by shop"},
+		"the last try":                  {"bans/3/127.64.0.9 already banned by shop", 0, ""},
+		"another instance":              {"", 0, ""},
+		"one report below the limit":    {"7/x", 4, "bans/1/127.64.0.1 already banned by shop"},
+	} {
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).with(withBanLimit).with(handled(tt.seen))
+		w.state.Suspicion = &Suspicion{Inherited: true, Targets: "shop"}
+		w.state.recordBans(tt.reports)
+		step := decideRunning(w.state, wire.Claim{Bans: w.state.Bans}, &w.state.Ledger[0]).step
+		if step.Value != tt.want || tt.want == "" && step.Kind != Park {
+			t.Errorf("%s: step = %+v, want the value %q", name, step, tt.want)
+		}
+	}
+}

@@ -40,6 +40,7 @@ const (
 	msgRequestedBy      messageID = "requested-by"
 	msgBanReports       messageID = "ban-reports"
 	msgBanTargets       messageID = "ban-targets"
+	msgBanInherited     messageID = "ban-inherited"
 	msgBanned           messageID = "banned"
 	msgBannedAgain      messageID = "banned-again"
 	msgSameAddress      messageID = "same-address"
@@ -76,6 +77,7 @@ var wording = map[messageID]string{
 	msgRequestedBy:      "requested by %s",
 	msgBanReports:       "banned: %s reports within %s",
 	msgBanTargets:       "banned by %[3]s: %[1]s reports within %[2]s",
+	msgBanInherited:     "already banned by %s",
 	msgBanned:           "%s was %s",
 	msgBannedAgain:      "the provider reassigned %s, which was %s",
 	msgSameAddress:      "the address is still %[1]s after %[3]s replacements (%[2]s); to retry, set the annotation " + wire.AnnotationReplace,

@@ -57,7 +57,7 @@ func (r *run) countBans(ctx workflow.Context) error {
 	if err != nil {
 		workflow.GetLogger(ctx).Warn("cannot count ban reports; retrying after the next report", "error", err)
 	}
-	sus.Targets = bans.Targets
+	sus.Targets, sus.Inherited = bans.Targets, bans.Inherited
 	r.state.recordBans(bans.Count)
 	return nil
 }
