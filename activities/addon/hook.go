@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"go.temporal.io/sdk/activity"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/look"
@@ -76,6 +77,10 @@ func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent,
 	case isRefusal(o, err):
 		return wire.AddonHookResult{Failed: text.Head(e.secrets.Text(err.Error()), maxHookText, "… (cut)")}, nil
 	case err != nil:
+		// The activity is retried until the hook's timeout, and the status does not show why.
+		if apierrors.IsForbidden(err) && attempt(ctx) >= forbiddenAttempts {
+			e.runner.Stuck(e.secrets.Text(err.Error()))
+		}
 		return wire.AddonHookResult{}, safeError(e.secrets, err)
 	}
 	return wire.AddonHookResult{Output: tail(output)}, nil
@@ -147,7 +152,7 @@ func (a *Activities) newHookEvent(ctx context.Context, o *addons.Addon, set mani
 		return nil, err
 	}
 	secrets := look.Mask(set, values)
-	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Logs: a.Look.Cluster.Logs, Mask: secrets.Text, Addon: o.Name}
+	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Logs: a.Look.Cluster.Logs, Mask: secrets.Text, Addon: o.Name, Event: run}
 	return &hookEvent{name: name, hooks: run, runner: runner, secrets: secrets}, nil
 }
 

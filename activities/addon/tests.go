@@ -27,8 +27,8 @@ const (
 	eventTest = "test"
 	// maxTestRuns bounds the hook runs that enter a workflow history. The status lists no more either.
 	maxTestRuns = 20
-	// forbiddenAttempts is the attempt at which a test fails if the cluster forbids its objects, as a quota or Pod
-	// Security does. The earlier attempts wait for a new namespace's default ServiceAccount.
+	// forbiddenAttempts is the attempt at which a test fails, and a hook is reported, if the cluster forbids its objects,
+	// as a quota or Pod Security does. The earlier attempts wait for a new namespace's default ServiceAccount.
 	forbiddenAttempts = 4
 )
 

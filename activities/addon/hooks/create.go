@@ -107,9 +107,7 @@ func ttlOf(o *unstructured.Unstructured) (int64, bool) {
 }
 
 // isCreatorOf reports whether this run of the hook created the object `live`.
-func (h Ran) isCreatorOf(live *unstructured.Unstructured) bool {
-	return live.GetAnnotations()[addons.AnnotationHookRun] == h.Run
-}
+func (h Ran) isCreatorOf(live *unstructured.Unstructured) bool { return runOf(live) == h.Run }
 
 // live reads o from the cluster, and returns nil if it does not exist.
 func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstructured.Unstructured, error) {
@@ -126,17 +124,27 @@ func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstr
 }
 
 // deleteExisting deletes an existing object with the hook's name. It returns a *FailedError instead if the
-// object is a CRD or belongs to another add-on, or if the hook lacks the before-hook-creation policy.
+// object is a CRD or belongs to another add-on, or if no delete policy of the hook applies.
 func (r *Runner) deleteExisting(ctx context.Context, h Ran, live *unstructured.Unstructured) error {
 	owner := live.GetLabels()[addons.LabelAddon]
 	switch {
 	case owner != "" && owner != r.Addon:
 		return r.failure(h.ID(), "was not created: an object with that name belongs to add-on "+owner)
-	case !slices.Contains(h.DeletePolicies, manifest.BeforeHookCreation) || manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
+	case !h.mayReplace(live) || manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
 		return r.failure(h.ID(), "was not created: it exists already, and no "+string(manifest.BeforeHookCreation)+
 			" policy allows replacing it; delete it, or add the policy to the chart")
 	}
 	return r.remove(ctx, live)
+}
+
+// mayReplace reports whether h has the policy before-hook-creation, or the one that its earlier object has escaped.
+// The cleanup is skipped while a Job is running, and if a sync is interrupted.
+func (h Ran) mayReplace(live *unstructured.Unstructured) bool {
+	escaped := manifest.HookSucceeded
+	if runsToCompletion(live) && (unfinished(live) || hasFailed(live)) {
+		escaped = manifest.HookFailed
+	}
+	return slices.Contains(h.DeletePolicies, manifest.BeforeHookCreation) || runOf(live) != "" && slices.Contains(h.DeletePolicies, escaped)
 }
 
 // Works reports whether h is a Job or a Pod, which run to completion.

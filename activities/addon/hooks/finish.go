@@ -29,8 +29,11 @@ func (r *Runner) Succeeded(ctx context.Context, ran []Ran) error {
 }
 
 // Failed applies the hook-failed policy to the failed hook, and the hook-succeeded policy to the hooks that ran
-// before it.
+// before it. Unlike Helm, it deletes nothing while a Job or Pod that timed out is unfinished: the retry waits for it.
 func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
+	if job, err := r.unfinishedJob(ctx, failed.Hook, failed.Run); err != nil || job != nil {
+		return err
+	}
 	failures := []error{r.finish(ctx, failed, manifest.HookFailed)}
 	for _, h := range before {
 		failures = append(failures, r.finish(ctx, h, manifest.HookSucceeded))
@@ -51,7 +54,7 @@ func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy
 	}
 	live, err := r.live(ctx, o)
 	switch {
-	case err != nil || live == nil || !h.isCreatorOf(live):
+	case err != nil || live == nil || !h.isAttemptAt(live):
 		return err
 	case slices.Contains(h.DeletePolicies, policy) && !manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
 		return r.remove(ctx, live)

@@ -23,6 +23,8 @@ type Runner struct {
 	Stuck func(why string)
 	// Addon is the name of the owning add-on.
 	Addon string
+	// Event holds all hooks of the event. The objects of the others are not deleted while one of them is running.
+	Event []manifest.Hook
 }
 
 // Logs returns the end of a container's log, at most `last` bytes.
@@ -53,15 +55,8 @@ type Ran struct {
 // Run creates the hook and, for a Job or Pod, waits for completion and reports progress. It returns
 // the pod logs if the log policy requests them. A failed hook is a *FailedError.
 func (r *Runner) Run(ctx context.Context, h Ran, timeout time.Duration, progress func(string)) (output string, err error) {
-	// A retry must not kill or repeat a Job that only outlasted the timeout, such as a database migration.
-	earlier, live, err := r.lastAttempt(ctx, h)
+	h, err = r.takeOver(ctx, h, timeout, progress)
 	if err != nil {
-		return "", err
-	}
-	if live != nil && !hasFailed(live) {
-		h = earlier
-	}
-	if err := r.awaitPredecessor(ctx, h, timeout, progress); err != nil {
 		return "", err
 	}
 	o, err := r.ensure(ctx, h)

@@ -2,6 +2,7 @@ package hooks
 
 import (
 	"context"
+	"regexp"
 	"sync"
 	"time"
 
@@ -16,6 +17,9 @@ import (
 
 // pollInterval is the interval between checks for stuck pods.
 const pollInterval = 10 * time.Second
+
+// creationPrefix matches the start of a FailedCreate Event, up to the pod's name, which differs at each attempt.
+var creationPrefix = regexp.MustCompile(`^.*Error creating: (pods "[^"]*" is forbidden: )?`)
 
 // pods lists the pods of a Job, or the Pod itself.
 func (r *Runner) pods(ctx context.Context, o *unstructured.Unstructured) ([]corev1.Pod, error) {
@@ -56,7 +60,28 @@ func (r *Runner) reportStuck(ctx context.Context, o *unstructured.Unstructured) 
 
 // stuck returns a message suffix that explains why the pods of o are not running, or "".
 func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string {
-	return r.explainPods(ctx, o, pods.Waiting)
+	return r.explainPods(ctx, o, func(all []corev1.Pod) string {
+		if len(all) == 0 {
+			return r.creationFailure(ctx, o)
+		}
+		return pods.Waiting(all)
+	})
+}
+
+// creationFailure returns why a Job cannot create a pod, or "". Only its Events have the cause.
+func (r *Runner) creationFailure(ctx context.Context, job *unstructured.Unstructured) string {
+	var all corev1.EventList
+	err := r.Client.List(ctx, &all, client.InNamespace(job.GetNamespace()), client.MatchingFields{"involvedObject.uid": string(job.GetUID()), "reason": "FailedCreate"})
+	if err != nil || len(all.Items) == 0 {
+		return ""
+	}
+	// The names of one object's Events sort by time.
+	return "a pod cannot be created: " + creationPrefix.ReplaceAllString(all.Items[len(all.Items)-1].Message, "")
+}
+
+// isWorking reports whether a pod has not ended, and is not stuck.
+func isWorking(pod corev1.Pod) bool {
+	return pod.Status.Phase != corev1.PodSucceeded && pod.Status.Phase != corev1.PodFailed && pods.Waiting([]corev1.Pod{pod}) == ""
 }
 
 // failureCause returns a message suffix that explains why the pods of a Job failed.

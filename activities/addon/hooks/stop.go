@@ -26,7 +26,7 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 	}
 	for i := range all {
 		live := &all[i]
-		if !unfinished(live) || spared(live.GetAnnotations()[addons.AnnotationHookRun]) {
+		if !unfinished(live) || spared(runOf(live)) {
 			continue
 		}
 		if err := r.remove(ctx, live); err != nil {
@@ -38,20 +38,26 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 
 // objectsOf returns the objects that any run of h has created.
 func (r *Runner) objectsOf(ctx context.Context, h manifest.Hook) ([]unstructured.Unstructured, error) {
+	// With generateName, each run has a different name.
+	all, err := r.listLike(ctx, h)
+	return slices.DeleteFunc(all, func(live unstructured.Unstructured) bool { return !createdByAnyRun(h, &live) }), err
+}
+
+// listLike returns the add-on's objects that have the kind and namespace of h.
+func (r *Runner) listLike(ctx context.Context, h manifest.Hook) ([]unstructured.Unstructured, error) {
 	var all unstructured.UnstructuredList
 	all.SetGroupVersionKind(h.GroupVersionKind())
-	// List by label: with generateName, each run has a different name.
 	err := r.Client.List(ctx, &all, client.InNamespace(h.GetNamespace()), client.MatchingLabels{addons.LabelAddon: r.Addon})
 	if err != nil {
 		return nil, fmt.Errorf("find earlier runs of hook %s: %w", h.ID(), err)
 	}
-	return slices.DeleteFunc(all.Items, func(live unstructured.Unstructured) bool { return !createdByAnyRun(h, &live) }), nil
+	return all.Items, nil
 }
 
 // createdByAnyRun reports whether any run of h created the live object. It reads the run ID from the object's
 // annotation, and checks that h would give its object the same name in that run.
 func createdByAnyRun(h manifest.Hook, live *unstructured.Unstructured) bool {
-	o, err := Ran{Hook: h, Run: live.GetAnnotations()[addons.AnnotationHookRun]}.object()
+	o, err := Ran{Hook: h, Run: runOf(live)}.object()
 	return err == nil && o.GetName() == live.GetName()
 }
 

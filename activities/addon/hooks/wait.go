@@ -20,7 +20,6 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/pods"
-	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -86,7 +85,7 @@ func (r *Runner) checkAfterTimeout(ctx context.Context, o *unstructured.Unstruct
 	}
 	_, message, _ := completion(live)
 	message += r.stuck(ctx, o)
-	if _, attempt := splitRun(live.GetAnnotations()[addons.AnnotationHookRun]); attempt >= 0 {
+	if _, attempt := splitRun(runOf(live)); attempt >= 0 {
 		message += "; a retry waits for it unless it is deleted"
 	}
 	return &runFailure{fmt.Sprintf("timed out after %s: %s", timeout, message)}
