@@ -19,6 +19,14 @@ const (
 	phaseSuspended = "Suspended"
 )
 
+// Reasons why a plan waits, as the workflow records them.
+const (
+	waitingForApproval = "Approval"
+	waitingForFollow   = "Follow"
+	waitingForFreeze   = "Freeze"
+	waitingForWindow   = "Window"
+)
+
 const testsPending = "Pending"
 
 // syncWatcher polls an add-on until the approved sync finishes.
@@ -80,7 +88,7 @@ func (w *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
 // isStale reports whether the status predates the approval.
 func (w *syncWatcher) isStale(a client.AddonDetails) bool {
 	return a.ObservedGeneration < w.approved.Generation ||
-		a.Phase == phaseOutOfSync && a.Plan.Hash == w.approved.Plan && latestSync(a.History) == w.last
+		awaitsApproval(a) && a.Plan.Hash == w.approved.Plan && latestSync(a.History) == w.last
 }
 
 // ended reports whether the sync has finished, and returns an error if it did not succeed.
@@ -100,7 +108,7 @@ func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	case a.Rollback != nil && !a.Rollback.Automatic: // the rollback succeeded; do not wait for Synced, because the add-on stays OutOfSync
 		return true, nil
 	}
-	return w.endedInPhase(a)
+	return w.stopped(a)
 }
 
 // outcome returns the newest history entry for the approved plan since the approval, or the zero value. Another
@@ -117,21 +125,23 @@ func (w *syncWatcher) outcome(history []client.AddonSync) client.AddonSync {
 	return client.AddonSync{}
 }
 
-func (w *syncWatcher) endedInPhase(a client.AddonDetails) (bool, error) {
-	switch a.Phase {
-	case phaseSynced:
-		return latestRelease(a).Tests != testsPending, nil
-	case "Pending":
+// stopped reports whether the add-on has stopped for a reason that a short wait does not end.
+func (w *syncWatcher) stopped(a client.AddonDetails) (bool, error) {
+	switch {
+	case awaitsApproval(a) && a.Plan.Hash != w.approved.Plan:
+		return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", w.name, describePhase(a.Addon), a.Plan.Hash, w.name)
+	case a.WaitingFor == waitingForWindow, a.WaitingFor == waitingForFreeze:
 		// The approval is stored, and the wait can last days. The last line printed says why.
-		return a.WaitingFor == "Window" || a.WaitingFor == "Freeze", nil
-	case phaseError, phaseBlocked, phaseSuspended:
+		return true, nil
+	case a.Phase == phaseError, a.Phase == phaseBlocked, a.Phase == phaseSuspended:
 		return true, fmt.Errorf("add-on %s is %s", w.name, describePhase(a.Addon))
-	case phaseOutOfSync:
-		if a.Plan.Hash != w.approved.Plan {
-			return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", w.name, describePhase(a.Addon), a.Plan.Hash, w.name)
-		}
 	}
-	return false, nil
+	return a.Phase == phaseSynced && latestRelease(a).Tests != testsPending, nil
+}
+
+// awaitsApproval reports whether an approval overrides the reason that stops the pending plan.
+func awaitsApproval(a client.AddonDetails) bool {
+	return a.WaitingFor == waitingForApproval || a.WaitingFor == waitingForFollow
 }
 
 func describeOutcome(o string) string {

@@ -38,7 +38,7 @@ func (c commands) sync() *cobra.Command {
 computed, the sync stops and a new plan needs approval.
 If the chart's tests have failed and no plan is pending, they run again.
 With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
-passes any tests.`,
+passes any tests, or if the approved plan must wait for a window or the end of a freeze.`,
 		Example: `  fairlead addon diff longhorn
   fairlead addon sync longhorn --plan "$(fairlead addon diff longhorn -o json | jq -r .hash)" --wait
   fairlead addon sync longhorn --wait --timeout 10m`,

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server"
@@ -114,6 +115,9 @@ func TestTextPlanEndsWithTheNextStep(t *testing.T) {
 		w, s := withAddons(t, addon("demo", func(a *addons.Addon) {
 			pendingPlan(a)
 			a.Status.Phase, a.Status.Message = phase, "for a reason"
+			if phase == addons.PhaseError {
+				a.Status.NextTry = new(metav1.Now())
+			}
 		}))
 		s.plan = fullPlan()
 		text := w.do(http.MethodGet, "/v1/addons/demo/plan?format=text", "").text

@@ -93,7 +93,7 @@ func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 		return "", fmt.Errorf("%w: set spec.suspend to false, and remove the annotation %s", ErrSuspended, addons.AnnotationPaused)
 	case requested != "" && requested == a.Spec.Approve && pending == "":
 		return requested, nil // the plan was already approved and applied, so a repeated call succeeds
-	case pending == "", a.Status.Phase == addons.PhaseBlocked:
+	case pending == "", halted(a):
 		state := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
 		return "", fmt.Errorf("%w: it is %s%s", ErrNothing, state, Remedy(a))
 	case requested != "" && requested != pending:
@@ -105,10 +105,10 @@ func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 // Remedy returns a message suffix with advice for an add-on that has no plan to approve, or "" if there is no
 // advice.
 func Remedy(a *addons.Addon) string {
-	switch a.Status.Phase {
-	case addons.PhaseBlocked:
+	switch {
+	case halted(a):
 		return "; approving the plan does not unblock it"
-	case addons.PhaseError:
+	case awaitsRetry(a):
 		return fmt.Sprintf("; to retry now, run `kubectl annotate addon %s --overwrite %s=\"$(date +%%s)\"`", a.Name, addons.AnnotationRefresh)
 	}
 	return ""
@@ -116,7 +116,17 @@ func Remedy(a *addons.Addon) string {
 
 // failed reports whether the last attempt to sync the current generation failed.
 func failed(a *addons.Addon) bool {
-	return a.Status.Phase == addons.PhaseError && a.Status.ObservedGeneration == a.Generation
+	return awaitsRetry(a) && a.Status.ObservedGeneration == a.Generation
+}
+
+func awaitsRetry(a *addons.Addon) bool {
+	return a.Status.Summarize().WaitingFor == addons.WaitingForRetry
+}
+
+// halted reports whether the workflow has stopped the add-on with nothing to wait for, as for a cycle in dependsOn.
+// No approval overrides such a reason.
+func halted(a *addons.Addon) bool {
+	return (a.Status.Phase == addons.PhaseBlocked || a.Status.Phase == addons.PhaseError) && a.Status.Summarize().WaitingFor == ""
 }
 
 // alreadyApproved reports whether plan has an approval that r must not overwrite. The first approver is

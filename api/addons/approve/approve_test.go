@@ -63,6 +63,7 @@ func setPlan(t *testing.T, c client.Client, a *addons.Addon, plan string) {
 func setFailed(t *testing.T, c client.Client, a *addons.Addon, message string) {
 	t.Helper()
 	a.Status.Phase, a.Status.Message, a.Status.ObservedGeneration = addons.PhaseError, message, a.Generation
+	a.Status.NextTry = new(metav1.Now())
 	if err := c.Status().Update(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
@@ -148,6 +149,16 @@ func TestAsk(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
+			t.Errorf("error: %v", err)
+		}
+	})
+	t.Run("an error that no retry fixes cannot be approved", func(t *testing.T) {
+		a := createAddon(t, c, "cyclic", planA)
+		a.Status.Phase, a.Status.Message = addons.PhaseError, "a cycle"
+		if err := c.Status().Update(t.Context(), a); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.HasSuffix(err.Error(), "a cycle; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
 	})

@@ -77,7 +77,9 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 	default:
 		what = unrecordedReasons[s.Phase]
 	}
-	if !pending && (what == WaitingForApproval || what == WaitingForResume) {
+	// A plan may need approval although its revision is running, if an unfinished sync applied other values.
+	planned := s.Plan != nil && s.Plan.Hash != ""
+	if what == WaitingForApproval && !planned || what == WaitingForResume && !pending {
 		return "", nil
 	}
 	return what, nil

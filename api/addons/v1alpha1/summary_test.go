@@ -35,6 +35,10 @@ func TestSummarySeparatesRunningFromPending(t *testing.T) {
 		"held":              {installed + "phase: OutOfSync, hold: {reason: Window, until: " + at + "}", addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Window", Until: until}},
 		"pre hook failed":   {failed + "sets: {render: r1}, sync: {}, nextTry: " + at, addons.Summary{Running: "v1", Pending: "v2", WaitingFor: "Retry", Until: until}},
 		"post hook failed":  {failed + "sets: {render: r2}, sync: {applied: true}", addons.Summary{Running: "v2"}},
+		"new values after a failed post hook": {
+			planned + "adopted: true, phase: OutOfSync, sets: {render: r2}, sync: {applied: true}, summary: {waitingFor: Approval}",
+			addons.Summary{Running: "v2", WaitingFor: "Approval"},
+		},
 		"verifying": {
 			planned + "adopted: true, phase: Syncing, sets: {render: r2}, releases: [" + first + "], sync: {applied: true, healthyBy: " + at + "}",
 			addons.Summary{Running: "v2", WaitingFor: "Health", Until: until},

@@ -30,9 +30,7 @@ func writePlanText(out *bufio.Writer, p *api.Plan, a *addons.Addon) error {
 func nextStep(a *addons.Addon, plan string) string {
 	approve := fmt.Sprintf("fairlead addon sync %s --plan %s", a.Name, plan)
 	switch waitingFor := a.Status.Summarize().WaitingFor; {
-	case a.Status.Phase == addons.PhaseBlocked:
-		return "the add-on is Blocked; approving the plan does not unblock it"
-	case a.Status.Phase == addons.PhaseError:
+	case waitingFor == addons.WaitingForRetry:
 		return "the sync failed; retry it now with: fairlead addon sync " + a.Name
 	case waitingFor == addons.WaitingForApproval:
 		return "approve it with: " + approve
@@ -40,6 +38,8 @@ func nextStep(a *addons.Addon, plan string) string {
 		return "the plan waits for a followed cluster; apply it without waiting with: " + approve
 	case waitingFor != "":
 		return "the plan is waiting for: " + waitingFor
+	case a.Status.Phase == addons.PhaseBlocked, a.Status.Phase == addons.PhaseError:
+		return fmt.Sprintf("the add-on is %s; approving the plan does not unblock it", a.Status.Phase)
 	}
 	return "no approval is needed; the plan is applied automatically"
 }
