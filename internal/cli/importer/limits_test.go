@@ -53,6 +53,13 @@ func TestRestrictionsOfProjectsAreNoted(t *testing.T) {
 		"none":           {archive: app + projectText(open), lacks: []string{"AppProject"}},
 		"signatures":     {archive: app + projectText(open+", signatureKeys: [{keyID: A}]"), has: []string{"note: signatureKeys of AppProject default is not enforced"}},
 		"a wildcard ban": {archive: app + projectText("clusterResourceBlacklist: [{group: '*', kind: '*'}]"), has: []string{"clusterResourceBlacklist of"}},
+		"no whitelist":   {archive: app + projectText(""), has: []string{"1 ready", "AppProject default has no clusterResourceWhitelist"}},
+		"an empty one":   {archive: app + projectText("clusterResourceWhitelist: []"), has: []string{"has no clusterResourceWhitelist"}},
+		"a global project's whitelist": {
+			archive: app + projectText("") + archived("global.yaml", "{apiVersion: argoproj.io/v1alpha1, kind: AppProject, metadata: {name: all}, spec: {"+open+"}}") +
+				archived("cm.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: argocd-cm}, data: {globalProjects: '[{projectName: all, labelSelector: {}}]'}}"),
+			lacks: []string{"clusterResourceWhitelist"},
+		},
 		"omitted": {
 			archive: archived("a.yaml", applicationText("root", "path: web")) + archived("web/cm.yaml", configMapText("")) +
 				strings.Replace(projectText(open), "project.yaml", "web/project.yaml", 1),

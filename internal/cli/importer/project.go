@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	klabels "k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/yaml"
 )
@@ -36,6 +37,10 @@ func (im *importer) applyProject(a *app) {
 		if fields := restrictions(project); len(fields) > 0 {
 			a.note("%s of AppProject %s is not enforced; confine the add-on as a team's (docs/addons/teams.md)", strings.Join(fields, ", "), project.GetName())
 		}
+	}
+	// Argo CD joins the lists of a project and its global projects.
+	if len(projects) > 0 && !slices.ContainsFunc(projects, allowsClusterScope) {
+		a.note("AppProject %s has no clusterResourceWhitelist, so it forbids cluster-scoped objects; that is not enforced unless you confine the add-on as a team's (docs/addons/teams.md)", projectName(a))
 	}
 	a.convertWindows(projectName(a), im.windowsOf(a))
 	for _, parent := range withAncestors(a.deployers...) {
@@ -118,6 +123,11 @@ func (im *importer) windowsOf(a *app) (windows []syncWindow) {
 func otherFields(project object) []string {
 	spec, _ := project.Object["spec"].(map[string]any)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(spec)), func(name string) bool { return name == "syncWindows" || name == "description" })
+}
+
+func allowsClusterScope(project object) bool {
+	kinds, _, _ := unstructured.NestedSlice(project.Object, "spec", "clusterResourceWhitelist")
+	return len(kinds) > 0
 }
 
 // restrictions names the fields of a project that may forbid something.
