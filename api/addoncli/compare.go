@@ -29,14 +29,18 @@ func (c commands) compare(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if asJSON {
 		return cli.PrintJSON(cmd.OutOrStdout(), diff)
 	}
+	a, err := api.Addon(ctx, name)
+	if err != nil {
+		return err
+	}
 	var out bytes.Buffer
 	t := cli.NewTable(&out, "REVISION", "WHEN", "SOURCE", "OUTCOME", "DESCRIPTION", "APPROVED BY", "COMMIT")
 	for _, release := range diff.Releases {
 		approver, commit := "(not recorded)", ""
 		if s := release.Sync; s != nil {
-			approver, commit = cmp.Or(formatApprover(*s), "(automatic)"), commitOf(s.Commit, s.Author, s.Subject)
+			approver, commit = cmp.Or(formatApprover(*s), "(automatic)"), cell(commitOf(s.Commit, s.Author, s.Subject))+linkOf(s.CommitURL)
 		}
-		t.Row(strconv.Itoa(release.Number), formatTime(release.At), cell(release.Revision), release.Outcome, cell(release.Description), approver, cell(commit))
+		t.Row(strconv.Itoa(release.Number), formatTime(release.At), cell(a.Origin(release.Revision).ID), release.Outcome, cell(release.Description), approver, commit)
 	}
 	err = t.Flush()
 	fmt.Fprintf(&out, "\nobjects that differ from revision %d to revision %d: %d\n", diff.From, diff.To, len(diff.Items))

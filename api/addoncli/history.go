@@ -2,7 +2,6 @@ package addoncli
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,8 +14,6 @@ import (
 
 // hashWidth is the length to which plan hashes are truncated in tables.
 const hashWidth = 12
-
-var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
 func (c commands) history() *cobra.Command {
 	o := cli.Text
@@ -42,21 +39,10 @@ was made with an API token, because anyone who can edit the Addon can write a na
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE")
 		for _, h := range a.History {
-			t.Row(formatTime(h.At), cell(origin(a.History, h.Revision)), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(h.CommitURL))
+			t.Row(formatTime(h.At), cell(a.Origin(h.Revision).ID), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(h.CommitURL))
 		}
 		return t.Flush()
 	})
-}
-
-// origin returns what a table shows for a revision. The revision of a git source is the last commit of a push, so origin
-// prefers the commit that caused its oldest sync. History must have the newest sync first.
-func origin(history []client.AddonSync, revision string) string {
-	for _, h := range slices.Backward(history) {
-		if h.Revision == revision && h.Commit != "" && commitID.MatchString(revision) {
-			return h.Commit
-		}
-	}
-	return revision
 }
 
 func formatApprover(h client.AddonSync) string {

@@ -41,7 +41,7 @@ and WAITING is what it waits for. NEWER is the latest chart version, as of the l
 			if a.Uninstalling {
 				phase = "Uninstalling"
 			}
-			t.Row(cell(a.Name), phase, a.Namespace, cell(runningRevision(a)), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), statusLine(a))
+			t.Row(cell(a.Name), phase, a.Namespace, cell(a.Origin(runningRevision(a)).ID), a.Health, pendingChange(a), waitingFor(a), cell(a.NewerVersion), statusLine(a))
 		}
 		return t.Flush()
 	})
@@ -60,7 +60,7 @@ func pendingChange(a client.Addon) string {
 	if a.Pending == "" || a.Pending == a.Running {
 		return summarizePlan(a.Plan)
 	}
-	return cell(a.Pending) + ": " + summarizePlan(a.Plan)
+	return cell(a.Origin(a.Pending).ID) + ": " + summarizePlan(a.Plan)
 }
 
 func waitingFor(a client.Addon) string {

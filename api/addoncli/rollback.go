@@ -41,10 +41,9 @@ func (c commands) releases() *cobra.Command {
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), map[string][]client.AddonRelease{"releases": a.Releases})
 		}
-		slices.Reverse(a.History)
 		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "TESTS", "DESCRIPTION")
 		for _, r := range a.Releases {
-			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(origin(a.History, r.Revision)), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(r.Description))
+			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(a.Origin(r.Revision).ID), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Tests), cell(r.Description))
 		}
 		err = t.Flush()
 		if len(a.Releases) > 1 {

@@ -159,9 +159,13 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 func TestTablesNameTheCommitThatChangedTheAddon(t *testing.T) {
 	tip, change, later := strings.Repeat("1", 40), strings.Repeat("2", 40), strings.Repeat("3", 40)
 	s := newShell(t, addon("demo", func(a *addons.Addon) {
+		a.Status.Phase, a.Status.Revision, a.Status.Message = addons.PhaseSynced, tip, "2 objects match "+tip
 		a.Status.Releases = []addons.ReleaseRecord{{Number: 1, Revision: "storage-1.2.3"}, {Number: 2, Revision: tip}}
 		a.Status.History = []addons.HistoryEntry{{Revision: "storage-1.2.3", Commit: later}, {Revision: tip, Commit: change}, {Revision: tip, Commit: later}}
 	}))
+	if got := s.mustRun("list"); !strings.Contains(got, change) || strings.Contains(got, tip) {
+		t.Errorf("list printed\n%s\nwant %s instead of %s", got, change, tip)
+	}
 	for _, command := range []string{"history", "releases"} {
 		if got := s.mustRun(command, "demo"); !strings.Contains(got, change) || !strings.Contains(got, "storage-1.2.3") || strings.Contains(got, tip) {
 			t.Errorf("%s printed\n%s\nwant the chart version, and %s instead of %s", command, got, change, tip)

@@ -23,7 +23,7 @@ type ObjectHealth struct {
 	Leftover bool `json:"leftover,omitempty"`
 	// File is the manifest, kustomization or chart template that the object comes from.
 	File string `json:"file,omitempty"`
-	// Owned lists up to 50 of the pods that the object owns, or of the workloads that own them, unhealthy ones first.
+	// Owned lists up to 50 objects that this one owns, unhealthy ones first, except those shown elsewhere in the tree.
 	// Only AddonObjects sets it. It is a pointer, so that ObjectHealth stays comparable.
 	Owned *[]ObjectHealth `json:"owned,omitempty"`
 }

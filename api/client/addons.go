@@ -24,6 +24,8 @@ type Addon struct {
 	// Revision is the pending one if there is a plan.
 	Running string `json:"running"`
 	Pending string `json:"pending"`
+	// Origins is read by Origin. It is a pointer, so that Addon stays comparable.
+	Origins *map[string]CommitRef `json:"origins,omitempty"`
 	// WaitingFor is Approval, Dependencies, Dependents, Health, Resume, Retry, or the reason of a hold. WaitingUntil is when that
 	// wait ends, if that is known.
 	WaitingFor   string     `json:"waitingFor"`
@@ -46,6 +48,15 @@ type Addon struct {
 	// too.
 	Deleting     bool `json:"deleting"`
 	Uninstalling bool `json:"uninstalling"`
+}
+
+// Origin returns what to show for one of the add-on's revisions. The revision of a git source is the last commit of a
+// push, so Origin prefers the commit that changed the add-on.
+func (a Addon) Origin(revision string) CommitRef {
+	if a.Origins != nil && (*a.Origins)[revision].ID != "" {
+		return (*a.Origins)[revision]
+	}
+	return CommitRef{ID: revision}
 }
 
 // AddonCounts summarizes the pending plan. Hash is empty if there is none.

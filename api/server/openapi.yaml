@@ -1467,6 +1467,7 @@ components:
         revision: {type: string, description: "The source revision; while a plan is pending, the one that it would apply."}
         running: {type: string, description: The revision that was last applied; empty before the first install.}
         pending: {type: string, description: The revision of the pending plan.}
+        origins: {type: object, additionalProperties: {$ref: "#/components/schemas/CommitRef"}, description: "For each revision that is a commit, the commit that changed the add-on."}
         waitingFor: {type: string, description: "Approval, Dependencies, Dependents, Health, Resume, Retry, or the reason of a hold."}
         waitingUntil: {type: string, format: date-time, description: "When the wait ends, if that is known."}
         newerVersion: {type: string, description: "The latest version of the chart, if it is newer than the running one. Checked hourly."}
@@ -1613,7 +1614,7 @@ components:
             hook: {type: boolean}
             leftover: {type: boolean, description: "The add-on no longer renders the object, so its health does not count."}
             file: {type: string, description: "The manifest, kustomization or chart template."}
-            owned: {type: array, items: {$ref: "#/components/schemas/ObjectHealth"}, description: "In a list, up to 50 pods or workloads that own pods, unhealthy ones first."}
+            owned: {type: array, items: {$ref: "#/components/schemas/ObjectHealth"}, description: "In a list, up to 50 objects that it owns, unhealthy ones first."}
     LiveObject:
       allOf:
         - $ref: "#/components/schemas/ObjectHealth"

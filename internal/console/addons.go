@@ -33,24 +33,6 @@ func (a *addon) RolledBack() bool {
 	return a.Rollback != nil && a.Sync == nil && a.RollbackRequest == 0
 }
 
-// Origin returns what to show for a revision. The revision of a git source is the last commit of a push, so Origin
-// prefers the commit that changed the add-on.
-func (a *addon) Origin(revision string) client.CommitRef {
-	if !commitID.MatchString(revision) {
-		return client.CommitRef{ID: revision}
-	}
-	// History has the newest sync first. The oldest sync of a revision is the one that its commit caused.
-	for _, e := range slices.Backward(a.History) {
-		if e.Revision == revision && e.Commit != "" {
-			return client.CommitRef{ID: e.Commit, URL: e.CommitURL}
-		}
-	}
-	if a.ChangedBy != nil && strings.HasSuffix(a.Definition, "@"+revision) {
-		return client.CommitRef{ID: a.ChangedBy.ID, URL: a.ChangedBy.URL}
-	}
-	return client.CommitRef{ID: revision}
-}
-
 // File returns the path of the definition in git.
 func (a *addon) File() string { return a.Definition[:max(0, strings.LastIndex(a.Definition, "@"))] }
 

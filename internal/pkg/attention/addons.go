@@ -40,7 +40,7 @@ func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
 		return []Finding{failedFinding(a, repos)}
 	case s.Phase == addons.PhaseSynced:
-		message := text.Joined("synced", s.Revision)
+		message := text.Joined("synced", credit.Origin(a, s.Revision))
 		return []Finding{{Type: SyncFailed, Message: message}, {Type: ApprovalNeeded, Message: message}, {Type: RolledBack, Message: message}}
 	case s.Phase != addons.PhaseOutOfSync:
 		return nil

@@ -18,10 +18,7 @@ var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 // range resolves to a new chart.
 func Causing(a *addons.Addon, history []addons.HistoryEntry, revision string) string {
 	moved := movesSource(history, revision)
-	// For a source in its own repository, the GitSync has already found the commit that made the change.
-	// The pinned revision is only the last commit of some push.
-	_, read := a.DefinedIn()
-	if pinned := strings.HasSuffix(a.Annotations[addons.AnnotationPin], "@"+revision); moved && revision != read && !pinned {
+	if moved && !readByGitSync(a, revision) {
 		return revision
 	}
 	commit := Of(a).ID
@@ -29,6 +26,27 @@ func Causing(a *addons.Addon, history []addons.HistoryEntry, revision string) st
 		return commit
 	}
 	return ""
+}
+
+// Origin returns the commit that changed a, given a revision that is only the last commit of a push. It returns any
+// other revision as it is.
+func Origin(a *addons.Addon, revision string) string {
+	// The oldest sync of a revision is the one that its commit caused.
+	i := slices.IndexFunc(a.Status.History, func(e addons.HistoryEntry) bool { return e.Revision == revision && e.Commit != "" })
+	switch {
+	case !commitID.MatchString(revision):
+	case i >= 0:
+		return a.Status.History[i].Commit
+	case readByGitSync(a, revision):
+		return Of(a).ID
+	}
+	return revision
+}
+
+// readByGitSync reports whether a's GitSync chose the revision, and so has already found the commit that made the change.
+func readByGitSync(a *addons.Addon, revision string) bool {
+	_, read := a.DefinedIn()
+	return revision == read || strings.HasSuffix(a.Annotations[addons.AnnotationPin], "@"+revision)
 }
 
 func movesSource(history []addons.HistoryEntry, revision string) bool {
@@ -51,6 +69,21 @@ type Repos struct {
 func InGitSync(a *addons.Addon, i int) bool {
 	e := a.Status.History[i]
 	return a.Spec.Source.Git == nil || a.SourcePinned() || e.Commit == Of(a).ID || !movesSource(a.Status.History[:i], e.Revision)
+}
+
+// Origins returns the Origin of each of a's revisions that is a commit, or nil if there is none. It needs no GitSync.
+func (r Repos) Origins(a *addons.Addon, revisions ...string) *map[string]api.CommitRef {
+	origins := map[string]api.CommitRef{}
+	for _, revision := range revisions {
+		if commitID.MatchString(revision) {
+			id := Origin(a, revision)
+			origins[revision] = api.CommitRef{ID: id, URL: r.page(a, id, a.Spec.Source.Git == nil)}
+		}
+	}
+	if len(origins) == 0 {
+		return nil
+	}
+	return &origins
 }
 
 // Defining returns the commit that last changed a's definition, or nil if a does not come from git.

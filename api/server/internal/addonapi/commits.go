@@ -30,9 +30,15 @@ func (d *addonDetails) addCommits(a *addons.Addon, repos credit.Repos) {
 	if a.Status.Rollback != nil {
 		d.Undone = repos.Undone(a)
 	}
+	revisions := []string{d.Running, d.Revision}
+	for _, r := range d.Releases {
+		revisions = append(revisions, r.Revision)
+	}
 	for _, e := range a.Status.History {
+		revisions = append(revisions, e.Revision)
 		d.History = append(d.History, syncView{e, repos.URL(a, e.Commit)})
 	}
+	d.Origins = repos.Origins(a, revisions...)
 }
 
 // LinkCommits sets CommitURL of the timeline entries whose add-on still exists.

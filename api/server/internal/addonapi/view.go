@@ -11,6 +11,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/outdated"
+	"example.com/fairlead/internal/pkg/credit"
 )
 
 // addonView is an add-on in a list.
@@ -25,6 +26,8 @@ type addonView struct {
 	Pending      string       `json:"pending"`
 	WaitingFor   string       `json:"waitingFor"`
 	WaitingUntil *metav1.Time `json:"waitingUntil,omitempty"`
+	// Origins maps a revision that is a commit to the commit that changed the add-on.
+	Origins *map[string]api.CommitRef `json:"origins,omitempty"`
 	// NewerVersion is the latest version of the chart, if it is newer than the running one.
 	NewerVersion string `json:"newerVersion"`
 	// Health is the health of the applied objects. It is empty before the first sync.
@@ -117,6 +120,7 @@ func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
 	list := addonList{Addons: make([]addonView, len(all)), Count: len(all)}
 	for i := range all {
 		list.Addons[i] = viewOfAddon(&all[i])
+		list.Addons[i].Origins = credit.Repos{Base: h.syncs.gitBase}.Origins(&all[i], list.Addons[i].Running, all[i].Status.Revision)
 		list.Addons[i].NewerVersion = h.newerVersion(&all[i])
 	}
 	httpapi.Respond(w, http.StatusOK, list)
@@ -172,6 +176,7 @@ func viewOfAddon(a *addons.Addon) addonView {
 		Title: a.Spec.Title, Category: a.Spec.Category, Suspended: a.Suspended(),
 		Deleting: !a.DeletionTimestamp.IsZero(), Uninstalling: !a.DeletionTimestamp.IsZero() && a.Uninstalls(),
 	}
+	v.Message = strings.ReplaceAll(v.Message, v.Revision, credit.Origin(a, v.Revision))
 	// The summary is derived again, because a status that an earlier version wrote has none.
 	s := a.Status.Summarize()
 	v.Running, v.Pending, v.WaitingFor, v.WaitingUntil = s.Running, s.Pending, s.WaitingFor, s.Until
