@@ -14,9 +14,6 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxDepth ends the walk if owner references form a cycle.
-const maxDepth = 5
-
 // ownedKinds are the kinds that the tree shows besides pods. Only their metadata is read.
 var ownedKinds = slices.Concat(controllers, []schema.GroupVersionKind{
 	{Group: "batch", Version: "v1", Kind: "CronJobList"}, {Version: "v1", Kind: "ServiceList"}, {Version: "v1", Kind: "ConfigMapList"},
@@ -31,6 +28,12 @@ type dependents map[api.Object][]api.ObjectHealth
 // cluster-scoped owner can be anywhere, including other teams' namespaces, so only those in home are shown.
 func (i *Inspector) addOwned(ctx context.Context, home string, all []api.ObjectHealth, safe func(string) string) (read int) {
 	found, listed := dependents{}, map[string]bool{}
+	// The add-on's own objects are roots, even if another one owns them.
+	shown := map[api.Object]bool{}
+	for _, o := range all {
+		o.Version = ""
+		shown[o.Object] = true
+	}
 	for n, o := range all {
 		owner := o.Object
 		owner.Namespace = cmp.Or(owner.Namespace, home)
@@ -42,7 +45,7 @@ func (i *Inspector) addOwned(ctx context.Context, home string, all []api.ObjectH
 			listed[owner.Namespace] = true
 			read += i.listDependents(ctx, owner.Namespace, found)
 		}
-		all[n].Owned = found.below(owner, safe, maxDepth)
+		all[n].Owned = found.below(owner, safe, shown)
 	}
 	return read
 }
@@ -81,14 +84,21 @@ func (i *Inspector) listDependents(ctx context.Context, namespace string, found 
 }
 
 // below returns up to maxPods branches of owner, least healthy first, or nil if it has none. A workload
-// has the health of its least healthy pod. An object that leads to no pod has no health.
-func (d dependents) below(owner api.Object, safe func(string) string, depth int) *[]api.ObjectHealth {
+// has the health of its least healthy pod. An object that leads to no pod has no health. Objects in shown are
+// skipped and the others are added to it, so an object with several owners appears once, and a cycle ends.
+func (d dependents) below(owner api.Object, safe func(string) string, shown map[api.Object]bool) *[]api.ObjectHealth {
 	owner.Version = ""
 	var branches []api.ObjectHealth
 	for _, o := range d[owner] {
+		key := o.Object
+		key.Version = ""
+		if shown[key] {
+			continue
+		}
+		shown[key] = true
 		// Pods and the other core kinds are leaves.
-		if o.Group != "" && depth > 0 {
-			o.Owned = d.below(o.Object, safe, depth-1)
+		if o.Group != "" {
+			o.Owned = d.below(o.Object, safe, shown)
 		}
 		if o.Owned != nil {
 			o.Health = (*o.Owned)[0].Health

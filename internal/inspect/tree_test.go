@@ -54,6 +54,24 @@ func TestTheTreeLeadsToPodsWithTheUnhealthyOnesFirst(t *testing.T) {
 	}
 }
 
+func TestAnObjectAppearsOnce(t *testing.T) {
+	child := func(name string) *corev1.ConfigMap {
+		owners := []metav1.OwnerReference{{APIVersion: "v1", Kind: "Service", Name: "a"}, {APIVersion: "v1", Kind: "Service", Name: "b"}}
+		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, OwnerReferences: owners}}
+	}
+	node := func(kind, name string) api.ObjectHealth {
+		return api.ObjectHealth{Object: api.Object{Version: "v1", Kind: kind, Namespace: "shop", Name: name}}
+	}
+	i := New(Options{Cluster: fake.NewClientBuilder().WithObjects(child("member"), child("shared")).Build()})
+	all := []api.ObjectHealth{node("Service", "a"), node("Service", "b"), node("ConfigMap", "member")}
+	want := []api.ObjectHealth{all[0], all[1], all[2]}
+	want[0].Owned = &[]api.ObjectHealth{node("ConfigMap", "shared")}
+	i.addOwned(t.Context(), "shop", all, strings.Clone)
+	if diff := cmp.Diff(want, all); diff != "" {
+		t.Error(diff)
+	}
+}
+
 func TestAClusterScopedOwnerShowsChildrenOnlyInTheAddonsNamespace(t *testing.T) {
 	child := func(namespace string) *corev1.ConfigMap {
 		owners := []metav1.OwnerReference{{APIVersion: "rbac.authorization.k8s.io/v1", Kind: "ClusterRole", Name: "web"}}
