@@ -3,9 +3,11 @@ package gitsync
 import (
 	"context"
 	"io/fs"
+	"strings"
 	"time"
 
 	pipeline "example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/credit"
 )
 
@@ -29,16 +31,70 @@ func (p *plan) creditWrites(ctx context.Context) {
 		if w.newerWaits != "" {
 			continue // it already has the commit that made its change
 		}
-		id, summary, err := p.tip.Repo.LastChange(ctx, p.tip.Commit, func(files fs.FS) string {
-			fingerprint := credit.Fingerprint(fs.ReadFile(files, w.file))
-			// An update may also come from a source in the same repository.
-			if w.current != nil && w.pin != "" {
-				fingerprint += credit.Fingerprint(pipeline.Content(ctx, &w.spec, files))
-			}
-			return fingerprint
-		})
+		id, summary, err := p.tip.Repo.LastChange(ctx, p.tip.Commit, w.fingerprint(ctx))
 		if err == nil && id != p.tip.Commit {
 			w.changedBy = credit.Commit{ID: id, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
 		}
+	}
+}
+
+// noteSuperseded lists the earlier commits that each planned write includes, as far as time allows, so that they get a
+// commit status too.
+func (p *plan) noteSuperseded(ctx context.Context) {
+	if p.sync.Spec.CommitStatus == nil || p.sync.Status.Commit == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, creditTimeout)
+	defer cancel()
+	for i, w := range p.writes {
+		if w.newerWaits != "" {
+			continue
+		}
+		var commits []string
+		// Without a previous definition, or if the folder cannot be built, every older commit looks like a change.
+		if w.current != nil && !strings.HasPrefix(strings.TrimPrefix(w.pin, followPrefix), p.tip.Commit) {
+			commits = p.unreadChanges(ctx, &w)
+		}
+		// The previous commit may have been replaced before the API has seen it.
+		if a := w.current; a != nil && (a.Status.Phase != addons.PhaseSynced || a.Status.ObservedGeneration != a.Generation) {
+			commits = append(append(commits, credit.Of(a).ID), strings.Fields(a.Annotations[credit.SupersededAnnotation])...)
+		}
+		p.writes[i].superseded = strings.Join(commits[:min(len(commits), maxChanges)], " ")
+	}
+}
+
+// unreadChanges returns the commits that changed an add-on after the last sync and before the credited one, newest first.
+func (p *plan) unreadChanges(ctx context.Context, w *write) (commits []string) {
+	repo, synced, fingerprint := p.tip.Repo, p.sync.Status.Commit, w.fingerprint(ctx)
+	at, _, _ := strings.Cut(w.changedBy, "\n")
+	if at == "" {
+		at = p.tip.Commit
+	}
+	for len(commits) < maxChanges {
+		parent, err := repo.FirstParent(ctx, at)
+		if err != nil || parent == "" || parent == synced {
+			break
+		}
+		at, _, err = repo.LastChange(ctx, parent, fingerprint)
+		if err != nil {
+			break
+		}
+		if old, err := repo.IsAncestor(ctx, at, synced); old || err != nil {
+			break
+		}
+		commits = append(commits, at)
+	}
+	return commits
+}
+
+// fingerprint returns the function that identifies what a commit holds for w's add-on.
+func (w *write) fingerprint(ctx context.Context) func(fs.FS) string {
+	return func(files fs.FS) string {
+		fingerprint := credit.Fingerprint(fs.ReadFile(files, w.file))
+		// An update may also come from a source in the same repository.
+		if w.current != nil && w.pin != "" {
+			fingerprint += credit.Fingerprint(pipeline.Content(ctx, &w.spec, files))
+		}
+		return fingerprint
 	}
 }

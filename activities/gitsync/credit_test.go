@@ -3,6 +3,9 @@ package gitsync_test
 import (
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"example.com/fairlead/internal/pkg/credit"
 )
 
@@ -32,6 +35,23 @@ func TestAnAddonIsCreditedToTheCommitThatChangedIt(t *testing.T) {
 	single := w.Push("Retain a", files{"addons/a.yaml": chart("a")})
 	w.sync("Synced")
 	wantCredit("a", single, "Retain a")
+}
+
+func TestOvertakenCommitsAreListedForTheirStatuses(t *testing.T) {
+	w := newFixture(t, files{"addons/a.yaml": chart("a")})
+	first := w.sync("Synced").Commit
+	w.must(w.client.Create(t.Context(), &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: w.object.Name}, StringData: files{"token": "t0ken"},
+	}))
+	w.patch(w.object, `{"spec":{"credentialsSecretRef":{"name":"`+w.object.Name+`"},"commitStatus":{"provider":"gitea","cluster":"prod"}}}`)
+
+	w.Push("Add a README", files{"README.md": "text"})
+	overtaken := w.Push("Prune a", files{"addons/a.yaml": chart("a") + "prune: true\n"})
+	w.Push("Edit the README", files{"README.md": "more"})
+	w.Push("Adopt a", files{"addons/a.yaml": chart("a") + "adopt: true\n"})
+	w.sync("Synced")
+	// No workflow runs here, so the first commit was not applied either.
+	equal(t, w.addon("a").Annotations[credit.SupersededAnnotation], overtaken+" "+first)
 }
 
 func TestAMissingFolderIsBlamedOnTheCommitThatRemovedIt(t *testing.T) {

@@ -84,6 +84,8 @@ type write struct {
 	unchangedSince string
 	// changedBy is the value of credit.Annotation, or "".
 	changedBy string
+	// superseded is the value of credit.SupersededAnnotation, or "".
+	superseded string
 }
 
 // plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
@@ -154,6 +156,7 @@ func (p *plan) compare(ctx context.Context) (err error) {
 		}
 	}
 	p.creditWrites(ctx)
+	p.noteSuperseded(ctx)
 	p.noteSkipped(ctx)
 	err = p.planRemovals()
 	p.listUnread()
@@ -240,7 +243,7 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(w.summary.Author), truncateLine(w.summary.Subject)
 	for key, value := range map[string]string{
 		annotationPin: w.pin, credit.Annotation: w.changedBy, addons.AnnotationUnchangedSince: w.unchangedSince,
-		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped,
+		addons.AnnotationNewerWaits: w.newerWaits, addons.AnnotationSkipped: w.skipped, credit.SupersededAnnotation: w.superseded,
 	} {
 		a.Annotations[key] = value
 		if value == "" {

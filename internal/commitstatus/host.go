@@ -89,7 +89,7 @@ func (h host) payloadOf(s credit.Status) payload {
 		p.TargetURL = ""
 	}
 	switch {
-	case s.State == applied:
+	case s.State == applied, s.State == included:
 		p.State = "success"
 	case s.State == superseded:
 		p.State = map[string]string{github: "error", gitlab: "canceled", gitea: "warning"}[h.Provider]

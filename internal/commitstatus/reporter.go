@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/gitops/checkout"
@@ -106,7 +108,7 @@ func (r *Reporter) report(ctx context.Context, g *addons.GitSync, managed []*add
 	if target := fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendln(nil, g.Spec.Repo, *g.Spec.CommitStatus))); ledger.Target != target {
 		ledger = credit.Ledger{Target: target}
 	}
-	update(&ledger, g, managed, r.Now().UTC().Truncate(time.Second))
+	update(&ledger, g, managed, r.Now().UTC().Truncate(time.Second), func(file string) string { return r.blame(ctx, g, file) })
 	r.post(ctx, g, &ledger, consoleURL)
 	if err := r.save(ctx, g, ledger); err != nil {
 		r.unsaved.Store(g.UID, ledger)
@@ -114,6 +116,28 @@ func (r *Reporter) report(ctx context.Context, g *addons.GitSync, managed []*add
 			r.Log.WarnContext(ctx, "cannot record the commit statuses; a restart may post some again", "gitSync", g.Name, "error", err)
 		}
 	}
+}
+
+// blame returns the commit that made a definition file invalid, or "" if git cannot be read.
+func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) string {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	repo, err := r.Source.OpenRepository(ctx, g)
+	if err != nil {
+		return ""
+	}
+	commit, _, err := repo.LastChange(ctx, g.Status.Commit, func(files fs.FS) string {
+		content, err := fs.ReadFile(files, file)
+		// An edit that leaves the file unparsable did not break it.
+		if _, parseErr := definition.Parse(file, content); err == nil && parseErr != nil {
+			return invalid
+		}
+		return credit.Fingerprint(content, err)
+	})
+	if err != nil {
+		return ""
+	}
+	return commit
 }
 
 // post sends statuses until one fails. A failure pauses all of them, so an outage costs one request per backoff.

@@ -46,6 +46,10 @@ type world struct {
 func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if r.Method == http.MethodGet { // git is not served
+		out.WriteHeader(http.StatusNotFound)
+		return
+	}
 	var p payload
 	err, commit := json.NewDecoder(r.Body).Decode(&p), path.Base(r.URL.Path)
 	states := map[string]string{github: "error failure pending success", gitlab: "pending running success failed canceled"}[w.provider]
@@ -109,7 +113,7 @@ func (w *world) wantPosts(during time.Duration, want ...string) {
 		w.now = w.now.Add(20 * time.Second)
 		now := func() time.Time { return w.now }
 		r := &Reporter{
-			Live: w.cluster, Addons: w.cluster, Source: &checkout.Source{Git: &git.Reader{Now: now}, Secrets: w.cluster, Namespace: "system"},
+			Live: w.cluster, Addons: w.cluster, Source: &checkout.Source{Git: &git.Reader{Now: now, Dir: w.t.TempDir()}, Secrets: w.cluster, Namespace: "system"},
 			ConsoleURL: func(context.Context) (string, error) { return "https://console/", nil }, Now: now, Log: slog.New(slog.DiscardHandler),
 		}
 		if err := r.Check(w.t.Context()); err != nil {
@@ -151,12 +155,26 @@ func TestACommitGetsOnePostForEachChangeOfItsState(t *testing.T) {
 		{"c2", addons.PhaseOutOfSync, []addons.HistoryEntry{{Purpose: addons.PurposeRollback, Outcome: addons.OutcomeSucceeded}}, []string{"c2 failure: Rolled back"}},
 		{"c3", addons.PhaseOutOfSync, nil, []string{"c3 pending: Waiting for approval"}},
 		{"c5", addons.PhaseSynced, []addons.HistoryEntry{succeeded("c4"), succeeded("c5")}, []string{
-			"c3 error: Not applied: replaced by a later commit", "c5 success: Applied", "c4 success: Applied",
+			"c3 success: " + included, "c5 success: Applied", "c4 success: Applied",
 		}},
 	} {
 		w.set(step.commit, step.phase, step.syncs...)
 		w.wantPosts(time.Minute, step.want...)
 	}
+}
+
+func TestOvertakenCommitsGetAFinalStatus(t *testing.T) {
+	w := newWorld(t, github)
+	w.set("c1", addons.PhaseSynced)
+	w.wantPosts(time.Minute, "c1 success: Applied")
+	w.set("c3", addons.PhaseOutOfSync)
+	w.addon.Annotations[credit.SupersededAnnotation] = "c2 c1 c0"
+	if err := w.cluster.Update(t.Context(), w.addon); err != nil {
+		t.Fatal(err)
+	}
+	w.wantPosts(time.Minute, "c2 error: "+superseded, "c3 pending: Waiting for approval")
+	w.set("c3", addons.PhaseSynced)
+	w.wantPosts(time.Minute, "c2 success: "+included, "c3 success: Applied")
 }
 
 func TestGitLabsRefusalOfASecondPendingIsNoFailure(t *testing.T) {

@@ -17,24 +17,33 @@ const (
 	rolledBack = "Rolled back"
 	invalid    = "Not applied: the definition is invalid"
 	superseded = "Not applied: replaced by a later commit"
+	included   = "Replaced by a later commit, which was applied"
 )
 
 // maxBacklog limits the statuses of earlier commits that wait for the end of an outage.
 const maxBacklog = 200
 
-// update records in l what has become of the commits that changed g's add-ons.
-func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now time.Time) {
+// update records in l what has become of the commits that changed g's add-ons. blame finds the commit that broke a file.
+func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now time.Time, blame func(file string) string) {
 	since := l.Changed
 	set := func(addon, commit, state string) {
 		if record(l, addon, commit, state) {
 			l.Changed = now
 		}
 	}
-	current := map[[2]string]bool{}
+	current, latest := map[[2]string]bool{}, map[string]string{}
 	for _, a := range managed {
 		commit := credit.Of(a).ID
 		current[[2]string{a.Name, commit}] = true
-		set(a.Name, commit, stateOf(a, commit))
+		latest[a.Name] = stateOf(a, commit)
+		for _, earlier := range unseenCommits(l, a, commit, latest[a.Name]) {
+			set(a.Name, earlier, waiting)
+		}
+		set(a.Name, commit, latest[a.Name])
+		// The Addon is at an earlier commit that has soaked, and the later ones still wait.
+		if a.Annotations[addons.AnnotationNewerWaits] != "" {
+			latest[a.Name] = waiting
+		}
 		// A commit may have come and gone between two checks, or while the API was down.
 		for i, e := range a.Status.History {
 			unseen := !since.IsZero() && e.At.After(since) && credit.InGitSync(a, i)
@@ -44,33 +53,63 @@ func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now ti
 		}
 	}
 	for _, f := range g.Status.Invalid {
-		// Blame only the push that broke the file, and not each later one.
-		i := slices.IndexFunc(l.Statuses, func(s credit.Status) bool { return s.Addon == f.Addon && s.State == invalid })
-		commit := g.Status.Commit
-		if i >= 0 {
-			commit = l.Statuses[i].Commit
-		}
+		commit := breakingCommit(l, f, g.Status.Commit, blame)
 		current[[2]string{f.Addon, commit}] = true
 		set(f.Addon, commit, invalid)
 	}
-	retire(l, current)
+	retire(l, current, latest)
 }
 
-// retire concludes the statuses that are not current, and forgets them once they are posted.
-func retire(l *credit.Ledger, current map[[2]string]bool) {
+// unseenCommits returns the commits that an add-on's new commit overtook before they got a status.
+func unseenCommits(l *credit.Ledger, a *addons.Addon, commit, state string) []string {
+	if state == "" || l.Find(a.Name, commit) != nil {
+		return nil
+	}
+	earlier := strings.Fields(a.Annotations[credit.SupersededAnnotation])
+	// The commits before a known one were handled with it, and may be forgotten.
+	if i := slices.IndexFunc(earlier, func(id string) bool { return l.Find(a.Name, id) != nil }); i >= 0 {
+		return earlier[:i]
+	}
+	return earlier
+}
+
+// breakingCommit returns the commit to blame for an invalid file. It searches once, so later pushes are not blamed.
+func breakingCommit(l *credit.Ledger, f addons.InvalidFile, tip string, blame func(file string) string) string {
+	if i := slices.IndexFunc(l.Statuses, func(s credit.Status) bool { return s.Addon == f.Addon && s.State == invalid }); i >= 0 {
+		return l.Statuses[i].Commit
+	}
+	// A file can also become invalid without changing, as when its GitSync is confined.
+	if commit := blame(f.File); commit != "" && l.Find(f.Addon, commit) == nil {
+		return commit
+	}
+	return tip
+}
+
+// retire concludes the statuses that are not current, by the state of their add-on's latest commit. It forgets them once
+// they are posted and that commit no longer waits.
+func retire(l *credit.Ledger, current map[[2]string]bool, latest map[string]string) {
 	backlog := 0
 	for i, s := range slices.Backward(l.Statuses) {
 		if current[[2]string{s.Addon, s.Commit}] {
 			continue
 		}
-		if strings.HasPrefix(s.State, waiting) {
-			record(l, s.Addon, s.Commit, superseded)
-		}
-		if l.Statuses[i].Posted || l.Statuses[i].Refused || backlog == maxBacklog {
+		conclude(&l.Statuses[i], latest[s.Addon])
+		if l.Statuses[i].Posted && !strings.HasPrefix(latest[s.Addon], waiting) || l.Statuses[i].Refused || backlog == maxBacklog {
 			l.Statuses = slices.Delete(l.Statuses, i, i+1)
 			continue
 		}
 		backlog++
+	}
+}
+
+// conclude gives an overtaken commit its final state, unless the sync of the latest commit is in progress.
+func conclude(s *credit.Status, latest string) {
+	pending := strings.HasPrefix(s.State, waiting)
+	switch {
+	case latest == applied && (pending || s.State == superseded):
+		*s = credit.Status{Addon: s.Addon, Commit: s.Commit, State: included}
+	case latest != waiting && pending:
+		*s = credit.Status{Addon: s.Addon, Commit: s.Commit, State: superseded}
 	}
 }
 
@@ -83,7 +122,7 @@ func record(l *credit.Ledger, addon, commit, state string) bool {
 		return false
 	case s == nil:
 		l.Statuses = append(l.Statuses, credit.Status{Addon: addon, Commit: commit, State: state})
-	case s.State != state && (strings.HasPrefix(s.State, waiting) || state == applied || state == rolledBack):
+	case s.State != state && (strings.HasPrefix(s.State, waiting) || s.State == superseded || state == applied || state == rolledBack):
 		*s = credit.Status{Addon: addon, Commit: commit, State: state}
 	default:
 		return false

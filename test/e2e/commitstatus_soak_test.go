@@ -101,7 +101,11 @@ func TestSoakCommitStatuses(t *testing.T) {
 	}
 	automatic := repo.Push("Sync automatically", map[string]string{"addons/web.yaml": definition})
 	shows(automatic, "success: Applied")
-	shows(manual, "warning: Not applied: replaced by a later commit")
+	shows(manual, "success: Replaced by a later commit, which was applied")
+
+	if got := statusesOf(unrelated); len(got) != 0 {
+		t.Errorf("the unrelated commit has %v, want no status", got)
+	}
 
 	// Two commits are deployed during the outage, and Fairlead is killed in it.
 	down.Store(true)
@@ -128,7 +132,12 @@ func TestSoakCommitStatuses(t *testing.T) {
 	shows(broken, "failure: Rolled back")
 	statusSays("http://" + address + "/ops/gitops/commit/" + broken)
 	statusSays(`the commit shows the status "Rolled back"`)
-	shows(repo.Push("Break the definition", map[string]string{"addons/web.yaml": definition + "typo: true\n"}), "failure: Not applied: the definition is invalid")
+	// These commits arrive in one poll.
+	s.kill()
+	invalid := repo.Push("Break the definition", map[string]string{"addons/web.yaml": definition + "typo: true\n"})
+	unrelated = repo.Push("Edit the notes", map[string]string{"NOTES": "y"})
+	s.start()
+	shows(invalid, "failure: Not applied: the definition is invalid")
 	if len(statusesOf(unrelated)) != 0 || len(statusesOf(automatic)) != before {
 		t.Errorf("the unrelated commit has %v, and an applied one has %v, want none and no repeat", statusesOf(unrelated), statusesOf(automatic))
 	}

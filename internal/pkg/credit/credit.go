@@ -14,6 +14,10 @@ import (
 // Annotation holds a Commit. It is absent if the commit that the GitSync read made the change itself.
 const Annotation = "rendimiento.ai/changed-by"
 
+// SupersededAnnotation lists the commits that changed an Addon since it was last synced, newest first and separated by
+// spaces, without the one that Of returns. It is set only for commit statuses.
+const SupersededAnnotation = "fairlead.rendimiento.ai/superseded-commits"
+
 // Commit is a commit that changed an add-on. Author and Subject are single lines.
 type Commit struct{ ID, Author, Subject string }
 
