@@ -91,6 +91,9 @@ func syncEnded(outcome addons.Outcome, message string) func(*addons.Addon) {
 
 func TestWaitFollowsTheSync(t *testing.T) {
 	other := func(a *addons.Addon) { a.Status.Plan.Hash = "bbbbbbbbbbbbbbbbbbbb" }
+	held := func(reason addons.HoldReason) func(*addons.Addon) {
+		return func(a *addons.Addon) { a.Status.Hold = &addons.Hold{Reason: reason} }
+	}
 	for name, test := range map[string]struct {
 		then   []func(*addons.Addon)
 		stderr string
@@ -130,6 +133,15 @@ func TestWaitFollowsTheSync(t *testing.T) {
 			then:   []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "3 changes wait", other)},
 			stderr: "OutOfSync: 3 changes wait\n",
 			fails:  "a different plan is pending, bbbbbbbbbbbbbbbbbbbb: review it with fairlead addon diff demo",
+		},
+		"until a different plan waits for a followed cluster": {
+			then:   []func(*addons.Addon){becomes(addons.PhasePending, "soaking", other, held(addons.HoldFollow))},
+			stderr: "Pending: soaking\n",
+			fails:  "a different plan is pending, bbbbbbbbbbbbbbbbbbbb",
+		},
+		"until it waits for a window": {
+			then:   []func(*addons.Addon){becomes(addons.PhasePending, "closed", held(addons.HoldWindow))},
+			stderr: "Pending: closed\n",
 		},
 		"until it is blocked": {
 			then:   []func(*addons.Addon){becomes(addons.PhaseBlocked, "it is Helm's")},
@@ -178,6 +190,7 @@ func manyObjects(a *addons.Addon) {
 
 func (worker) PlanUninstall(context.Context, string) ([]api.PlanItem, error) {
 	return []api.PlanItem{
+		{Object: api.Object{Kind: "Service", Namespace: "shop", Name: "db"}, Action: "prune", Note: "in add-on db"},
 		{Object: api.Object{Kind: "Namespace", Name: "shop"}, Action: "keep", Note: "a Namespace is never pruned"},
 		{Object: api.Object{Group: "apps", Kind: "Deployment", Namespace: "shop", Name: "web"}, Action: "prune"},
 	}, nil
@@ -185,7 +198,7 @@ func (worker) PlanUninstall(context.Context, string) ([]api.PlanItem, error) {
 
 func TestUninstall(t *testing.T) {
 	const (
-		deleteSummary = "add-on demo will be deleted with 1 of its 2 objects\n  delete  Deployment.apps shop/web\n  retain  Namespace shop: a Namespace is never pruned\n"
+		deleteSummary = "add-on demo will be deleted with 2 of its 3 objects\n  delete  Service shop/db: in add-on db\n  delete  Deployment.apps shop/web\n  retain  Namespace shop: a Namespace is never pruned\n"
 		keepSummary   = "add-on demo will be deleted; its objects (5) keep running unmanaged\n"
 		prompt        = "Continue? [y/N] "
 		uninstalling  = "add-on demo is being uninstalled; fairlead addon list shows it until it is gone\n"

@@ -93,14 +93,15 @@ func (u *uninstallOptions) summary(ctx context.Context, api *client.Client, a cl
 		lines = append(lines, "  delete  "+describeItem(item))
 	}
 	for _, item := range plan.Retained {
-		lines = append(lines, "  retain  "+describeItem(item)+": "+sanitize(item.Note))
+		lines = append(lines, "  retain  "+describeItem(item))
 	}
 	return strings.Join(lines, "\n")
 }
 
-// describeItem formats an object as "Deployment.apps shop/web".
+// describeItem formats an object as "Deployment.apps shop/web", followed by its note.
 func describeItem(i client.PlanItem) string {
-	return sanitize(strings.TrimSuffix(i.Kind+"."+i.Group, ".") + " " + strings.TrimPrefix(i.Namespace+"/"+i.Name, "/"))
+	id := strings.TrimSuffix(i.Kind+"."+i.Group, ".") + " " + strings.TrimPrefix(i.Namespace+"/"+i.Name, "/")
+	return sanitize(strings.TrimSuffix(id+": "+i.Note, ": "))
 }
 
 // dependentsWarning returns a warning line that names the add-on's dependents, or "".

@@ -27,7 +27,7 @@ func TestSoakWaits(t *testing.T) {
 	s := newStage(t, localtest.Fairlead(t), "24h")
 	for name, play := range map[string]func(*graph){
 		"freeze": rechecksAfterFreeze, "window": endsWindowWait, "dependency": judgesRolledBackDependency,
-		"tests": resumesRandomTest, "order": ordersSeparateDeletions, "own-account": retainsOwnAccount,
+		"tests": resumesRandomTest, "order": ordersSeparateDeletions, "own-account": retainsOwnAccount, "nested": uninstallsContainedAddons,
 	} {
 		t.Run(name, func(t *testing.T) { play(newGraph(s, s.subtest(t, name))) })
 	}
@@ -185,6 +185,36 @@ func ordersSeparateDeletions(g *graph) {
 	g.run("kubectl", "get", "configmap", "--namespace", g.name, "operator")
 	g.patch(&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: g.name, Name: "mesh"}}, `{"metadata":{"finalizers":null}}`)
 	g.awaitGone("demo-op")
+}
+
+// uninstallsContainedAddons removes a parent that holds a custom resource and the Addon of its operator.
+func uninstallsContainedAddons(g *graph) {
+	const child = `{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s, annotations: {rendimiento.ai/uninstall: %q}},
+  spec: {namespace: nested, source: {git: {repo: %q, path: %[1]s}}}}`
+	g.write("child-op/crd.yaml", widgetDefinition, g.name)
+	for name, uninstall := range map[string]string{"child-op": "true", "child-kept": "false"} {
+		g.write(name+"/a.yaml", "{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}}", name)
+		g.write("parent/"+name+".yaml", child, name, uninstall, g.repo)
+	}
+	g.commit(g.repo)
+	g.add("parent", "parent", "{}")
+	for _, name := range []string{"child-op", "child-kept"} {
+		eventually.Within(g, name+" is ready", timeout, func() bool {
+			var a addons.Addon
+			return g.client.Get(g.Context(), client.ObjectKey{Name: name}, &a) == nil && a.Status.Ready()
+		})
+	}
+	g.write("parent/widget.yaml", "{apiVersion: nested.example.com/v1, kind: Widget, metadata: {name: w}}")
+	g.commit(g.repo)
+	g.setSpec("parent", `{"source":{"git":{"revision":"main"}}}`)
+	g.stage.awaitAddon("parent", "the Widget exists", func(s *addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced && s.ObjectsTotal == 3 })
+
+	operator{env: g.env}.contains(g.stage.fairlead("addon", "uninstall", "parent", "--yes"),
+		"child-kept: its objects keep running", "child-op: it is uninstalled too", "delete  ConfigMap nested/child-op: in add-on child-op")
+	g.awaitGone("parent")
+	if all := g.objects(); all["ConfigMap nested/child-op"] != nil || all["ConfigMap nested/child-kept"] == nil {
+		g.Errorf("objects = %v, want the ConfigMap of child-kept, but not that of child-op", all)
+	}
 }
 
 func retainsOwnAccount(g *graph) {

@@ -58,3 +58,8 @@ func (id *ID) UnmarshalJSON(data []byte) error {
 func IsDefinition(gk schema.GroupKind) bool {
 	return gk == schema.GroupKind{Group: "apiextensions.k8s.io", Kind: "CustomResourceDefinition"}
 }
+
+// IsAddon reports whether gk is Addon. An add-on may contain other Addons.
+func IsAddon(gk schema.GroupKind) bool {
+	return gk == schema.GroupKind{Group: "rendimiento.ai", Kind: "Addon"}
+}

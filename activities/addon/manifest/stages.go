@@ -62,24 +62,26 @@ func Stages(objects []Object) [][]Object {
 
 // UninstallStages is the reverse of Stages, except that custom resources come first, so that their controllers are
 // still running when they are deleted. All custom resources form one stage, because their finalizers may wait for
-// each other.
+// each other. Addons follow them, because an Addon may install their controller.
 func UninstallStages(objects []Object) [][]Object {
 	defined := definedBy(objects)
-	var custom, others []Object
+	var custom, addons, others []Object
 	for _, o := range objects {
-		if _, ok := defined[o.GroupVersionKind().GroupKind()]; ok || isThirdParty(o.GroupVersionKind().Group) {
+		kind := o.GroupVersionKind().GroupKind()
+		switch _, isDefined := defined[kind]; {
+		case IsAddon(kind):
+			addons = append(addons, o)
+		case isDefined || isThirdParty(kind.Group):
 			custom = append(custom, o)
-		} else {
+		default:
 			others = append(others, o)
 		}
 	}
-	first, then := Stages(custom), Stages(others)
+	first := Stages(custom)
 	slices.Reverse(first)
-	slices.Reverse(then)
-	if len(first) > 0 {
-		then = slices.Insert(then, 0, slices.Concat(first...))
-	}
-	return then
+	stages := append(Stages(others), addons, slices.Concat(first...))
+	slices.Reverse(stages)
+	return slices.DeleteFunc(stages, func(stage []Object) bool { return len(stage) == 0 })
 }
 
 // isThirdParty reports whether an API group is defined outside Kubernetes. Kubernetes' own groups either have no

@@ -49,11 +49,12 @@ func TestStagesAreInInstallOrder(t *testing.T) {
 func TestUninstallStagesDeleteCustomResourcesBeforeTheirOperator(t *testing.T) {
 	objects := ofKinds(t,
 		"v1", "Namespace", "apps/v1", "Deployment", "serving.knative.dev/v1", "Service", "v1", "Service", "v1", "ServiceAccount",
-		"example.com/v1", "Widget", "apiregistration.k8s.io/v1", "APIService")
+		"example.com/v1", "Widget", "apiregistration.k8s.io/v1", "APIService", "rendimiento.ai/v1alpha1", "Addon")
 	objects = append(objects, parsed(t, `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: d},
   spec: {group: x.k8s.io, scope: Namespaced, names: {kind: Role}}}`, "{apiVersion: x.k8s.io/v1, kind: Role, metadata: {name: r}}")...)
 	want := [][]string{
 		{"Widget.example.com n5", "Service.serving.knative.dev n2", "Role.x.k8s.io r"},
+		{"Addon.rendimiento.ai n7"},
 		{"APIService.apiregistration.k8s.io n6"},
 		{"Deployment.apps n1"},
 		{"Service n3"},

@@ -91,10 +91,11 @@ func (v *view) neededByUninstall(ctx context.Context, id manifest.ID) (plan.Taki
 // uninstalls builds the graph of all. It reads the inventories of the leaving add-ons, and of those in `also`.
 func (d *Directory) uninstalls(ctx context.Context, all []addons.Addon, also ...string) (order.Graph, error) {
 	g := order.Graph{Addons: map[string]*addons.Addon{}, Leaving: map[string]bool{}, Objects: map[string][]manifest.ID{}}
+	syncs := map[string]error{}
 	for i := range all {
 		a := &all[i]
 		g.Addons[a.Name] = a
-		leaving, err := d.leaving(ctx, a)
+		leaving, err := d.leaving(ctx, a, syncs)
 		if err != nil {
 			return g, err
 		}
@@ -115,8 +116,8 @@ func (d *Directory) uninstalls(ctx context.Context, all []addons.Addon, also ...
 	return g, nil
 }
 
-// leaving reports whether a is being uninstalled, or its GitSync is about to do that.
-func (d *Directory) leaving(ctx context.Context, a *addons.Addon) (bool, error) {
+// leaving reports whether a is being uninstalled, or its GitSync is about to do that. syncs caches the reads of GitSyncs.
+func (d *Directory) leaving(ctx context.Context, a *addons.Addon, syncs map[string]error) (bool, error) {
 	if !a.DeletionTimestamp.IsZero() {
 		return a.Uninstalls() && !a.Released(), nil
 	}
@@ -125,8 +126,10 @@ func (d *Directory) leaving(ctx context.Context, a *addons.Addon) (bool, error) 
 		return false, nil
 	}
 	// The plan ends with its GitSync, which leaves the annotation behind.
-	err := d.Live.Get(ctx, client.ObjectKey{Name: sync}, &addons.GitSync{})
-	return err == nil, client.IgnoreNotFound(err)
+	if _, read := syncs[sync]; !read {
+		syncs[sync] = d.Live.Get(ctx, client.ObjectKey{Name: sync}, &addons.GitSync{})
+	}
+	return syncs[sync] == nil, client.IgnoreNotFound(syncs[sync])
 }
 
 func listNames(names []string) string {

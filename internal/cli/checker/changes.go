@@ -57,7 +57,7 @@ func changes(ctx context.Context, previous, current *tree) (all []change) {
 func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 	switch {
 	case a == nil:
-		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall", t.uninstall(old)
+		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall", "with the trailer:\n" + t.uninstall(ctx, old)
 	case a.Err != nil:
 		return "not compared, because it fails", ""
 	}
@@ -67,7 +67,7 @@ func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 	} else if old != nil {
 		before, title = objectsOf(old, old.output), "changed"
 		var retained []string
-		text, retained = t.deletions(old, a)
+		text, retained = t.deletions(ctx, old, a)
 		// A retained object does not change, so it has no diff.
 		maps.DeleteFunc(before, func(id string, _ map[string]any) bool { return slices.Contains(retained, id) })
 	}

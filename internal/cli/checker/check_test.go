@@ -140,3 +140,26 @@ func TestDroppedObjectsAreListedAsDeletedOrRetained(t *testing.T) {
 		}
 	}
 }
+
+func TestObjectsOfContainedAddonsAreListed(t *testing.T) {
+	children := gittest.New(t, map[string]string{"loki/a.yaml": configMap("loki", "{}"), "graf/a.yaml": configMap("graf", "{}")})
+	child := func(name, uninstall string) string {
+		return fmt.Sprintf(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s, annotations: {rendimiento.ai/uninstall: %q}},
+  spec: {namespace: logs, source: {git: {repo: %q, path: %[1]s}}}}`, name, uninstall, children.Git("rev-parse", "--show-toplevel"))
+	}
+	repo := gittest.New(t, map[string]string{
+		"addons/infra.yaml": definition("infra", ""), "addons/web.yaml": definition("web", ""), "web/a.yaml": configMap("web", "{}"),
+		"infra/a.yaml": child("loki", "true"), "infra/b.yaml": child("graf", "false"), "infra/c.yaml": child("missing", "true"),
+	})
+	repo.Push("Remove infra", map[string]string{"addons/infra.yaml": ""})
+	const want = `with the trailer:
+delete  Addon.rendimiento.ai graf: its objects keep running
+delete  Addon.rendimiento.ai loki: it is uninstalled too
+  delete  ConfigMap logs/loki
+delete  Addon.rendimiento.ai missing: it is uninstalled too
+  the objects of add-on missing cannot be listed, because it fails to render
+`
+	if got := check(t, repo, "HEAD~1"); !strings.Contains(got, want) {
+		t.Errorf("output:\n%s\nwant in it:\n%s", got, want)
+	}
+}

@@ -2,7 +2,6 @@
 package order
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -21,36 +20,18 @@ type Graph struct {
 	Objects map[string][]manifest.ID
 }
 
-// The evidence that one add-on needs another, strongest first.
-const (
-	declared = iota
-	observed
-	declaredInCycle
-)
-
-// need says that the uninstall of user needs the objects of provider.
-type need struct {
-	evidence       int
-	user, provider string
-}
-
 // Users returns, for each add-on, the sorted names of the leaving add-ons that need it. The result has no cycle, so
-// one uninstall can always proceed: a need is dropped if it contradicts stronger ones.
+// one uninstall can always proceed: a need is dropped if it contradicts earlier ones, and dependsOn comes first.
 func (g Graph) Users() map[string][]string {
-	needs := slices.Concat(g.declaredNeeds(), g.observedNeeds())
-	slices.SortFunc(needs, func(a, b need) int {
-		return cmp.Or(a.evidence-b.evidence, strings.Compare(a.user, b.user), strings.Compare(a.provider, b.provider))
-	})
-	users, providers := map[string][]string{}, map[string][]string{}
-	for _, n := range slices.Compact(needs) {
-		// One team cannot hold up another team's add-on.
-		mine, theirs := g.Addons[n.provider].Spec.ServiceAccountRef, g.Addons[n.user].Spec.ServiceAccountRef
-		if mine != nil && !account.Covers(theirs, mine) {
-			continue
-		}
-		if n.user != n.provider && !reach(n.provider, func(name string) []string { return providers[name] })[n.user] {
-			users[n.provider] = append(users[n.provider], n.user)
-			providers[n.user] = append(providers[n.user], n.provider)
+	users, waitedForBy := map[string][]string{}, g.parents()
+	for _, needs := range []func(string) map[string]bool{g.declaredNeeds, g.observedNeeds()} {
+		for _, user := range slices.Sorted(maps.Keys(g.Leaving)) {
+			for _, provider := range slices.Sorted(maps.Keys(needs(user))) {
+				if g.mayDelay(user, provider) && !reach(provider, func(name string) []string { return waitedForBy[name] })[user] {
+					users[provider] = append(users[provider], user)
+					waitedForBy[user] = append(waitedForBy[user], provider)
+				}
+			}
 		}
 	}
 	for name, all := range users {
@@ -65,44 +46,50 @@ func (g Graph) DependsOnLeaving(name string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(reach(name, g.dependsOn))), func(other string) bool { return g.Leaving[other] })
 }
 
-// declaredNeeds follows dependsOn, also through add-ons that are not leaving.
-func (g Graph) declaredNeeds() (needs []need) {
-	dependencies := map[string]map[string]bool{}
+// parents returns, for each Addon, the leaving add-ons that contain it. Their uninstalls wait for its deletion, so
+// it must not wait for them.
+func (g Graph) parents() map[string][]string {
+	parents := map[string][]string{}
 	for name := range g.Leaving {
-		dependencies[name] = reach(name, g.dependsOn)
-	}
-	for user, all := range dependencies {
-		for provider := range all {
-			n := need{declared, user, provider}
-			if dependencies[provider][user] {
-				n.evidence = declaredInCycle
+		for _, id := range g.Objects[name] {
+			if manifest.IsAddon(id.GroupKind) {
+				parents[id.Name] = append(parents[id.Name], name)
 			}
-			needs = append(needs, n)
 		}
 	}
-	return needs
+	return parents
 }
+
+// mayDelay is false if user belongs to another team, which must not hold up provider.
+func (g Graph) mayDelay(user, provider string) bool {
+	owner := g.Addons[provider].Spec.ServiceAccountRef
+	return user != provider && (owner == nil || account.Covers(g.Addons[user].Spec.ServiceAccountRef, owner))
+}
+
+// declaredNeeds follows dependsOn, also through add-ons that are not leaving.
+func (g Graph) declaredNeeds(user string) map[string]bool { return reach(user, g.dependsOn) }
 
 // observedNeeds finds what dependsOn may omit. The add-on with a CRD usually runs the operator that removes the
 // finalizers of its custom resources. A confined add-on is uninstalled as its ServiceAccount.
-func (g Graph) observedNeeds() (needs []need) {
+func (g Graph) observedNeeds() func(user string) map[string]bool {
 	// A key has an API group, or the ServiceAccount's ID, or a namespace in which an add-on grants permissions.
 	providers := map[manifest.ID][]string{}
 	for name, objects := range g.Objects {
 		for _, id := range objects {
-			if key := g.provides(name, id); key != (manifest.ID{}) && !slices.Contains(providers[key], name) {
+			if key := g.provides(name, id); key != (manifest.ID{}) {
 				providers[key] = append(providers[key], name)
 			}
 		}
 	}
-	for user := range g.Leaving {
+	return func(user string) map[string]bool {
+		needs := map[string]bool{}
 		for key := range g.uses(user) {
 			for _, provider := range providers[key] {
-				needs = append(needs, need{observed, user, provider})
+				needs[provider] = true
 			}
 		}
+		return needs
 	}
-	return needs
 }
 
 func (g Graph) provides(name string, id manifest.ID) (key manifest.ID) {

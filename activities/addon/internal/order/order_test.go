@@ -34,8 +34,11 @@ func TestUsers(t *testing.T) {
 			map[string]node{"a": {dependsOn: "b"}, "b": {dependsOn: "a"}, "c": {dependsOn: "a"}}, users{"a": {"c"}, "b": {"a", "c"}},
 		},
 		"custom resources without dependsOn": {map[string]node{"app": {objects: widget}, "op": {objects: crd}}, users{"op": {"app"}}},
-		"custom resources break a cycle": {
-			map[string]node{"a": {dependsOn: "b", objects: crd}, "b": {dependsOn: "a", objects: widget}}, users{"a": {"b"}},
+		"a child does not wait for the parent that deletes it": {
+			map[string]node{"parent": {objects: append([]string{"Addon.rendimiento.ai /op"}, widget...)}, "op": {objects: crd}}, users{},
+		},
+		"nor through another add-on": {
+			map[string]node{"parent": {dependsOn: "app", objects: []string{"Addon.rendimiento.ai /op"}}, "app": {dependsOn: "op"}, "op": {}}, users{"op": {"app"}},
 		},
 		"dependsOn overrules custom resources": {
 			map[string]node{"a": {dependsOn: "b", objects: crd}, "b": {objects: widget}}, users{"b": {"a"}},
