@@ -44,6 +44,8 @@ func classifyProvider(err error) conn.Class {
 	switch class := provider.Class(err); {
 	case errors.Is(class, provider.ErrNotFound):
 		return conn.Class{Type: wire.FailureNotFound, NonRetryable: true}
+	case errors.Is(err, provider.ErrNoCapacity):
+		return conn.Class{Type: wire.FailureNoCapacity, After: quotaRetry, Benign: true}
 	case errors.Is(class, provider.ErrQuotaExceeded):
 		return conn.Class{Type: wire.FailureQuota, After: quotaRetry, Benign: true}
 	case errors.Is(class, provider.ErrPermanent):

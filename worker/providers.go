@@ -136,7 +136,7 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bo
 		return true
 	case missing:
 		return false
-	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota:
+	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota, c.Reason == wire.ReasonNoCapacity:
 		// Retry a rejected Proxy if its provider's settings were edited.
 		//
 		// The hashes miss edits made while the worker was down. So the first scan also retries the Proxy if the

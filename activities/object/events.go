@@ -56,6 +56,7 @@ var eventStates = []struct {
 	{corev1.EventTypeWarning, wire.ReasonNeverHealthy, "the instance is not replaced", reasonIs(wire.ReasonNeverHealthy)},
 	{corev1.EventTypeWarning, wire.ReasonNoAddress, "still waiting for the instance", reasonIs(wire.ReasonNoAddress)},
 	{corev1.EventTypeWarning, eventQuota, "out of quota or capacity", reasonIs(wire.ReasonQuota)},
+	{corev1.EventTypeWarning, wire.ReasonNoCapacity, "cannot create the instance", reasonIs(wire.ReasonNoCapacity)},
 	{corev1.EventTypeWarning, eventBudget, "recreation is delayed", reasonIs(wire.ReasonBudget)},
 	{corev1.EventTypeWarning, eventUnavailable, "provider unavailable", reasonIs(wire.ReasonUnavailable)},
 	{corev1.EventTypeWarning, eventWrongCluster, "reconciliation is suspended", reasonIs(wire.ReasonWrongCluster)},

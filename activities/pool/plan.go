@@ -132,7 +132,7 @@ func replaceable(outdated, current []*crawl.Proxy, replicas, maxUnavailable int)
 	}
 	blocks := func(m *crawl.Proxy) bool {
 		c := m.Status.Condition(crawl.ConditionReady)
-		return failing(m) && (c == nil || c.Reason != wire.ReasonQuota)
+		return failing(m) && (c == nil || c.Reason != wire.ReasonQuota && c.Reason != wire.ReasonNoCapacity)
 	}
 	if !slices.ContainsFunc(current, blocks) {
 		n += maxUnavailable

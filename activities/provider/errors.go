@@ -28,6 +28,15 @@ var (
 // Request.InsertNumber. Create must not return ErrInsertFailed while the outcome of the operation is unknown.
 var ErrInsertFailed = errors.New("insert operation failed")
 
+// ErrNoCapacity is an ErrQuotaExceeded that a higher quota would not fix: the place is sold out or disabled, or does
+// not offer the machine type.
+var ErrNoCapacity error = noCapacity{}
+
+type noCapacity struct{}
+
+func (noCapacity) Error() string { return "no capacity" }
+func (noCapacity) Unwrap() error { return ErrQuotaExceeded }
+
 // Class returns the error class of err, or nil if err is nil.
 func Class(err error) error {
 	if err == nil {

@@ -72,7 +72,7 @@ func (c hetznerCloud) Settings() string {
 
 func (c hetznerCloud) machines() (all []machine) {
 	for _, s := range c.Servers() {
-		all = append(all, machine{s.Name, s.Location.Name, s.Status == "running", s.Labels})
+		all = append(all, machine{s.Name, s.Labels["fairlead-project"] + "/" + s.Location.Name, s.Status == "running", s.Labels})
 	}
 	return all
 }

@@ -65,7 +65,7 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		StartToCloseTimeout:    15 * time.Second,
 		ScheduleToStartTimeout: scheduleToStart,
 		ScheduleToCloseTimeout: createWindow,
-		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: firstAttempts, NonRetryableErrorTypes: []string{wire.FailureQuota}},
+		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: firstAttempts, NonRetryableErrorTypes: []string{wire.FailureQuota, wire.FailureNoCapacity}},
 		Summary:                stepVerbs[s.Kind] + " " + s.Entry.Name + " on " + location(s.Entry),
 	}
 	switch s.Kind {
@@ -92,7 +92,7 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		o.Summary += " (retrying)"
 	}
 	if s.Movable {
-		o.RetryPolicy.NonRetryableErrorTypes = []string{wire.FailureQuota}
+		o.RetryPolicy.NonRetryableErrorTypes = []string{wire.FailureQuota, wire.FailureNoCapacity}
 	}
 	return workflow.WithActivityOptions(ctx, o)
 }

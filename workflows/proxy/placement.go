@@ -43,7 +43,7 @@ func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 		r.InsertNumber++
 	}
 	switch {
-	case class == wire.FailureQuota && (insertFailed || step.Movable):
+	case placeFull(class) && (insertFailed || step.Movable):
 		delay = placeRetry
 	case class == wire.FailureTransient && step.Movable && r.Unused:
 		delay = prepareRetry
@@ -54,6 +54,10 @@ func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	s.Rejections = append(s.Rejections, rejection{*t, r.Place, now.Add(delay)})
 	s.Trouble = nil
 	return true
+}
+
+func placeFull(failure string) bool {
+	return failure == wire.FailureQuota || failure == wire.FailureNoCapacity
 }
 
 // rejectionAt returns the last rejection in the given place, or the zero value.
@@ -81,7 +85,7 @@ func (s *State) movable(want wire.Claim, cur *Record) bool {
 }
 
 // decideRejected handles an instance whose creation failed in its current place. The instance may move if that
-// place is full (FailureQuota), or if no Create was sent there (cur.Unused). If it may move and another place may
+// place is full (placeFull), or if no Create was sent there (cur.Unused). If it may move and another place may
 // be tried now, decideRejected removes its entry from status.instances, so that decideNew chooses a place again.
 // Otherwise it waits for the next retry. It returns false if a Create may go ahead now.
 func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decision, bool) {
@@ -90,7 +94,7 @@ func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decis
 		return decision{}, false
 	}
 	place := cur.Place
-	if (last.Type == wire.FailureQuota || cur.Unused) && s.movable(want, cur) {
+	if (placeFull(last.Type) || cur.Unused) && s.movable(want, cur) {
 		place = s.bestPlace(want)
 	}
 	retryAt := s.rejectionAt(place).RetryAt

@@ -97,7 +97,7 @@ func (t *Trouble) same(other Trouble) bool {
 // it also sets the phase to Waiting.
 func (t *Trouble) explain(v decision) decision {
 	v.reason, v.msg = reasonOf(t), t.message()
-	if v.reason == wire.ReasonQuota || v.reason == wire.ReasonUnavailable {
+	if v.reason == wire.ReasonQuota || v.reason == wire.ReasonNoCapacity || v.reason == wire.ReasonUnavailable {
 		v.phase = wire.PhaseWaiting
 	}
 	return v

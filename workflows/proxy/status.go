@@ -238,6 +238,8 @@ func reasonOf(t *Trouble) string {
 	switch t.Type {
 	case wire.FailureQuota:
 		return wire.ReasonQuota
+	case wire.FailureNoCapacity:
+		return wire.ReasonNoCapacity
 	case wire.FailurePermanent:
 		return wire.ReasonPermanent
 	case wire.FailureProviderUnavailable:

@@ -54,7 +54,7 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		vm, err = b.ensureInstance(ctx, ref, req, false)
 	}
 	if hasCode(err, stockoutCodes) {
-		b.stockouts.Record(capacityOf(req), asAPIError(err).Error())
+		b.stockouts.Record(capacityOf(req), fmt.Errorf("%s: %w", asAPIError(err).Error(), provider.ErrQuotaExceeded))
 	}
 	if err == nil {
 		err = b.claim(ctx, ref, req, vm)

@@ -156,7 +156,9 @@ func (c *Cloud) Resources() (names []string) {
 		}
 	}
 	for _, f := range sorted(c.firewalls) {
-		names = append(names, "firewalls/"+f.Name)
+		if f.Name != "fairlead-project" { // The project's marker is permanent.
+			names = append(names, "firewalls/"+f.Name)
+		}
 	}
 	if c.late > 0 {
 		names = append(names, fmt.Sprint("/operations/", c.late))

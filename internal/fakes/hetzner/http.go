@@ -62,7 +62,7 @@ func (c *Cloud) routes() *http.ServeMux {
 	add("GET /primary_ips/{id}", with(c.addresses, getAddress))
 	add("PUT /primary_ips/{id}", with(c.addresses, updateAddress))
 	add("DELETE /primary_ips/{id}", with(c.addresses, c.deleteAddress))
-	add("GET /firewalls", c.listFirewalls, "page", "per_page", "label_selector")
+	add("GET /firewalls", c.listFirewalls, "page", "per_page", "name", "label_selector")
 	add("POST /firewalls", c.createFirewall)
 	add("PUT /firewalls/{id}", with(c.firewalls, updateFirewall))
 	add("DELETE /firewalls/{id}", with(c.firewalls, c.deleteFirewall))

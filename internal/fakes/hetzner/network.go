@@ -59,7 +59,9 @@ func (c *Cloud) deleteAddress(a *schema.PrimaryIP, _ request) (reply, *schema.Er
 }
 
 func (c *Cloud) listFirewalls(req request) (reply, *schema.Error) {
-	return page(req, "firewalls", slices.DeleteFunc(sorted(c.firewalls), func(f *schema.Firewall) bool { return !req.selects(f.Labels) }))
+	return page(req, "firewalls", slices.DeleteFunc(sorted(c.firewalls), func(f *schema.Firewall) bool {
+		return !req.selects(f.Labels) || !req.allows("name", f.Name)
+	}))
 }
 
 func (c *Cloud) createFirewall(req request) (reply, *schema.Error) {

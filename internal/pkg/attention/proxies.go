@@ -102,8 +102,11 @@ func proxyFinding(p *crawl.Proxy) Finding {
 	default:
 		f.Retry, f.Workflow = "within 5 minutes", wire.ProxyID(ref.Of(p))
 	}
-	if c.Reason == wire.ReasonQuota {
+	switch c.Reason {
+	case wire.ReasonQuota:
 		f.Remedy = "raise the provider's quota or capacity, or lower the number of proxies"
+	case wire.ReasonNoCapacity:
+		f.Remedy = "allow more zones or locations, or choose another machine type"
 	}
 	return f
 }

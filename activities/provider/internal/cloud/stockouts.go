@@ -1,12 +1,9 @@
 package cloud
 
 import (
-	"fmt"
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/cache"
-
-	"example.com/fairlead/activities/provider"
 )
 
 // Capacity identifies what a stockout applies to. A stockout means that a zone has run out of a machine type.
@@ -19,7 +16,7 @@ type Capacity struct {
 // requests than one Proxy. It is safe for concurrent use.
 type Stockouts struct {
 	cooldown time.Duration
-	messages *cache.Expiring
+	refusals *cache.Expiring
 }
 
 // NewStockouts returns a cache whose entries expire after cooldown.
@@ -27,16 +24,15 @@ func NewStockouts(cooldown time.Duration) *Stockouts {
 	return &Stockouts{cooldown, cache.NewExpiring()}
 }
 
-// Record starts the cooldown. message is the cloud's explanation.
-func (s *Stockouts) Record(c Capacity, message string) { s.messages.Set(c, message, s.cooldown) }
+// Record starts the cooldown. refusal must be a provider.ErrQuotaExceeded.
+func (s *Stockouts) Record(c Capacity, refusal error) { s.refusals.Set(c, refusal, s.cooldown) }
 
 // Forget ends the cooldown early.
-func (s *Stockouts) Forget(c Capacity) { s.messages.Delete(c) }
+func (s *Stockouts) Forget(c Capacity) { s.refusals.Delete(c) }
 
-// Check returns provider.ErrQuotaExceeded during the cooldown, and nil otherwise.
+// Check returns the recorded refusal during the cooldown, and nil otherwise.
 func (s *Stockouts) Check(c Capacity) error {
-	if message, ok := s.messages.Get(c); ok {
-		return fmt.Errorf("%s: %w", message, provider.ErrQuotaExceeded)
-	}
-	return nil
+	cached, _ := s.refusals.Get(c)
+	refusal, _ := cached.(error)
+	return refusal
 }

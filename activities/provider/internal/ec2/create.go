@@ -39,12 +39,20 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		return provider.Instance{}, fmt.Errorf("instance %s has the tag %s=%s but does not belong to this cluster; remove the tag or the instance: %w",
 			named[at].ID, tagInstance, ref.name, provider.ErrPermanent)
 	}
-	capacity := cloud.Capacity{Place: req.Place, MachineType: cmp.Or(specOf(req).InstanceType, defaultInstanceType), Spot: specOf(req).Spot}
-	launched, err := b.launch(ctx, ref, req, capacity, named)
+	launched, err := b.launch(ctx, ref, req, named)
+	if spec := specOf(req); spec.Spot && spec.OnDemandFallback && errors.Is(err, provider.ErrQuotaExceeded) {
+		// Both markets use the same client token, so a Spot launch whose reply was lost is found, not duplicated.
+		spec.Spot = false
+		req.Spec.EC2 = &spec
+		launched, err = b.launch(ctx, ref, req, named)
+	}
 	if err != nil {
 		return provider.Instance{}, err
 	}
 	started, err := b.awaitStart(ctx, ref, launched)
+	if errors.Is(err, provider.ErrQuotaExceeded) { // The next attempt must not repeat a launch that EC2 accepts in vain.
+		b.stockouts.Record(capacityOf(req), fmt.Errorf("%s: %w", started.Reason, reasonClass(started)))
+	}
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -53,13 +61,13 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 
 // launch starts the instance, or finds that an earlier call did. The result has only its Token and perhaps its ID.
 // `ended` are the earlier instances with this name.
-func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Request, capacity cloud.Capacity, ended []instance) (instance, error) {
+func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Request, ended []instance) (instance, error) {
 	release, err := b.requests.Admit(ctx)
 	if err != nil {
 		return instance{}, err
 	}
 	defer release()
-	if err := b.stockouts.Check(capacity); err != nil {
+	if err := b.stockouts.Check(capacityOf(req)); err != nil {
 		return instance{}, err
 	}
 	d, err := b.define(ctx, ref, req)
@@ -78,11 +86,15 @@ func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Requ
 			continue
 		}
 		if errors.Is(err, provider.ErrQuotaExceeded) {
-			b.stockouts.Record(capacity, err.Error())
+			b.stockouts.Record(capacityOf(req), err)
 		}
 		return instance{ID: launched.ID, Token: token}, err
 	}
 	return instance{}, fmt.Errorf("%w: %d instances were terminated at once: %w", provider.ErrInsertFailed, maxTokens, provider.ErrTransient)
+}
+
+func capacityOf(req provider.Request) cloud.Capacity {
+	return cloud.Capacity{Place: req.Place, MachineType: cmp.Or(specOf(req).InstanceType, defaultInstanceType), Spot: specOf(req).Spot}
 }
 
 // clientToken makes a launch idempotent, also across workers and restarts. It has at most 64 characters.
@@ -134,9 +146,11 @@ func (b *backend) awaitStart(ctx context.Context, ref instanceRef, launched inst
 	if seen.State != stateTerminated {
 		return seen, nil
 	}
-	class := provider.ErrTransient
-	if _, code, _ := strings.Cut(seen.ReasonCode, "."); slices.Contains(capacityCodes, code) {
-		class = provider.ErrQuotaExceeded
-	}
-	return seen, fmt.Errorf("%w: EC2 terminated %s as it started: %s: %w", provider.ErrInsertFailed, seen.ID, seen.Reason, class)
+	return seen, fmt.Errorf("%w: EC2 terminated %s as it started: %s: %w", provider.ErrInsertFailed, seen.ID, seen.Reason, reasonClass(seen))
+}
+
+// reasonClass returns the error class of a state reason, which is an error code with the prefix Client or Server.
+func reasonClass(terminated instance) error {
+	_, code, _ := strings.Cut(terminated.ReasonCode, ".")
+	return (&apiError{Code: code}).Unwrap()
 }

@@ -20,11 +20,9 @@ const (
 )
 
 var (
-	// capacityCodes mean that the zone or the account has no capacity for the instance.
-	capacityCodes = []string{
-		"InsufficientInstanceCapacity", "InsufficientFreeAddressesInSubnet", "SpotMaxPriceTooLow", "Unsupported", "VolumeTypeNotAvailableInZone",
-		"InstanceLimitExceeded", "VcpuLimitExceeded", "MaxSpotInstanceCountExceeded", "VolumeLimitExceeded", "SecurityGroupLimitExceeded",
-	}
+	// capacityCodes mean that the zone cannot supply the instance, and quotaCodes that the account may not have it.
+	capacityCodes = []string{"InsufficientInstanceCapacity", "InsufficientFreeAddressesInSubnet", "SpotMaxPriceTooLow", "Unsupported", "VolumeTypeNotAvailableInZone"}
+	quotaCodes    = []string{"InstanceLimitExceeded", "VcpuLimitExceeded", "MaxSpotInstanceCountExceeded", "VolumeLimitExceeded", "SecurityGroupLimitExceeded"}
 	// accountCodes are fixed in the account or by setting the clock. That changes neither the Proxy nor the
 	// providers file, so the request is retried.
 	accountCodes = []string{"AuthFailure", "RequestExpired", "SignatureDoesNotMatch", "OptInRequired", "PendingVerification", "Blocked"}
@@ -65,6 +63,8 @@ func (e *apiError) Error() string {
 func (e *apiError) Unwrap() error {
 	switch {
 	case slices.Contains(capacityCodes, e.Code):
+		return provider.ErrNoCapacity
+	case slices.Contains(quotaCodes, e.Code):
 		return provider.ErrQuotaExceeded
 	case e.status != http.StatusBadRequest, slices.Contains(accountCodes, e.Code), slices.Contains(retryCodes, e.Code):
 		return provider.ErrTransient

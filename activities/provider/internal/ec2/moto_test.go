@@ -301,3 +301,37 @@ func TestTheGuideGrantsExactlyWhatIsChecked(t *testing.T) {
 		t.Errorf("actions (-used +granted):\n%s", diff)
 	}
 }
+
+func TestOnlyALimitIsReportedAsQuota(t *testing.T) {
+	a := newAccount(t, fake.Options{})
+	for code, want := range map[string]bool{"Unsupported": true, "VcpuLimitExceeded": false} {
+		a.Inject(fake.Rule{Action: "RunInstances", Fault: fake.Fault{Code: code}})
+		b := a.open()
+		for range 2 { // The second refusal is cached.
+			if _, err := b.Create(t.Context(), a.request("a")); !errors.Is(err, provider.ErrQuotaExceeded) || errors.Is(err, provider.ErrNoCapacity) != want {
+				t.Errorf("%s: Create: %v, want ErrNoCapacity: %t", code, err, want)
+			}
+		}
+	}
+}
+
+func TestSpotFallsBackToOnDemandOnlyIfAllowed(t *testing.T) {
+	const market = "InstanceMarketOptions.MarketType"
+	a := newAccount(t, fake.Options{})
+	a.SetFaults(func(c fake.Call) fake.Fault {
+		if c.Form.Get(market) == "spot" {
+			return fake.Fault{Code: "MaxSpotInstanceCountExceeded"}
+		}
+		return fake.Fault{}
+	})
+	req := a.request("a")
+	req.Spec.EC2 = &crawl.EC2Settings{Spot: true}
+	a.refuse(a.open(), req, provider.ErrQuotaExceeded, "MaxSpotInstanceCountExceeded")
+	req.Spec.EC2.OnDemandFallback = true
+	for range 2 {
+		a.create(a.open(), req)
+	}
+	if all := a.Instances(); len(all) != 1 || all[0].Launch.Has(market) {
+		t.Errorf("instances = %+v, want one On-Demand Instance", all)
+	}
+}

@@ -107,12 +107,12 @@ func latestDebian(images []*hcloud.Image) (name string) {
 }
 
 // chooseType returns the server type `wanted`, or the default if that is empty. It returns
-// provider.ErrQuotaExceeded if the location cannot supply one now.
+// provider.ErrNoCapacity if the location cannot supply one now.
 func (b *backend) chooseType(c catalog, location, wanted string) (string, error) {
 	if err := c.validate(location, wanted); err != nil {
 		return "", err
 	}
-	refusal := fmt.Errorf("%s has no %s available: %w", location, cmp.Or(wanted, "small server type"), provider.ErrQuotaExceeded)
+	refusal := fmt.Errorf("%s has no %s available: %w", location, cmp.Or(wanted, "small server type"), provider.ErrNoCapacity)
 	for _, o := range c.offers[location] {
 		if o.available && (o.name == wanted || wanted == "" && o.small) {
 			if refusal = b.stockouts.Check(cloud.Capacity{Place: location, MachineType: o.name}); refusal == nil {

@@ -35,6 +35,9 @@ func (b *backend) check(ctx context.Context) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := b.currentProject(ctx); err != nil {
+		return nil, err
+	}
 	c, err := b.recentCatalog(ctx)
 	if err != nil {
 		return nil, err

@@ -60,7 +60,7 @@ type transport struct {
 }
 
 func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	token, err := t.token()
+	token, err := readToken(req.Context(), t.tokenFile)
 	if err != nil {
 		return nil, err
 	}
@@ -79,14 +79,18 @@ func (t transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-func (t transport) token() (string, error) {
+// readToken returns the token that ctx is bound to (see enter), or else the current one.
+func readToken(ctx context.Context, file string) (string, error) {
+	if token, ok := ctx.Value(tokenKey{}).(string); ok {
+		return token, nil
+	}
 	text, remedy := os.Getenv(tokenVariable), "set hetzner.tokenFile, or the worker's environment variable "+tokenVariable
-	if t.tokenFile != "" {
-		data, err := os.ReadFile(t.tokenFile)
+	if file != "" {
+		data, err := os.ReadFile(file)
 		if err != nil {
 			return "", fmt.Errorf("%w: hetzner.tokenFile: %w", errNoToken, err)
 		}
-		text, remedy = string(data), t.tokenFile+" must contain only the token"
+		text, remedy = string(data), file+" must contain only the token"
 	}
 	words := strings.Fields(text)
 	if len(words) != 1 {
@@ -111,7 +115,7 @@ func classify(operation string, err error) error {
 	}
 	switch reply.Code {
 	case hcloud.ErrorCodeResourceUnavailable, hcloud.ErrorCodePlacementError:
-		return fmt.Errorf("%w: %w", err, provider.ErrQuotaExceeded)
+		return fmt.Errorf("%w: %w", err, provider.ErrNoCapacity)
 	case hcloud.ErrorCodeResourceLimitExceeded:
 		return fmt.Errorf("%w; request a higher limit in the Hetzner Console: %w", err, provider.ErrQuotaExceeded)
 	case hcloud.ErrorCodeLocked, hcloud.ErrorCodeConflict:

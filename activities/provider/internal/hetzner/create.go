@@ -27,12 +27,13 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	if err != nil {
 		return err
 	}
-	return c.validate(req.Place, block(&req.Spec).ServerType)
+	return c.validate(locationOf(req.ID), block(&req.Spec).ServerType)
 }
 
 // Create creates or starts the server, and then releases the addresses that need no longer be held.
 func (b *backend) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
-	if err := validateID(req.ID); err != nil {
+	ctx, err := b.enter(ctx, req.ID)
+	if err != nil {
 		return provider.Instance{}, err
 	}
 	created, err := b.ensureServer(ctx, req)
@@ -78,10 +79,10 @@ func (b *backend) resume(ctx context.Context, req provider.Request, server *hclo
 		return fmt.Errorf("server %s is being created or deleted: %w", req.Name, provider.ErrBusy)
 	case !b.marks.Owns(server.Name, server.Labels) || server.Labels[cloud.MarkUID] != req.Owner.UID:
 		return fmt.Errorf("server %s exists and does not belong to this Proxy; rename or remove it: %w", req.Name, provider.ErrPermanent)
-	case server.Location.Name != req.Place:
+	case server.Location.Name != locationOf(req.ID):
 		// This class makes the workflow try the other locations, and so find the server. If the spec no longer
 		// allows its location, the sweep deletes it as an orphan.
-		return fmt.Errorf("server %s already exists in %s: %w", req.Name, server.Location.Name, provider.ErrQuotaExceeded)
+		return fmt.Errorf("server %s already exists in %s: %w", req.Name, server.Location.Name, provider.ErrNoCapacity)
 	case b.observe(server).State == provider.Halted:
 		_, _, err := b.api.Server.Poweron(ctx, server)
 		server.Status = hcloud.ServerStatusStarting
@@ -138,7 +139,12 @@ func (b *backend) createError(wanted cloud.Capacity, cause error) error {
 		wanted = accountLimit
 	}
 	if errors.Is(err, provider.ErrQuotaExceeded) {
-		b.stockouts.Record(wanted, hcloud.StabilizeError(cause).Error())
+		// Without the SDK's error, so that a cached refusal does not release one more held address.
+		class := provider.ErrNoCapacity
+		if wanted == accountLimit {
+			class = provider.ErrQuotaExceeded
+		}
+		b.stockouts.Record(wanted, fmt.Errorf("%s: %w", hcloud.StabilizeError(cause).Error(), class))
 	}
 	return err
 }

@@ -44,8 +44,8 @@ func TestStockoutCostsOneRequestAndSparesOtherLocations(t *testing.T) {
 			req := request("a", 1)
 			req.Spec.Hetzner = &crawl.HetznerSettings{ServerType: "cx23"}
 			for range 3 {
-				if _, err := w.tryCreate(req); !errors.Is(err, provider.ErrQuotaExceeded) {
-					w.t.Fatalf("%+v: Create = %v, want ErrQuotaExceeded", fault, err)
+				if _, err := w.tryCreate(req); !errors.Is(err, provider.ErrNoCapacity) || strings.Contains(err.Error(), "quota") {
+					w.t.Fatalf("%+v: Create = %v, want ErrNoCapacity", fault, err)
 				}
 			}
 			if n := w.cloud.Calls()["POST /servers"]; n != 1 {

@@ -30,7 +30,7 @@ func (b *backend) definition(ctx context.Context, req provider.Request) (opts hc
 		return opts, err
 	}
 	spec := block(&req.Spec)
-	serverType, err := b.chooseType(c, req.Place, spec.ServerType)
+	serverType, err := b.chooseType(c, locationOf(req.ID), spec.ServerType)
 	if err != nil {
 		return opts, err
 	}
@@ -41,7 +41,7 @@ func (b *backend) definition(ctx context.Context, req provider.Request) (opts hc
 	image.ID, _ = strconv.ParseInt(image.Name, 10, 64) // Zero for a name.
 	userData, err := b.userData(ctx, req)
 	return hcloud.ServerCreateOpts{
-		Name: req.Name, Location: &hcloud.Location{Name: req.Place}, ServerType: &hcloud.ServerType{Name: serverType}, Image: image,
+		Name: req.Name, Location: &hcloud.Location{Name: locationOf(req.ID)}, ServerType: &hcloud.ServerType{Name: serverType}, Image: image,
 		Labels: b.labels(req), UserData: userData, SSHKeys: c.sshKeys,
 		// With IPv6, some sites would see an address other than the one that Fairlead tracks and rotates.
 		PublicNet: &hcloud.ServerCreatePublicNet{EnableIPv4: true},
@@ -70,6 +70,9 @@ func (b *backend) userData(ctx context.Context, req provider.Request) (string, e
 
 func (b *backend) labels(req provider.Request) map[string]string {
 	labels, name := b.marks.For(req), req.Owner.Name
+	if project := projectOf(req.ID); project != "" {
+		labels[labelProject] = project
+	}
 	if labelValue.MatchString(name) {
 		labels[cloud.MarkProxy] = name
 		return labels

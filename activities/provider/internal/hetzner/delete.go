@@ -11,6 +11,10 @@ import (
 
 // Delete deletes the server, any address that is held for it, and the firewall if this was its last server.
 func (b *backend) Delete(ctx context.Context, id provider.ID) error {
+	ctx, err := b.enter(ctx, id)
+	if err != nil {
+		return err
+	}
 	release, err := b.pacer.Admit(ctx)
 	if err != nil {
 		return err
@@ -28,6 +32,10 @@ func (b *backend) Delete(ctx context.Context, id provider.ID) error {
 
 // DeleteRetaining deletes the server and holds its address, so that the replacement gets another one.
 func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
+	ctx, err := b.enter(ctx, id)
+	if err != nil {
+		return err
+	}
 	release, err := b.pacer.Admit(ctx)
 	if err != nil {
 		return err
@@ -39,6 +47,10 @@ func (b *backend) DeleteRetaining(ctx context.Context, id provider.ID) error {
 
 // Disown removes the ownership labels. The server retains its firewall.
 func (b *backend) Disown(ctx context.Context, id provider.ID) error {
+	ctx, err := b.enter(ctx, id)
+	if err != nil {
+		return err
+	}
 	server, err := b.lookup(ctx, id.Name)
 	if err != nil || !b.is(server, id) {
 		return err
@@ -51,9 +63,6 @@ func (b *backend) Disown(ctx context.Context, id provider.ID) error {
 
 // deleteServer does not touch a server of another owner or location, and returns it as spared.
 func (b *backend) deleteServer(ctx context.Context, id provider.ID, hold bool) (spared *hcloud.Server, err error) {
-	if err := validateID(id); err != nil {
-		return nil, err
-	}
 	server, err := b.lookup(ctx, id.Name)
 	if err != nil || !b.is(server, id) {
 		return server, err

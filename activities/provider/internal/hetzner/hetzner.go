@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/hetznercloud/hcloud-go/v2/hcloud"
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/internal/optional"
@@ -52,6 +51,7 @@ type backend struct {
 	marks     cloud.Marks
 	stockouts *cloud.Stockouts
 
+	project          cloud.Shared[project]
 	catalog          cloud.Shared[catalog]
 	servers, booting cloud.Shared[[]*hcloud.Server]
 	held             cloud.Shared[[]*hcloud.PrimaryIP]
@@ -79,9 +79,8 @@ func Builder(clusterID string) provider.Builder {
 	}
 }
 
-// Places returns the locations of the spec, or else those of the provider. The API does not identify a token's
-// project, so a place cannot name it.
-func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]string, error) {
+// Places returns one "project/location" for each location of the spec, or else of the provider.
+func (b *backend) Places(ctx context.Context, _ string, spec *crawl.ProxySpec) ([]string, error) {
 	locations := block(spec).Locations
 	if len(locations) == 0 {
 		locations = b.settings.Locations
@@ -89,7 +88,12 @@ func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]
 	if err := validateLocations(locations); err != nil {
 		return nil, fmt.Errorf("spec.hetzner.%w: %w", err, provider.ErrPermanent)
 	}
-	return cloud.Places("", locations), nil
+	p, err := b.currentProject(ctx)
+	if err != nil {
+		// Drop the error class. The fix may be in the project, and then nothing would retry a permanent error.
+		return nil, errors.New(err.Error())
+	}
+	return cloud.Places(p.id+"/", locations), nil
 }
 
 func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[provider.Field](Type) }
@@ -97,6 +101,7 @@ func (*backend) UsedFields() []provider.Field { return providertype.UsedFields[p
 func newBackend(s settings, marks cloud.Marks, base http.RoundTripper) *backend {
 	b := &backend{settings: s, marks: marks, pacer: newPacer(s), stockouts: cloud.NewStockouts(s.Cooldown())}
 	b.api = newClient(s, b.pacer, base)
+	b.project.Fetch = b.fetchProject
 	b.catalog.Fetch = b.fetchCatalog
 	b.servers.Fetch = b.serverLister()
 	b.booting.Fetch = b.serverLister(bootingStatuses...)
@@ -135,13 +140,6 @@ func validateLocations(locations []string) error {
 		if !locationPattern.MatchString(location) {
 			return fmt.Errorf("locations: %q is not a location such as fsn1", location)
 		}
-	}
-	return nil
-}
-
-func validateID(id provider.ID) error {
-	if !locationPattern.MatchString(id.Place) || len(validation.IsDNS1123Label(id.Name)) > 0 {
-		return fmt.Errorf("invalid server %q in %q: %w", id.Name, id.Place, provider.ErrPermanent)
 	}
 	return nil
 }

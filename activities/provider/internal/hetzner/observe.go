@@ -3,6 +3,7 @@ package hetzner
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -18,7 +19,8 @@ var bootingStatuses = []hcloud.ServerStatus{hcloud.ServerStatusInitializing, hcl
 
 // Get returns the server. It returns ErrNotFound if this cluster has no such server in that location.
 func (b *backend) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
-	if err := validateID(id); err != nil {
+	ctx, err := b.enter(ctx, id)
+	if err != nil {
 		return provider.Instance{}, err
 	}
 	server, err := b.lookupRecent(ctx, id.Name)
@@ -51,7 +53,7 @@ func (*backend) MayBeHidden(_ context.Context, _ provider.ID, _ int64, attemptUn
 
 // is reports whether server, which may be nil, is this cluster's instance id.
 func (b *backend) is(server *hcloud.Server, id provider.ID) bool {
-	return server != nil && b.marks.Owns(server.Name, server.Labels) && server.Location.Name == id.Place
+	return server != nil && b.marks.Owns(server.Name, server.Labels) && server.Location.Name == locationOf(id)
 }
 
 // lookup returns the server with this name, or nil.
@@ -83,7 +85,7 @@ func (b *backend) serverLister(statuses ...hcloud.ServerStatus) func(context.Con
 
 func (b *backend) observe(server *hcloud.Server) provider.Instance {
 	inst, port := b.marks.Read(server.Labels)
-	inst.ID = provider.ID{Place: server.Location.Name, Name: server.Name}
+	inst.ID = provider.ID{Place: path.Join(server.Labels[labelProject], server.Location.Name), Name: server.Name}
 	inst.Owner.Name = proxyName(server.Labels)
 	inst.ProviderID, inst.CreatedAt = fmt.Sprint("hcloud://", server.ID), server.Created.UTC()
 	inst.State, inst.Message = state(server)
