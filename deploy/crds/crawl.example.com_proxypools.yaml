@@ -337,6 +337,11 @@ spec:
                               to t3.micro.
                             maxLength: 63
                             type: string
+                          onDemandFallback:
+                            description: |-
+                              onDemandFallback launches an On-Demand Instance if spot is set and the zone has no Spot capacity or quota.
+                              The proxy's next replacement tries Spot again.
+                            type: boolean
                           spot:
                             description: spot requests a Spot Instance. After an interruption
                               notice, the proxy is drained and replaced.
