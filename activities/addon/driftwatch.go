@@ -31,7 +31,7 @@ import (
 
 const (
 	// driftDebounce delays a check, so that one check covers all changes of a kubectl command.
-	driftDebounce = 300 * time.Millisecond
+	driftDebounce = 100 * time.Millisecond
 	// driftPoll is how often the cached Addons are read, to find new kinds to watch and to see whether a sync has
 	// finished.
 	driftPoll    = 500 * time.Millisecond

@@ -3,14 +3,9 @@ package gitsync
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/json"
-	"fmt"
-	"path"
 	"slices"
 	"strings"
 
-	pipeline "example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -68,26 +63,4 @@ func (p *plan) fetchable(ctx context.Context, w *write, pinned string) (bool, er
 // onBranch reports whether commit is the tip or one of its recent ancestors.
 func (p *plan) onBranch(ctx context.Context, commit string) (bool, error) {
 	return p.tip.Repo.IsAncestor(ctx, commit, p.tip.Commit)
-}
-
-// digest returns a hash of the repository content that an add-on renders. If the hash cannot be computed, it
-// returns the tip's commit ID instead, so the source is pinned to every new commit. The error is not reported
-// here: if the files are broken, the Addon reports that when it renders them.
-func (p *plan) digest(ctx context.Context, spec *addons.AddonSpec) string {
-	from := spec.Source.Git
-	// Marshalling strings and booleans cannot fail.
-	options, _ := json.Marshal([]any{from.Path, from.Manifests, spec.Source.Helm != nil, spec.ValuesFiles, spec.Directory, spec.Kustomize, spec.Decryption})
-	key := fmt.Sprintf("%s:%x", p.tip.Commit, sha256.Sum256(options))
-	cached, _ := p.digests.Get(key)
-	if digest, ok := cached.(string); ok {
-		return digest
-	}
-	digest := p.tip.Commit
-	if content, err := pipeline.Content(ctx, spec, p.tip.FS); err == nil {
-		digest = fmt.Sprintf("%.16x", sha256.Sum256(append([]byte(path.Clean(from.Path)+"\n"), content...)))
-	}
-	if ctx.Err() == nil {
-		p.digests.Add(key, digest)
-	}
-	return digest
 }

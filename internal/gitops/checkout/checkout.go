@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -29,6 +30,9 @@ const UninstallTrailer = "Fairlead-Uninstall"
 // content looks like an add-on definition.
 const cachedGuesses = 100_000
 
+// cachedFiles is the maximum number of parsed definition files that are cached between polls.
+const cachedFiles = 10_000
+
 var nameLine = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
 
 // Source opens the repositories of GitSyncs.
@@ -40,8 +44,8 @@ type Source struct {
 	// BaseURL is the URL prefix for repositories that are written as owner/name.
 	BaseURL string
 
-	once    sync.Once
-	guesses *lru.Cache
+	once            sync.Once
+	guesses, parsed *lru.Cache
 }
 
 // Checkout is the content of a branch at one commit.
@@ -58,7 +62,7 @@ type Checkout struct {
 	// file in a subfolder when Recursive is false. See Layout.Excludes.
 	Unread []Unread
 
-	guesses *lru.Cache
+	guesses, parsed *lru.Cache
 }
 
 // File is a definition file.
@@ -77,7 +81,7 @@ func LayoutOf(g *addons.GitSync) Layout { return Layout{g.Folder(), g.Spec.Recur
 
 // Read parses the definitions in the given folder, as a GitSync would. The result has no Repo.
 func Read(files fs.FS, folder string, recursive bool) (*Checkout, error) {
-	c := &Checkout{Layout: Layout{path.Clean(folder), recursive}, FS: files, guesses: lru.New(cachedGuesses)}
+	c := &Checkout{Layout: Layout{path.Clean(folder), recursive}, FS: files, guesses: lru.New(cachedGuesses), parsed: lru.New(cachedFiles)}
 	return c, c.read()
 }
 
@@ -96,8 +100,8 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 	if err != nil {
 		return nil, err
 	}
-	s.once.Do(func() { s.guesses = lru.New(cachedGuesses) })
-	c := &Checkout{Layout: LayoutOf(g), Repo: repo, guesses: s.guesses}
+	s.once.Do(func() { s.guesses, s.parsed = lru.New(cachedGuesses), lru.New(cachedFiles) })
+	c := &Checkout{Layout: LayoutOf(g), Repo: repo, guesses: s.guesses, parsed: s.parsed}
 	if c.Tip, err = c.Repo.Tip(ctx, g.Spec.Branch); err != nil {
 		return nil, err
 	}
@@ -162,16 +166,46 @@ func (c *Checkout) read() error {
 	})
 }
 
-func (c *Checkout) add(file string, e fs.DirEntry) (err error) {
-	f := File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
-	// A dangling symbolic link in a working copy cannot be read. That error is ignored, because parse rejects
-	// links anyway.
-	if f.Text, err = fs.ReadFile(c.FS, file); err != nil && e.Type().IsRegular() {
+// version identifies the content of a file in git.
+type version struct {
+	path string
+	mode fs.FileMode
+	id   git.ObjectID
+}
+
+func (c *Checkout) add(file string, e fs.DirEntry) error {
+	info, err := e.Info()
+	if err != nil {
 		return err
 	}
-	f.parse(e.Type())
-	c.Files = append(c.Files, f)
+	id, inGit := info.Sys().(git.ObjectID)
+	key := version{file, e.Type(), id}
+	cached, _ := c.parsed.Get(key)
+	f, ok := cached.(File)
+	if !ok {
+		f = File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
+		// A dangling symbolic link in a working copy cannot be read. That error is ignored, because parse rejects
+		// links anyway.
+		if f.Text, err = fs.ReadFile(c.FS, file); err != nil && e.Type().IsRegular() {
+			return err
+		}
+		f.parse(e.Type())
+	}
+	if !ok && inGit {
+		c.parsed.Add(key, f)
+	}
+	c.Files = append(c.Files, f.clone())
 	return nil
+}
+
+// clone returns a copy that the caller may modify without changing the cache.
+func (f *File) clone() File {
+	out := *f
+	out.Text = slices.Clone(f.Text)
+	if f.Definition != nil {
+		out.Definition = &definition.Definition{Name: f.Definition.Name, Spec: *f.Definition.Spec.DeepCopy()}
+	}
+	return out
 }
 
 func (f *File) parse(mode fs.FileMode) {

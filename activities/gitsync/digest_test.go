@@ -1,0 +1,44 @@
+package gitsync_test
+
+import (
+	"testing"
+
+	"example.com/fairlead/activities/gitsync"
+)
+
+// A worker that has synced earlier commits reuses their builds. It must still move each pin that a new worker would.
+func TestCachedBuildsFollowEveryInput(t *testing.T) {
+	const chartYAML = "{apiVersion: v2, name: chart, version: 1.0.0}\n"
+	w := newFixture(t, files{
+		"addons/overlay.yaml": "{name: overlay, namespace: web, git: {path: apps/overlay}}", "apps/overlay/kustomization.yaml": "resources: [../../base]\n",
+		"base/kustomization.yaml": "resources: [cm.yaml]\n", "base/cm.yaml": configMap("a"),
+		"addons/plain.yaml": "{name: plain, namespace: web, git: {path: apps/plain}}", "apps/plain/cm.yaml": configMap("a"),
+		"addons/chart.yaml":     "{name: chart, namespace: web, git: {path: apps/chart}, valuesFiles: [values/chart.yaml]}",
+		"apps/chart/Chart.yaml": chartYAML, "apps/chart/templates/cm.yaml": configMap("a"),
+	})
+	worker := gitsync.New(w.client, w.source)
+	_, err := w.run(worker)
+	w.must(err)
+	for _, step := range []struct {
+		name, moved string
+		change      files
+	}{
+		{"a file beside the folders", "", files{"apps/README.md": "x"}},
+		{"a base outside the folder", "overlay", files{"base/cm.yaml": configMap("b")}},
+		{"a new manifest", "plain", files{"apps/plain/secret.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: web}}"}},
+		{"a new kustomization", "plain", files{"apps/plain/kustomization.yaml": "resources: [cm.yaml]\n"}},
+		{"a nested template", "chart", files{"apps/chart/templates/more/cm.yaml": configMap("b")}},
+		{"a values file that was missing", "chart", files{"values/chart.yaml": "a: 1"}},
+		{"that values file", "chart", files{"values/chart.yaml": "a: 2"}},
+		{"a definition", "plain", files{"addons/plain.yaml": "{name: plain, namespace: web, git: {path: base}}"}},
+	} {
+		commit := w.Push("Change "+step.name, step.change)
+		_, err := w.run(worker)
+		w.must(err)
+		for _, name := range []string{"overlay", "plain", "chart"} {
+			if moved := w.addon(name).Spec.Source.Git.Revision == commit; moved != (name == step.moved) {
+				t.Errorf("after a change to %s, the pin of %s moved = %t", step.name, name, moved)
+			}
+		}
+	}
+}
