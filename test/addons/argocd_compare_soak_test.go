@@ -129,7 +129,9 @@ func (c *contender) asArgoCD() *contender {
 
 func (c *contender) asFairlead() *contender {
 	sync := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: c.name}, Spec: addons.GitSyncSpec{Repo: c.url}}
-	c.programs, c.list = []string{"fairlead", "temporal"}, "AddonList.v1alpha1.rendimiento.ai"
+	// Linux truncates a process name to 15 bytes.
+	binary := fmt.Sprintf("%.15s", filepath.Base(localtest.Fairlead(c.T)))
+	c.programs, c.list = []string{binary, "temporal"}, "AddonList.v1alpha1.rendimiento.ai"
 	c.synced = func(o *unstructured.Unstructured) bool {
 		return stringAt(o, "status", "phase") == string(addons.PhaseSynced)
 	}
