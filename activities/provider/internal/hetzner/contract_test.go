@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	"example.com/fairlead/activities/provider/providertest"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	fake "example.com/fairlead/internal/fakes/hetzner"
 	"example.com/fairlead/internal/pkg/eventually"
 )
@@ -78,7 +79,11 @@ func (p project) harness() providertest.Harness {
 		}
 		return server
 	}
-	h := providertest.Harness{New: p.open, Place: p.location, HasNoSilence: "one list covers all locations, and fails as a whole"}
+	places, err := p.open(providertest.Cluster).Places(ctx, "", &crawl.ProxySpec{})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	h := providertest.Harness{New: p.open, Place: places[0], HasNoSilence: "one list covers all locations, and fails as a whole"}
 	h.Serves = func(inst provider.Instance) bool { return get(inst.Name).Status == hcloud.ServerStatusRunning }
 	h.Halt = func(t *testing.T, id provider.ID) {
 		eventually.Until(t, "the server accepts the action", func() bool {

@@ -51,7 +51,7 @@ type backend struct {
 	marks     cloud.Marks
 	stockouts *cloud.Stockouts
 
-	project          cloud.Shared[project]
+	project          cloud.Shared[identity]
 	catalog          cloud.Shared[catalog]
 	servers, booting cloud.Shared[[]*hcloud.Server]
 	held             cloud.Shared[[]*hcloud.PrimaryIP]

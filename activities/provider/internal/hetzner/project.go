@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -19,15 +20,18 @@ import (
 // firewall with the same name as the label stores the ID. It is free, and is never deleted.
 const labelProject = cloud.MarkPrefix + "project"
 
-// project is the ID of a token's project.
-type project struct{ token, id string }
+// placePattern matches a location, with or without a project ID in front.
+var placePattern = regexp.MustCompile(`^([0-9A-Za-z][\w.-]*/)?[a-z]{3}[0-9]*$`)
+
+// identity is the ID of a token's project.
+type identity struct{ token, id string }
 
 type tokenKey struct{}
 
 // enter validates id, and returns a context that is bound to the current token. It refuses a token of another
 // project, in which the server would look deleted.
 func (b *backend) enter(ctx context.Context, id provider.ID) (context.Context, error) {
-	if !locationPattern.MatchString(locationOf(id)) || len(validation.IsDNS1123Label(id.Name)) > 0 {
+	if !placePattern.MatchString(id.Place) || len(validation.IsDNS1123Label(id.Name)) > 0 {
 		return nil, fmt.Errorf("invalid server %q in %q: %w", id.Name, id.Place, provider.ErrPermanent)
 	}
 	if projectOf(id) == "" {
@@ -42,10 +46,10 @@ func (b *backend) enter(ctx context.Context, id provider.ID) (context.Context, e
 }
 
 // currentProject sends requests only after the token has changed.
-func (b *backend) currentProject(ctx context.Context) (project, error) {
+func (b *backend) currentProject(ctx context.Context) (identity, error) {
 	token, err := readToken(ctx, b.settings.TokenFile)
 	if err != nil {
-		return project{}, err
+		return identity{}, err
 	}
 	p, err := b.project.Get(urgent(ctx), time.Time{})
 	if err == nil && p.token != token {
@@ -54,23 +58,23 @@ func (b *backend) currentProject(ctx context.Context) (project, error) {
 	return p, err
 }
 
-func (b *backend) fetchProject(ctx context.Context) (project, error) {
+func (b *backend) fetchProject(ctx context.Context) (identity, error) {
 	token, err := readToken(ctx, b.settings.TokenFile)
 	if err != nil {
-		return project{}, err
+		return identity{}, err
 	}
 	ctx = context.WithValue(ctx, tokenKey{}, token)
 	marker, _, err := b.api.Firewall.GetByName(ctx, labelProject)
 	if err != nil {
-		return project{}, classify("get firewall "+labelProject, err)
+		return identity{}, classify("get firewall "+labelProject, err)
 	}
 	if marker != nil && marker.Labels[labelProject] != "" {
-		return project{token, marker.Labels[labelProject]}, nil
+		return identity{token, marker.Labels[labelProject]}, nil
 	}
 	// The ID derives from the token, so that a marker that was deleted by mistake gets the same one again.
 	id := fmt.Sprintf("%.6x", sha256.Sum256([]byte(labelProject+token)))
 	_, _, err = b.api.Firewall.Create(ctx, hcloud.FirewallCreateOpts{Name: labelProject, Labels: map[string]string{labelProject: id}})
-	return project{token, id}, classify("create firewall "+labelProject, err)
+	return identity{token, id}, classify("create firewall "+labelProject, err)
 }
 
 func projectOf(id provider.ID) string {
