@@ -84,7 +84,8 @@ func TestStatusReportsALostPlan(t *testing.T) {
 	digest := o.putPlan(ref, render, item(plan.Create, "new", "+new", ""))
 	o.loseSet(digest)
 	in := wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{
-		Sequence: 1, Phase: "OutOfSync", Message: "wants approval", PlanHash: "plan", Counts: wire.AddonCounts{Create: 1}, Sets: wire.AddonSets{Plan: digest},
+		Sequence: 1, Phase: "OutOfSync", Message: "wants approval", WaitingFor: addons.WaitingForApproval,
+		PlanHash: "plan", Counts: wire.AddonCounts{Create: 1}, Sets: wire.AddonSets{Plan: digest},
 	}}
 	for range 2 { // a retry recognizes the stored status
 		o.publish(in)

@@ -46,7 +46,7 @@ type ProxyDetails struct {
 	// no ban limit.
 	Bans int `json:"bans"`
 	// InheritedBan means that a Managed proxy with a ban limit is cooling down for a ban that came with its address.
-	InheritedBan bool `json:"inheritedBan,omitempty"`
+	InheritedBan bool `json:"inheritedBan"`
 }
 
 // Cooldown prevents a proxy from being leased for a target.

@@ -167,6 +167,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Risk: "a downgrade"}
 		a.Status.History = append(a.Status.History, a.Status.History[0])
 		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
+		a.Status.History[0].Revision = strings.Repeat("5", 40)
 	}))
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")
 	got := r.object(t)

@@ -49,7 +49,7 @@ type proxyDetails struct {
 	// capped at spec.replacement.bans.count, and is 0 if that limit is not set.
 	Bans int `json:"bans"`
 	// InheritedBan means that a Managed proxy with a ban limit is cooling down for a ban that came with its address.
-	InheritedBan bool `json:"inheritedBan,omitempty"`
+	InheritedBan bool `json:"inheritedBan"`
 }
 
 func viewOf(p *crawl.Proxy, active int) proxyView {

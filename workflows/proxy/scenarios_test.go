@@ -106,6 +106,15 @@ var scenarios = map[string]func(p *player){
 		p.mu.Unlock()
 		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
 	},
+	"no-capacity": func(p *player) {
+		failActivities(map[string]error{wire.ActivityCreate: failure(wire.FailureNoCapacity, false)})(p.fake)
+		p.start(nil)
+		p.awaitStatus(wire.PhaseWaiting, wire.ReasonNoCapacity)
+		p.mu.Lock()
+		p.fail = nil
+		p.mu.Unlock()
+		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
+	},
 	"quota-cut-by-deletion": func(p *player) {
 		failActivities(map[string]error{wire.ActivityCreate: failure(wire.FailureQuota, false)})(p.fake)
 		p.start(nil)

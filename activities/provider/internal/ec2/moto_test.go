@@ -242,6 +242,8 @@ func TestFailedLaunches(t *testing.T) {
 		t.Errorf("Reclaim: %v, and it left %q", err, a.Resources())
 	}
 	req.InsertNumber++
+	a.refuse(b, req, provider.ErrQuotaExceeded, "VolumeLimitExceeded")
+	b = a.open() // ends the cooldown
 	a.Inject(fake.Rule{Action: "RunInstances", Times: 1, Fault: fake.Fault{Code: "RequestLimitExceeded"}})
 	a.create(b, req)
 	if unused, err := b.Leftovers(t.Context()); err != nil || len(unused) > 0 {
