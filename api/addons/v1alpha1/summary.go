@@ -1,6 +1,7 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -72,10 +73,10 @@ func (s *AddonStatus) waitingFor(pending bool) (what string, until *metav1.Time)
 		return WaitingForRetry, s.NextTry
 	case s.Phase == PhaseSyncing && s.Sync != nil && s.Sync.HealthyBy != nil:
 		return WaitingForHealth, s.Sync.HealthyBy
-	case s.Summary != nil && s.Summary.WaitingFor != "":
-		what = s.Summary.WaitingFor
-	default:
-		what = unrecordedReasons[s.Phase]
+	}
+	what = unrecordedReasons[s.Phase]
+	if s.Summary != nil {
+		what = cmp.Or(s.Summary.WaitingFor, what)
 	}
 	// A plan may need approval although its revision is running, if an unfinished sync applied other values.
 	planned := s.Plan != nil && s.Plan.Hash != ""

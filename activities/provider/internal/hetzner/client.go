@@ -86,7 +86,7 @@ func readToken(ctx context.Context, file string) (string, error) {
 	}
 	text, remedy := os.Getenv(tokenVariable), "set hetzner.tokenFile, or the worker's environment variable "+tokenVariable
 	if file != "" {
-		data, err := os.ReadFile(file)
+		data, err := os.ReadFile(file) // #nosec G304 -- the operator names the file in the provider settings
 		if err != nil {
 			return "", fmt.Errorf("%w: hetzner.tokenFile: %w", errNoToken, err)
 		}
