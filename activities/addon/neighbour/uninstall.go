@@ -20,10 +20,6 @@ import (
 
 // This file makes deletions wait for the uninstalls that need their objects.
 
-// sameRemoval is how long an uninstall waits for other add-ons to be removed too. kubectl and scripts delete Addons
-// one by one, in any order.
-const sameRemoval = 10 * time.Second
-
 // DeletionWaits returns a status message for each add-on in all whose deletion must wait, by name.
 func (d *Directory) DeletionWaits(ctx context.Context, all []addons.Addon, now time.Time) (map[string]string, error) {
 	g, err := d.uninstalls(ctx, all)
@@ -37,7 +33,7 @@ func (d *Directory) DeletionWaits(ctx context.Context, all []addons.Addon, now t
 		// An Addon that retains its objects waits only if it links two uninstalls, whose order would be lost with it.
 		case len(users[name]) > 0 && (a.Uninstalls() || g.DependsOnLeaving(name)):
 			waits[name] = "waits for the uninstall of " + listNames(users[name])
-		case a.Uninstalls() && now.Sub(a.DeletionTimestamp.Time).Abs() < sameRemoval:
+		case a.Uninstalls() && now.Sub(a.DeletionTimestamp.Time).Abs() < order.SameRemoval:
 			waits[name] = mayFollow(g, name)
 		}
 	}
@@ -60,7 +56,7 @@ func mayFollow(g order.Graph, name string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("waits up to %s in case these are uninstalled too: %s", sameRemoval, listNames(names))
+	return fmt.Sprintf("waits up to %s in case these are uninstalled too: %s", order.SameRemoval, listNames(names))
 }
 
 // neededByUninstall postpones the prune of an object while other add-ons' uninstalls need v.a. The caller must

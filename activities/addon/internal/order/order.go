@@ -5,11 +5,16 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/account"
 )
+
+// SameRemoval is the time within which the deletions of add-ons count as one removal. kubectl and scripts delete
+// Addons one by one, in any order.
+const SameRemoval = 10 * time.Second
 
 // Graph holds the add-ons of a cluster, by name.
 type Graph struct {
@@ -24,7 +29,7 @@ type Graph struct {
 // one uninstall can always proceed: a need is dropped if it contradicts earlier ones, and dependsOn comes first.
 func (g Graph) Users() map[string][]string {
 	users, waitedForBy := map[string][]string{}, g.parents()
-	for _, needs := range []func(string) map[string]bool{g.declaredNeeds, g.observedNeeds()} {
+	for _, needs := range []func(string) map[string]bool{g.declaredNeeds, g.observedNeeds(), g.unknownNeeds} {
 		for _, user := range slices.Sorted(maps.Keys(g.Leaving)) {
 			for _, provider := range slices.Sorted(maps.Keys(needs(user))) {
 				if g.mayDelay(user, provider) && !reach(provider, func(name string) []string { return waitedForBy[name] })[user] {
@@ -68,6 +73,22 @@ func (g Graph) mayDelay(user, provider string) bool {
 
 // declaredNeeds follows dependsOn, also through add-ons that are not leaving.
 func (g Graph) declaredNeeds(user string) map[string]bool { return reach(user, g.dependsOn) }
+
+// unknownNeeds returns the add-ons that were deleted together with user, if its dependsOn leads to an Addon that is
+// gone. That Addon may have depended on any of them, and in a cycle one Addon always goes before its dependent.
+func (g Graph) unknownNeeds(user string) map[string]bool {
+	needs, deleted := map[string]bool{}, g.Addons[user].DeletionTimestamp
+	chain := append(slices.Collect(maps.Keys(g.declaredNeeds(user))), user)
+	if deleted == nil || !slices.ContainsFunc(chain, func(name string) bool { return len(g.dependsOn(name)) < len(g.Addons[name].Spec.DependsOn) }) {
+		return needs
+	}
+	for name := range g.Leaving {
+		if other := g.Addons[name].DeletionTimestamp; other != nil && other.Sub(deleted.Time).Abs() < SameRemoval {
+			needs[name] = true
+		}
+	}
+	return needs
+}
 
 // observedNeeds finds what dependsOn may omit. The add-on with a CRD usually runs the operator that removes the
 // finalizers of its custom resources. A confined add-on is uninstalled as its ServiceAccount.

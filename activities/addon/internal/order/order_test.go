@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"example.com/fairlead/activities/addon/manifest"
@@ -16,6 +17,8 @@ type node struct {
 	dependsOn, team string
 	stays           bool
 	objects         []string
+	// deleted is the Unix time of the deletion, or 0.
+	deleted int64
 }
 
 func TestUsers(t *testing.T) {
@@ -32,6 +35,9 @@ func TestUsers(t *testing.T) {
 		},
 		"a cycle": {
 			map[string]node{"a": {dependsOn: "b"}, "b": {dependsOn: "a"}, "c": {dependsOn: "a"}}, users{"a": {"c"}, "b": {"a", "c"}},
+		},
+		"a dependency that is gone may have led to anything in the same removal": {
+			map[string]node{"app": {dependsOn: "gone", deleted: 100}, "op": {deleted: 101}, "later": {deleted: 200}}, users{"op": {"app"}},
 		},
 		"custom resources without dependsOn": {map[string]node{"app": {objects: widget}, "op": {objects: crd}}, users{"op": {"app"}}},
 		"a child does not wait for the parent that deletes it": {
@@ -69,6 +75,9 @@ func graphOf(nodes map[string]node) Graph {
 		}
 		if n.team != "" {
 			a.Spec.ServiceAccountRef = &addons.ServiceAccountRef{Namespace: n.team, Name: "deployer"}
+		}
+		if n.deleted > 0 {
+			a.DeletionTimestamp = new(metav1.Unix(n.deleted, 0))
 		}
 		g.Addons[name] = a
 		if !n.stays {
