@@ -95,7 +95,7 @@ func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (
 	}
 	// AttemptUntil remains set only if the result of a Create was lost.
 	if late, ok := provider.As[optional.LateLister](a.Provider); ok && !in.Entry.AttemptUntil.IsZero() {
-		return late.MayBeHidden(ctx, id(in.Entry), in.Entry.Incarnation, in.Entry.AttemptUntil)
+		return time.Since(in.Entry.AttemptUntil) < late.VisibilityDelay(), nil
 	}
 	return false, nil
 }

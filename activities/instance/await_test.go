@@ -226,9 +226,7 @@ func TestVanishWaitsForPendingInsert(t *testing.T) {
 
 type lateProvider struct{ scriptedProvider }
 
-func (*lateProvider) MayBeHidden(_ context.Context, _ provider.ID, _ int64, attemptUntil time.Time) (bool, error) {
-	return attemptUntil.IsZero() || time.Since(attemptUntil) < time.Hour, nil
-}
+func (*lateProvider) VisibilityDelay() time.Duration { return time.Hour }
 
 func TestVanishWaitsForAHiddenInstanceOnlyAfterALostCreate(t *testing.T) {
 	for attemptUntil, want := range map[time.Time]bool{{}: true, time.Now().Add(-time.Minute): false, time.Now().Add(-2 * time.Hour): true} {

@@ -11,9 +11,8 @@ import (
 
 // LateLister is implemented by providers whose backend can hide a new instance for a while.
 type LateLister interface {
-	// MayBeHidden reports whether a Create with an unknown result, which ended by attemptUntil, may have created
-	// an instance that Get does not return yet.
-	MayBeHidden(ctx context.Context, id provider.ID, incarnation int64, attemptUntil time.Time) (bool, error)
+	// VisibilityDelay is how long after the end of a Create with an unknown result Get may still miss its instance.
+	VisibilityDelay() time.Duration
 }
 
 // Interruptible is implemented by providers whose backend gives notice before it reclaims an instance.

@@ -191,17 +191,6 @@ func TestAHiddenInstanceIsNotLaunchedTwice(t *testing.T) {
 			t.Errorf("retry %d: %v with %d instances, want it to wait for the only one", n, err, len(a.Instances()))
 		}
 	}
-	visible := a.request("b")
-	a.create(a.open(), visible)
-	for _, tt := range []struct {
-		id   provider.ID
-		ago  time.Duration
-		want bool
-	}{{req.ID, time.Minute, true}, {req.ID, time.Hour, false}, {visible.ID, time.Minute, false}} {
-		if got, err := a.open().MayBeHidden(t.Context(), tt.id, 1, time.Now().Add(-tt.ago)); got != tt.want || err != nil {
-			t.Errorf("MayBeHidden(%s, %s ago) = %t, %v, want %t", tt.id.Name, tt.ago, got, err, tt.want)
-		}
-	}
 }
 
 func TestTheTokenOfAnUntaggedTerminatedInstanceIsSkipped(t *testing.T) {

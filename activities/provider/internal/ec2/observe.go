@@ -57,16 +57,9 @@ func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	return listing, err
 }
 
-// MayBeHidden is true for visibilityDelay, unless the instance has appeared. A terminated instance counts, because
-// all attempts used the same client token.
-func (b *backend) MayBeHidden(ctx context.Context, id provider.ID, incarnation int64, attemptUntil time.Time) (bool, error) {
-	ref, err := locate(id)
-	if err != nil || time.Since(attemptUntil) > visibilityDelay {
-		return false, err
-	}
-	all, err := b.lookup(ctx, ref)
-	return !slices.ContainsFunc(all, func(i instance) bool { return b.observe(ref.scope, i).Incarnation == incarnation }), err
-}
+// VisibilityDelay implements optional.LateLister. A listed instance does not end the wait: once it is terminated, a
+// slow attempt skips its client token and launches another.
+func (*backend) VisibilityDelay() time.Duration { return visibilityDelay }
 
 // Interruptions returns the Spot Instances in the region that EC2 is reclaiming or has just reclaimed.
 func (b *backend) Interruptions(ctx context.Context) (map[string]string, error) {

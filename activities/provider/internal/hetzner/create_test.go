@@ -81,7 +81,7 @@ func TestServerThatAppearsLateIsFoundAndNotDuplicated(t *testing.T) {
 				w.t.Fatalf("%+v: Create = %v, want a transient error", fault, err)
 			}
 			<-time.After(time.Until(attemptUntil) + time.Minute + time.Second)
-			if hidden, _ := w.MayBeHidden(w.t.Context(), req.ID, 1, attemptUntil); !hidden {
+			if time.Since(attemptUntil) >= w.VisibilityDelay() {
 				w.t.Errorf("%+v: the server counted as gone before it appeared", fault)
 			}
 			w.create(req)

@@ -46,10 +46,8 @@ func (b *backend) List(ctx context.Context) (provider.Listing, error) {
 	return listing, err
 }
 
-// MayBeHidden implements optional.LateLister. A create request that timed out can still take effect.
-func (*backend) MayBeHidden(_ context.Context, _ provider.ID, _ int64, attemptUntil time.Time) (bool, error) {
-	return time.Since(attemptUntil) < visibilityWait, nil
-}
+// VisibilityDelay implements optional.LateLister. A create request that timed out can still take effect.
+func (*backend) VisibilityDelay() time.Duration { return visibilityWait }
 
 // is reports whether server, which may be nil, is this cluster's instance id.
 func (b *backend) is(server *hcloud.Server, id provider.ID) bool {
