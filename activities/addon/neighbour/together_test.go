@@ -29,12 +29,18 @@ func TestPruneWaitsOnlyForAddonsThatChangedWithIt(t *testing.T) {
 	repinned := fromGit("web", "2", 0)
 	repinned.Annotations[addons.AnnotationUnchangedSince] = "1"
 	inErrorFor(time.Minute)(repinned)
+	edited := fromGit("shop", "2", time.Hour)
+	edited.ManagedFields = []metav1.ManagedFieldsEntry{{
+		Manager: "fairlead", Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: addons.GroupVersion.String(),
+		Time: &metav1.Time{Time: now}, FieldsType: "FieldsV1", FieldsV1: &metav1.FieldsV1{Raw: []byte(`{"f:spec":{}}`)},
+	}}
 	for name, tt := range map[string]struct {
 		me, other *addons.Addon
 		waits     bool
 	}{
 		"the same commit":               {fromGit("shop", "2", 0), fromGit("web", "2", time.Minute), true},
 		"an earlier commit":             {fromGit("shop", "2", 0), fromGit("web", "1", 0), false},
+		"before the last edit":          {edited, fromGit("web", "1", time.Minute), false},
 		"only moved to the same commit": {fromGit("shop", "2", 0), repinned, false},
 		"a later commit":                {fromGit("shop", "2", time.Minute), fromGit("web", "3", 0), true},
 		"a later edit":                  {byHand("shop", time.Hour), byHand("web", 30*time.Minute), true},

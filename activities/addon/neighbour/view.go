@@ -187,13 +187,13 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	if err != nil {
 		return plan.Taking{}, err
 	}
-	doubt := unappliedDefinitions(v.a)
+	doubt, a := unappliedDefinitions(v.a), v.withEditTimes()
 	for _, b := range all {
 		objects := v.rendered[renderKeyOf(b)]
 		if objects.has[id] {
 			return takenBy(b), nil
 		}
-		if !postponed && !changedTogether(v.a, b) {
+		if !postponed && !changedTogether(a, b) {
 			continue
 		}
 		if errors.Is(objects.renderErr, context.DeadlineExceeded) {
@@ -206,6 +206,16 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 		}
 	}
 	return doubt, nil
+}
+
+// withEditTimes returns v.a with its managedFields, which it lacks if it comes from the cache. The caller must have
+// called v.all.
+func (v *view) withEditTimes() *addons.Addon {
+	a := *v.a
+	if i := slices.IndexFunc(v.liveList.Items, func(b addons.Addon) bool { return b.UID == a.UID && renderKeyOf(&b) == renderKeyOf(&a) }); i >= 0 {
+		a.ManagedFields = v.liveList.Items[i].ManagedFields
+	}
+	return &a
 }
 
 // all returns the Addons from two sources, so an Addon usually appears twice:

@@ -68,7 +68,9 @@ func othersOf(t *testing.T, me *addons.Addon, s neighbour.Sources, others ...*ad
 	}
 	c := b.Build()
 	d := &neighbour.Directory{Live: c, Cache: c, Sources: s}
-	return d.Of(me)
+	cached := me.DeepCopy()
+	cached.ManagedFields = nil
+	return d.Of(cached)
 }
 
 // In each case, the other add-on's source has the object. Takes finds that out only if it renders that add-on,
