@@ -89,7 +89,7 @@ stage_node() {
 
 stage_soak() {
   "$here/build.sh" temporal-server &&
-    containing TestSoak | tags=verify,soak go_test -p 1 -run '^TestSoak' -skip '^TestSoakCompat' -timeout 2h
+    containing TestSoak | TEST_NAMESPACES=96 tags=verify,soak go_test -p 1 -run '^TestSoak' -skip '^TestSoakCompat' -timeout 2h
 }
 stage_soak-devserver() (cd temporal/devserver && tags=soak go_test -run '^TestSoak' <<< '...')
 stage_soak-node() {

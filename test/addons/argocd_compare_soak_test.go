@@ -68,6 +68,7 @@ type contender struct {
 // TestSoakArgoCDComparison measures both tools, one after the other, on one API server. APPS sets the number of charts.
 // Latencies count from the change or its webhook. Idle figures include Temporal and Redis, but neither tool's API.
 func TestSoakArgoCDComparison(t *testing.T) {
+	t.Setenv("TEST_NAMESPACES", "1") // Temporal runs a worker for each.
 	if !isolated(t) {
 		return
 	}

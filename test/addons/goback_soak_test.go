@@ -111,6 +111,10 @@ func withdrawsFailedRollbacks(o operator) {
 
 	// Without its stored render, a rollback cannot even be planned.
 	o.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "addon-set-" + s.Releases[0].Render + "-0"}})
+	eventually.Within(o, "the worker's cache drops the render", timeout, func() bool {
+		_, err := o.try("rollback", o.name, "--to-revision", "1", "--dry-run")
+		return err != nil
+	})
 	fails("1", "the request is withdrawn")
 	o.setValues("v: fixed")
 }

@@ -20,6 +20,7 @@ import (
 
 // namespaceCount returns how many namespaces this package's tests may use. They are created before the server
 // starts, because one created later takes seconds to become usable. Each has an internal worker, even if unused.
+// The environment variable TEST_NAMESPACES overrides the number for one run of the tests.
 func namespaceCount() int {
 	count := 16
 	switch filepath.Base(os.Args[0]) {
@@ -27,6 +28,9 @@ func namespaceCount() int {
 		count = 32
 	case "worker.test", "bench.test":
 		count = 96
+	}
+	if n, err := strconv.Atoi(os.Getenv("TEST_NAMESPACES")); err == nil {
+		count = n
 	}
 	runs, _ := strconv.Atoi(flag.Lookup("test.count").Value.String())
 	return count * max(runs, 1)
