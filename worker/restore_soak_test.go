@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -60,8 +61,15 @@ func TestSoakRestoredProxyKeepsItsInstance(t *testing.T) {
 			t.Fatalf("restored %+v\nfrom %+v", p.Status, backup.Status)
 		}
 		f.patch(p, `{"metadata":{"annotations":null}}`) // earlier releases did not set the origin annotation
-		swept, err := gc.Sweep(t.Context(), wire.SweepInput{})
-		f.must(err)
+		// A sweep leaves the annotation to the next one if the workflow writes the status meanwhile.
+		var swept wire.Sweep
+		eventually.Until(t, "a sweep records the origin", func() bool {
+			swept, err = gc.Sweep(t.Context(), wire.SweepInput{})
+			f.must(err)
+			f.must(f.live.Get(t.Context(), client.ObjectKeyFromObject(p), p))
+			return p.Annotations[crawl.AnnotationOrigin] != ""
+		})
+		f.wake(p)
 		f.await(p, "Ready")
 		if got, want := p.Annotations[crawl.AnnotationOrigin], backup.Annotations[crawl.AnnotationOrigin]; got != want || !strings.Contains(got, f.cluster) {
 			t.Errorf("the origin after a sweep is %q, want %q", got, want)
