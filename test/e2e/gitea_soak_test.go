@@ -125,7 +125,7 @@ func TestSoakGitea(t *testing.T) {
 	b.click("#suspend", "nothing was committed", "protected branch")
 	b.open(s.http+"/addons/web/revisions", "Add web", "suspend web")
 	b.open(s.http+"/git", "Workflow")
-	b.click(`[href*="/workflows/"]`, "gitsync/gitea/", "RUNNING")
+	b.click(`a[href^="/workflow"]`, "gitsync/gitea/", "fairlead-gitsync")
 	workflowFollowsGitSync(t, s)
 }
 
