@@ -78,6 +78,9 @@ func FuzzLoginSelects(f *testing.F) {
 		if name == "session" || name == "intercept" || strings.ContainsAny(name, "=!") || strings.Contains(option, ",") || strings.TrimSpace(option) != option {
 			return
 		}
+		if name == "pool" && strings.Contains(value, ">") { // an ordered list, which has no negation
+			return
+		}
 		selecting, err := parseLogin(option, "token")
 		excluding, excludeErr := parseLogin(name+"!="+value, "token")
 		if (err == nil) != (excludeErr == nil) {

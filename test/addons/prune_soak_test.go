@@ -45,9 +45,15 @@ func retainsAnObjectThatMovesToATypo(e env) {
 	repo := gittest.New(e.T, map[string]string{
 		"addons/web.yaml": definition("web"), "apps/web/web.yaml": object("web"), "apps/web/db.yaml": object("db"), "apps/web/old.yaml": object("old"),
 	})
-	e.must(e.client.Create(e.Context(), &addons.GitSync{
+	source := &addons.GitSync{
 		ObjectMeta: metav1.ObjectMeta{Name: "main"}, Spec: addons.GitSyncSpec{Repo: repo.Serve().URL, Interval: &metav1.Duration{Duration: time.Second}},
-	}))
+	}
+	e.must(e.client.Create(e.Context(), source))
+	// Without their git server, these add-ons would break, and postpone the prunes of later tests.
+	defer func() {
+		e.must(e.client.Delete(e.Context(), source))
+		e.must(e.client.DeleteAllOf(e.Context(), &addons.Addon{}, client.MatchingLabels{addons.LabelGitSync: source.Name}))
+	}()
 	eventually.Within(e, "the Secrets exist", timeout, func() bool { return uid("db") != "" && uid("old") != "" })
 	before := uid("db")
 
