@@ -89,7 +89,14 @@ func TestGatewayServesThroughAnOutage(t *testing.T) {
 
 	g.expect(cart, shop, "a", "a")
 	g.expect(cart, "http://new.example/", "a", "a")
-	g.expect(anyProxy, "http://newer.example/", "a", "b", "a")
+	// The order varies, because a lease becomes idle only after its response has been sent.
+	served := map[string]bool{}
+	eventually.Until(t, "a second proxy serves a new host", func() bool {
+		got, _ := g.do(anyProxy, http.MethodGet, "http://newer.example/", "\r\n")
+		served[got] = true
+		return len(served) > 1
+	})
+	equal(t, "responses", served, map[string]bool{"a": true, "b": true})
 	first, _ := g.do("session=new:crawler-token", http.MethodGet, shop, "\r\n")
 	g.expect("session=new:crawler-token", "http://new.example/", first, first)
 	g.expect("name=a:crawler-token", "http://strict.example/", "429")
