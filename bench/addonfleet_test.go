@@ -76,9 +76,7 @@ func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 	f.tb.Helper()
 	ctx, cancel := context.WithTimeout(f.ctx, bulkWaitTimeout)
 	defer cancel()
-	watch, err := localtest.Client(f.tb, f.rest).Watch(ctx, &addons.AddonList{}, fromWatchCache())
-	f.must("watch Addons", err)
-	defer watch.Stop()
+	watcher := localtest.Client(f.tb, f.rest)
 	waits := map[string]bool{}
 	for _, a := range objects {
 		waits[a.Name] = true
@@ -88,14 +86,22 @@ func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 	for _, a := range objects {
 		f.must("create an Addon", f.client.Create(ctx, a))
 	}
+	// The API server closes a watch that falls behind. A new one starts with the current objects.
 	for len(waits) > 0 {
-		event, open := <-watch.ResultChan()
-		if !open {
+		if ctx.Err() != nil {
 			f.tb.Fatalf("%d add-ons are not Synced: %s", len(waits), f.describeAny(waits))
 		}
-		if a, ok := event.Object.(*addons.Addon); ok && a.Status.Phase == addons.PhaseSynced {
-			delete(waits, a.Name)
+		watch, err := watcher.Watch(ctx, &addons.AddonList{}, fromWatchCache())
+		f.must("watch Addons", err)
+		for event := range watch.ResultChan() {
+			if a, ok := event.Object.(*addons.Addon); ok && a.Status.Phase == addons.PhaseSynced {
+				delete(waits, a.Name)
+			}
+			if len(waits) == 0 {
+				break
+			}
 		}
+		watch.Stop()
 	}
 	return time.Since(start)
 }
