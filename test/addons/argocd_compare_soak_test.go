@@ -170,7 +170,7 @@ func (c *contender) measure() map[string]float64 {
 	slices.Sort(heals)
 	return map[string]float64{
 		"first sync (s)": firstSync, "commit to applied (s)": commits[comparedSamples/2], "drift to healed (s)": heals[comparedSamples/2],
-		"idle CPU (% of a core)": 100 * (after - before) / comparedIdleTime.Seconds(), "idle memory (MB)": memory,
+		"idle CPU (% of a core)": 100 * (after - before) / comparedIdleTime.Seconds(), "idle memory (MiB)": memory,
 	}
 }
 
@@ -214,7 +214,7 @@ func (c *contender) settle() {
 	}
 }
 
-// usage returns the CPU seconds of the tool's processes and their children, and their proportional memory in MB.
+// usage returns the CPU seconds of the tool's processes and their children, and their proportional memory in MiB.
 func (c *contender) usage() (cpu, memory float64) {
 	var visit func(pid string, counted bool)
 	visit = func(pid string, counted bool) {
