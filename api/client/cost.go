@@ -2,15 +2,15 @@ package client
 
 import "time"
 
-// UsageCost is the cost of a Usage at the pools' current prices. It covers the pools that the caller may read. Amounts
-// are decimals with 6 places, and each list has one entry for each currency.
+// UsageCost is the cost of a Usage at each day's prices. It covers the pools that the caller may read. Amounts are
+// decimals with 6 places, and each list has one entry for each currency.
 type UsageCost struct {
 	// Rows has an entry for each of Usage.Rows.
 	Rows  [][]Cost `json:"rows"`
 	Total []Cost   `json:"total"`
-	// Unpriced lists the pools that have matching usage but no price, such as deleted ones.
+	// Unpriced lists the pools that have matching usage on a day without a price.
 	Unpriced []string `json:"unpriced,omitempty"`
-	// Month covers the current month of each priced pool, followed by the totals. Only UsageQuery.Pool narrows it.
+	// Month covers the current month of each priced pool by currency, followed by the totals. Only UsageQuery.Pool narrows it.
 	Month []CostForecast `json:"month"`
 }
 
@@ -31,7 +31,8 @@ type CostForecast struct {
 	Pool     string `json:"pool,omitempty"`
 	Currency string `json:"currency"`
 	SoFar    string `json:"soFar"`
-	// Forecast assumes that the pool's usage continues at its mean rate since RateSince.
+	// Forecast assumes that the pool's usage continues at its mean rate since RateSince, which is zero for a
+	// total and for a pool that no longer has a price.
 	Forecast  string    `json:"forecast"`
 	RateSince time.Time `json:"rateSince,omitzero"`
 }

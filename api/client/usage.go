@@ -80,7 +80,7 @@ type Usage struct {
 	Warning string `json:"warning,omitempty"`
 	// Limits lists the byte limits that the caller may view, regardless of the query.
 	Limits []ByteLimit `json:"limits,omitempty"`
-	// Cost is nil unless a pool that the caller may read has a price.
+	// Cost is nil unless a pool that the caller may read has or had a price.
 	Cost *UsageCost `json:"cost,omitempty"`
 }
 

@@ -1208,7 +1208,7 @@ components:
         limits: {type: array, items: {$ref: "#/components/schemas/ByteLimit"}}
         cost:
           type: object
-          description: Set if a pool that the caller may read has a price. Amounts are decimals with 6 places, at the current prices.
+          description: Set if a pool that the caller may read has or had a price. Amounts are decimals with 6 places, at each day's prices.
           required: [rows, total, month]
           properties:
             rows: {type: array, items: {$ref: "#/components/schemas/Costs"}, description: One for each of the usage's rows.}

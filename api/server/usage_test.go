@@ -126,17 +126,27 @@ func TestCostsAreHiddenFromOtherTeams(t *testing.T) {
 	if r := w.do(http.MethodPut, "/v1/usage", rows, withBearer("ops")); r.code != http.StatusNoContent {
 		t.Fatalf("import: %d %s", r.code, r.text)
 	}
-	for token, want := range map[string][]string{"ops": {"EUR", "USD"}, "reader-a": {"EUR"}, "x": nil} {
-		r := w.do(http.MethodGet, "/v1/usage?period=month", "", withBearer(token))
-		if r.code != http.StatusOK {
-			t.Fatalf("%s: %d %s", token, r.code, r.text)
-		}
-		var got []string
-		for _, currency := range []string{"EUR", "USD"} {
-			if strings.Contains(r.text, currency) {
-				got = append(got, currency)
+	check := func(when string) {
+		for token, want := range map[string][]string{"ops": {"EUR", "USD"}, "reader-a": {"EUR"}, "x": nil} {
+			r := w.do(http.MethodGet, "/v1/usage?period=month", "", withBearer(token))
+			if r.code != http.StatusOK {
+				t.Fatalf("%s: %d %s", token, r.code, r.text)
 			}
+			var got []string
+			for _, currency := range []string{"EUR", "USD"} {
+				if strings.Contains(r.text, currency) {
+					got = append(got, currency)
+				}
+			}
+			wantLines(t, when+": currencies shown to "+token, got, want...)
 		}
-		wantLines(t, "currencies shown to "+token, got, want...)
 	}
+	check("with the pools")
+
+	once, cancel := context.WithCancel(t.Context())
+	cancel()
+	w.handler.MaintainUsage(once)
+	pools.handler.OnDelete(pool("team-a", "EUR"))
+	pools.handler.OnDelete(pool("team-b", "USD"))
+	check("after their deletion")
 }

@@ -1,6 +1,6 @@
 package v1alpha1
 
-// PoolPrice is what a pool costs. The amounts add up, and apply to all stored usage of the pool.
+// PoolPrice is what a pool costs. The amounts add up, and a change applies from the start of its day (UTC).
 //
 // +kubebuilder:validation:XValidation:rule="has(self.perGB) || has(self.perInstanceHour) || has(self.perMonth)",message="set at least one of perGB, perInstanceHour and perMonth"
 type PoolPrice struct {

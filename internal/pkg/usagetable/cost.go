@@ -46,7 +46,7 @@ func CostNotes(u client.Usage) (notes []string) {
 	if u.Cost == nil {
 		return []string{"To see costs, set spec.price of a ProxyPool."}
 	}
-	notes = []string{"Costs use today's prices. A pool's instance hours and monthly fee are shared among its traffic by bytes."}
+	notes = []string{"A pool's instance hours and monthly fee are shared among its traffic by bytes."}
 	if slices.ContainsFunc(u.Cost.Total, func(c client.Cost) bool { return c.OutcomeHidden }) {
 		note := `"At most" and "unknown": version 0.4.0 stored no outcomes.`
 		if u.Total.Tunnels > 0 {

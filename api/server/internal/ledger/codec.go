@@ -2,8 +2,10 @@ package ledger
 
 import (
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 	"strings"
 
@@ -19,11 +21,17 @@ const (
 	countedUntilKey = "instances"
 	// countsOf040 is the number of varints in the records of version 0.4.0.
 	countsOf040 = 5
+	// A price record has this site and no client. Its value is noCounts and a Price as JSON, which version 0.4.0 reads
+	// as an empty row.
+	priceSite = "(price)"
+	noCounts  = "\x00\x00\x00\x00\x00"
 )
 
 func (d *day) recordKey(k Key) string {
 	return d.prefix + separator + k.Pool + separator + k.Client + separator + k.Site
 }
+
+func (d *day) priceKey(pool string) string { return d.recordKey(Key{Pool: pool, Site: priceSite}) }
 
 // changes returns the unsaved records in key order, which bbolt inserts fastest.
 func (l *Ledger) changes() []lease.Change {
@@ -44,6 +52,11 @@ func (l *Ledger) load(c lease.Change) error {
 	decoded := decodeNumbers(c.Value, &n.Requests, &n.Tunnels, &n.BytesSent, &n.BytesReceived, &n.InstanceSeconds, &n.RoundingSeconds, &n.Succeeded, &n.Unsuccessful)
 	if err != nil || len(parts) != 4 || decoded < countsOf040 {
 		return fmt.Errorf("usage record %q is invalid; it may have been written by a newer version", c.Key)
+	}
+	if parts[3] == priceSite && strings.HasPrefix(string(c.Value), noCounts+"{") {
+		price := &Price{PerGB: new(big.Rat), PerHour: new(big.Rat), PerMonth: new(big.Rat)}
+		l.day(on).prices[parts[1]] = price
+		return json.Unmarshal(c.Value[len(noCounts):], price)
 	}
 	l.day(on).count(Key{parts[1], parts[2], parts[3]}, n)
 	return nil

@@ -17,21 +17,6 @@ const (
 	rateDays = 7
 )
 
-// Price is what a pool costs. None of the amounts may be nil.
-type Price struct {
-	Currency                 string
-	PerGB, PerHour, PerMonth *big.Rat
-	// Since is when the pool was created.
-	Since time.Time
-}
-
-// pricedPool is a pool's price with all its usage, regardless of a query's filters.
-type pricedPool struct {
-	Price
-
-	days map[date]client.UsageCounts
-}
-
 // charge is a cost in one currency, with the usage that caused it.
 type charge struct {
 	amount big.Rat
@@ -41,9 +26,12 @@ type charge struct {
 // charges is keyed by currency.
 type charges map[string]*charge
 
-// scope is the usage among which a fixed cost is shared: one pool's in the whole period, or on one day if the query
-// groups by day.
-type scope struct{ pool, day string }
+// scope is the usage among which a fixed cost is shared: one pool's at one price in the whole period, or on one day if
+// the query groups by day. price is nil for usage without a price.
+type scope struct {
+	pool, day string
+	price     *Price
+}
 
 // fixedCost is the cost of a scope that does not depend on its traffic.
 type fixedCost struct {
@@ -51,33 +39,15 @@ type fixedCost struct {
 	bytes  int64
 }
 
-// pricedPools requires l.mu.
-func (l *Ledger) pricedPools(prices map[string]Price) map[string]*pricedPool {
-	pools := map[string]*pricedPool{}
-	for name, price := range prices {
-		pools[name] = &pricedPool{price, map[date]client.UsageCounts{}}
-	}
-	for on, d := range l.days {
-		for key, r := range d.rows {
-			p := pools[key.Pool]
-			if p == nil {
-				continue
-			}
-			p.days[on] = sum(p.days[on], r.UsageCounts)
-			// A pool that was restored or recreated is older than its object.
-			if on < dateOf(p.Since) {
-				p.Since = on.start()
-			}
-		}
-	}
-	return pools
-}
-
-// costs returns the cost of each group, and a report that lacks only its Rows.
+// costs returns the cost of each group, and a report with empty Rows. Both are nil if no pool has a price.
 func (l *Ledger) costs(q *query, prices map[string]Price, now time.Time) (map[group]charges, *client.UsageCost) {
 	l.mu.Lock()
-	pools, parts := l.pricedPools(prices), l.parts(q)
+	pools := l.pricedPools(q, prices, dateOf(now))
+	parts := l.parts(q, pools)
 	l.mu.Unlock()
+	if len(pools) == 0 {
+		return nil, nil
+	}
 
 	groups, total, unpriced := map[group]charges{}, charges{}, map[string]bool{}
 	add := func(g group, currency string, amount *big.Rat, usage client.UsageCounts) {
@@ -89,10 +59,10 @@ func (l *Ledger) costs(q *query, prices map[string]Price, now time.Time) (map[gr
 	}
 	fixed := q.fixedCosts(pools, dateOf(now))
 	for part, usage := range parts {
-		p, f := pools[part.pool], fixed[scope{part.pool, part.day}]
+		p, f := part.scope.price, fixed[part.scope]
 		switch {
 		case p == nil:
-			unpriced[part.pool] = true
+			unpriced[part.scope.pool] = true
 		case f != nil && usage.Bytes()+usage.Requests+usage.Tunnels > 0:
 			amount := times(&f.amount, usage.Bytes(), max(1, f.bytes))
 			add(part.group, p.Currency, amount.Add(amount, p.dataCost(usage)), usage)
@@ -101,21 +71,22 @@ func (l *Ledger) costs(q *query, prices map[string]Price, now time.Time) (map[gr
 	// Without traffic to share it, a fixed cost belongs to no client or site.
 	for s, f := range fixed {
 		if key := (Key{Pool: s.pool}); f.bytes == 0 && f.amount.Sign() != 0 && q.selects(key) {
-			add(q.groupOf(s.day, key), pools[s.pool].Currency, &f.amount, client.UsageCounts{})
+			add(q.groupOf(s.day, key), s.price.Currency, &f.amount, client.UsageCounts{})
 		}
 	}
-	return groups, &client.UsageCost{Total: total.view(), Unpriced: slices.Sorted(maps.Keys(unpriced)), Month: q.forecasts(pools, now)}
+	return groups, &client.UsageCost{
+		Rows: [][]client.Cost{}, Total: total.view(), Unpriced: slices.Sorted(maps.Keys(unpriced)), Month: q.forecasts(pools, now),
+	}
 }
 
-// groupPart is the part of a group that belongs to one pool.
+// groupPart is the part of a group that belongs to one scope.
 type groupPart struct {
-	group
-
-	pool string
+	group group
+	scope scope
 }
 
 // parts sums the selected usage of the period. It requires l.mu.
-func (l *Ledger) parts(q *query) map[groupPart]client.UsageCounts {
+func (l *Ledger) parts(q *query, pools map[string]*pricedPool) map[groupPart]client.UsageCounts {
 	parts := map[groupPart]client.UsageCounts{}
 	for on, d := range l.days {
 		if !q.period.has(on) {
@@ -123,7 +94,11 @@ func (l *Ledger) parts(q *query) map[groupPart]client.UsageCounts {
 		}
 		for key, r := range d.rows {
 			if q.selects(key) {
-				part := groupPart{q.groupOf(d.prefix, key), key.Pool}
+				g := q.groupOf(d.prefix, key)
+				part := groupPart{g, scope{pool: key.Pool, day: g.day}}
+				if p := pools[key.Pool]; p != nil {
+					part.scope.price = p.prices[on]
+				}
 				parts[part] = sum(parts[part], r.UsageCounts)
 			}
 		}
@@ -137,13 +112,17 @@ func (q *query) fixedCosts(pools map[string]*pricedPool, today date) map[scope]*
 	for on := max(q.period.from, today-retainedDays-1); on <= min(q.period.to, today); on++ {
 		day := q.groupOf(on.String(), Key{}).day
 		for name, p := range pools {
-			f := fixed[scope{name, day}]
+			s := scope{name, day, p.prices[on]}
+			if s.price == nil {
+				continue
+			}
+			f := fixed[s]
 			if f == nil {
 				f = &fixedCost{}
-				fixed[scope{name, day}] = f
+				fixed[s] = f
 			}
 			f.bytes = plus(f.bytes, p.days[on].Bytes())
-			f.amount.Add(&f.amount, p.instanceCost(p.days[on]))
+			f.amount.Add(&f.amount, s.price.instanceCost(p.days[on]))
 			if on >= today-retainedDays {
 				f.amount.Add(&f.amount, p.fee(on))
 			}
@@ -159,13 +138,14 @@ func (q *query) forecasts(pools map[string]*pricedPool, now time.Time) []client.
 		if !q.selectsPool(name) {
 			continue
 		}
-		p := pools[name]
-		soFar, forecast, since := p.month(now)
-		spent.add(p.Currency, soFar, client.UsageCounts{})
-		expected.add(p.Currency, forecast, client.UsageCounts{})
-		rows = append(rows, client.CostForecast{
-			Pool: name, Currency: p.Currency, SoFar: soFar.FloatString(decimals), Forecast: forecast.FloatString(decimals), RateSince: since.UTC(),
-		})
+		soFar, forecast, since := pools[name].month(now)
+		for _, c := range soFar.view() {
+			spent.add(c.Currency, &soFar[c.Currency].amount, client.UsageCounts{})
+			expected.add(c.Currency, &forecast[c.Currency].amount, client.UsageCounts{})
+			rows = append(rows, client.CostForecast{
+				Pool: name, Currency: c.Currency, SoFar: c.Amount, Forecast: forecast[c.Currency].amount.FloatString(decimals), RateSince: since.UTC(),
+			})
+		}
 	}
 	for _, c := range spent.view() {
 		rows = append(rows, client.CostForecast{Currency: c.Currency, SoFar: c.Amount, Forecast: expected[c.Currency].amount.FloatString(decimals)})
@@ -174,22 +154,26 @@ func (q *query) forecasts(pools map[string]*pricedPool, now time.Time) []client.
 }
 
 // month returns the cost of the current month until now, and until its end at the mean rate since rateSince.
-func (p *pricedPool) month(now time.Time) (soFar, forecast *big.Rat, rateSince time.Time) {
+// rateSince is zero for a pool without a current price.
+func (p *pricedPool) month(now time.Time) (soFar, forecast charges, rateSince time.Time) {
 	today := dateOf(now)
 	month := today.month()
-	soFar, forecast = new(big.Rat), new(big.Rat)
-	for on := month.from; on <= month.to; on++ {
-		cost := p.fee(on)
-		cost.Add(cost, p.usageCost(p.days[on]))
-		forecast.Add(forecast, cost)
+	soFar, forecast = charges{}, charges{}
+	for on := month.from; on <= month.to && p.prices[on] != nil; on++ {
+		price, cost := p.prices[on], p.fee(on)
+		cost.Add(cost, price.dataCost(p.days[on])).Add(cost, price.instanceCost(p.days[on]))
+		forecast.add(price.Currency, cost, client.UsageCounts{})
 		if on <= today {
-			soFar.Add(soFar, cost)
+			soFar.add(price.Currency, cost, client.UsageCounts{})
 		}
+	}
+	if p.current == nil {
+		return soFar, forecast, time.Time{}
 	}
 
 	rateSince = (today - rateDays + 1).start()
-	if p.Since.After(rateSince) {
-		rateSince = p.Since
+	if p.since.After(rateSince) {
+		rateSince = p.since
 	}
 	var recent client.UsageCounts
 	for on := dateOf(rateSince); on <= today; on++ {
@@ -200,29 +184,10 @@ func (p *pricedPool) month(now time.Time) (soFar, forecast *big.Rat, rateSince t
 	if elapsed < secondsPerDay {
 		recent.RoundingSeconds = 0
 	}
-	forecast.Add(forecast, times(p.instanceCost(recent), remaining, elapsed))
+	forecast.add(p.current.Currency, times(p.current.instanceCost(recent), remaining, elapsed), client.UsageCounts{})
 	// Traffic comes in bursts, so a new pool's traffic counts as that of a whole day.
-	forecast.Add(forecast, times(p.dataCost(recent), remaining, max(elapsed, secondsPerDay)))
+	forecast.add(p.current.Currency, times(p.current.dataCost(recent), remaining, max(elapsed, secondsPerDay)), client.UsageCounts{})
 	return soFar, forecast, rateSince
-}
-
-func (p Price) usageCost(c client.UsageCounts) *big.Rat {
-	return new(big.Rat).Add(p.dataCost(c), p.instanceCost(c))
-}
-
-func (p Price) dataCost(c client.UsageCounts) *big.Rat { return times(p.PerGB, c.Bytes(), bytesPerGB) }
-
-func (p Price) instanceCost(c client.UsageCounts) *big.Rat {
-	return times(p.PerHour, c.InstanceSeconds+c.RoundingSeconds, int64(time.Hour/time.Second))
-}
-
-// fee returns a day's part of the monthly fee.
-func (p Price) fee(on date) *big.Rat {
-	if on < dateOf(p.Since) {
-		return new(big.Rat)
-	}
-	month := on.month()
-	return times(p.PerMonth, 1, int64(month.to-month.from+1))
 }
 
 func (c charges) add(currency string, amount *big.Rat, usage client.UsageCounts) {

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"math/big"
+	"slices"
 	"testing"
 	"time"
 
@@ -96,5 +97,65 @@ func TestForecastExtrapolatesTrafficFromAtLeastADay(t *testing.T) {
 		if got := s.query(client.UsageQuery{}, noon).Cost.Month[0].Forecast; got != want {
 			t.Errorf("forecast at age %s = %s, want %s", age, got, want)
 		}
+	}
+}
+
+func TestEachDayRetainsItsPrice(t *testing.T) {
+	s := newStore(t)
+	day := func(n int) time.Time { return noon.AddDate(0, 0, n-1) }
+	setPrice := func(n int, currency, perGB, perMonth string) {
+		s.prices = map[string]Price{"a/vendor": price(currency, perGB, "0", perMonth, noon)}
+		s.check(s.RecordPrices(t.Context(), s.prices, day(n)))
+	}
+	want := func(when string, n int, want ...string) {
+		t.Helper()
+		s.restart(day(n))
+		cost := s.query(client.UsageQuery{Period: "month"}, day(n)).Cost
+		var total, soFar []string
+		for _, c := range cost.Total {
+			total = append(total, c.Amount+" "+c.Currency)
+		}
+		for _, f := range cost.Month {
+			if f.Pool != "" {
+				soFar = append(soFar, f.SoFar+" "+f.Currency)
+			}
+		}
+		if !slices.Equal(total, want) || !slices.Equal(soFar, want) {
+			t.Errorf("%s: total %v, this month %v; want %v", when, total, soFar, want)
+		}
+	}
+	useGB := func(n int) {
+		s.check(s.Add(t.Context(), day(n).String(), []Entry{{Key{"a/vendor", "c", "shop.test"}, client.UsageCounts{Requests: 1, BytesReceived: 1e9}}}, day(n)))
+	}
+
+	useGB(1)
+	useGB(2)
+	setPrice(2, "USD", "35", "31")
+	setPrice(2, "USD", "3.5", "31")
+	want("a first price, corrected on its day", 2, "9.000000 USD")
+	useGB(3)
+	setPrice(3, "USD", "7", "62")
+	want("a higher price", 3, "18.000000 USD")
+	useGB(4)
+	setPrice(4, "EUR", "5", "31")
+	want("another currency", 4, "6.000000 EUR", "18.000000 USD")
+	s.prices = nil
+	want("a deleted pool", 10, "6.000000 EUR", "18.000000 USD")
+	for _, f := range s.query(client.UsageQuery{}, day(10)).Cost.Month {
+		if f.Forecast != f.SoFar {
+			t.Errorf("a deleted pool is expected to cost more: %+v", f)
+		}
+	}
+
+	hidden, err := s.Query(client.UsageQuery{Period: "month"}, func(k Key) bool { return k.Client == "c" }, nil, day(10))
+	if err != nil || hidden.Cost != nil {
+		t.Errorf("a crawler that may not read the pool gets the cost %+v and the error %v", hidden.Cost, err)
+	}
+	for range 4 {
+		s.check(s.Expire(t.Context(), day(100)))
+	}
+	s.restart(day(100))
+	if len(s.days) != 0 {
+		t.Errorf("%d expired days are still stored", len(s.days))
 	}
 }

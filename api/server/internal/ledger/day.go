@@ -23,6 +23,8 @@ type day struct {
 	unsaved map[string][]byte
 
 	rows map[Key]*row
+	// prices holds the last price that each pool had on this day.
+	prices map[string]*Price
 	// bytes sums the rows by pool and by client, for limits.
 	bytes map[Key]int64
 	// sites counts the rows that name a site. floor is the highest rank among those that trim has removed.

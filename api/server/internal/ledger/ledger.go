@@ -125,6 +125,9 @@ func (l *Ledger) Expire(ctx context.Context, now time.Time) error {
 				for key := range d.rows {
 					d.remove(key)
 				}
+				for pool := range d.prices {
+					l.unsaved[d.priceKey(pool)] = nil
+				}
 				delete(l.days, on)
 				return
 			}
@@ -164,7 +167,7 @@ func (l *Ledger) update(ctx context.Context, change func()) error {
 
 func (l *Ledger) day(on date) *day {
 	if l.days[on] == nil {
-		l.days[on] = &day{prefix: on.String(), unsaved: l.unsaved, rows: map[Key]*row{}, bytes: map[Key]int64{}}
+		l.days[on] = &day{prefix: on.String(), unsaved: l.unsaved, rows: map[Key]*row{}, prices: map[string]*Price{}, bytes: map[Key]int64{}}
 	}
 	return l.days[on]
 }

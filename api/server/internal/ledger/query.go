@@ -31,7 +31,7 @@ type group struct {
 }
 
 // Query returns all rows for q among the totals for which `visible` is true. It fails only if q is invalid.
-// prices is keyed by pool, and may hold only pools that are wholly visible.
+// prices has the current ones by pool, and may hold only pools that are wholly visible.
 func (l *Ledger) Query(asked client.UsageQuery, visible func(Key) bool, prices map[string]Price, now time.Time) (client.Usage, error) {
 	q := query{UsageQuery: asked, visible: visible, compared: never}
 	if err := errors.Join(q.parsePeriods(dateOf(now)), q.parseGrouping()); err != nil {
@@ -47,10 +47,7 @@ func (l *Ledger) Query(asked client.UsageQuery, visible func(Key) bool, prices m
 	}
 	sums := l.sums(&q)
 	var costs map[group]charges
-	if len(prices) > 0 {
-		costs, u.Cost = l.costs(&q, prices, now)
-		u.Cost.Rows = [][]client.Cost{}
-	}
+	costs, u.Cost = l.costs(&q, prices, now)
 	// A monthly fee needs a row even without usage.
 	for g := range costs {
 		if _, ok := sums[g]; !ok {

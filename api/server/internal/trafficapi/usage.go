@@ -48,7 +48,7 @@ type Usage struct {
 	ledger *ledger.Ledger
 }
 
-// Maintain counts the time of managed instances since the last call, and deletes expired usage.
+// Maintain counts the time of managed instances since the last call, stores the prices, and deletes expired usage.
 func (u *Usage) Maintain(ctx context.Context, e *lease.Engine) error {
 	l, err := u.ledgerOf(ctx, e)
 	if err != nil {
@@ -73,6 +73,9 @@ func (u *Usage) Maintain(ctx context.Context, e *lease.Engine) error {
 		if err := l.CountInstances(ctx, instances, u.Clock.Now()); err != nil {
 			return err
 		}
+	}
+	if err := l.RecordPrices(ctx, u.prices(nil), u.Clock.Now()); err != nil {
+		return err
 	}
 	return l.Expire(ctx, u.Clock.Now())
 }
