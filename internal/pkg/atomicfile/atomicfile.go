@@ -13,7 +13,7 @@ import (
 // Write creates or replaces the file at path, with mode less the umask. If it fails, the previous content is retained.
 func Write(path string, data []byte, mode fs.FileMode) error {
 	temporary := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"-"+rand.Text()[:10])
-	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	f, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode) // #nosec G304 -- the caller chooses the directory
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
