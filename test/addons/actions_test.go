@@ -120,6 +120,10 @@ func (s *sequence) apply(v settings) {
 			s.recreated[fmt.Sprintf("ConfigMap extra-%d .metadata.uid", i)] = true
 		}
 	}
+	// After a failed rollback, none of Helm's revisions may count as deployed.
+	if s.crossed {
+		s.forgetUnappliedRevision()
+	}
 	s.helmUpgrade(v)
 	var patches []addons.Patch
 	if v.patched {
@@ -176,15 +180,19 @@ func (s *sequence) targets() []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.revisions)), func(n int32) bool { return s.revisions[n] == s.helmRevision })
 }
 
-func (s *sequence) rollBack() {
-	targets := s.targets()
-	target := targets[s.random.IntN(len(targets))]
+// forgetUnappliedRevision deletes Helm's record of an upgrade that failed before it applied anything. Helm would
+// compute a rollback from it, and also an upgrade if no revision counts as deployed.
+func (s *sequence) forgetUnappliedRevision() {
 	if s.state == failed && s.wanted.fails == "pre-upgrade" {
-		// Helm computes a rollback from its newest revision, even if that revision was never applied. Delete
-		// its record.
 		s.helm.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.helm.name, Name: fmt.Sprintf("sh.helm.release.v1.%s.v%d", s.chart, s.helmRevision)}})
 		s.helmRevision--
 	}
+}
+
+func (s *sequence) rollBack() {
+	targets := s.targets()
+	target := targets[s.random.IntN(len(targets))]
+	s.forgetUnappliedRevision()
 	unrestored := s.helmRollBack(s.revisions[target])
 	status := s.ours.rollBack(target)
 	for _, name := range unrestored {
