@@ -70,8 +70,10 @@ func checkUpgradeFrom(t *testing.T, release string) {
 	for _, name := range []string{"is-upgrade", "random-secret", "second-look-restart", "lookup-flip-flop", "final-newline", "argo-hooks"} {
 		e := root.subtest(t, "old-"+release+"-"+name)
 		if name == "argo-hooks" {
-			e.completeJobs()
+			finishJobs := e.completeJobs()
 			hooks[name] = len(e.install(e.repository(name)).HookRuns)
+			// The oldest release does not wait for these Jobs, and completing one changes its resource version.
+			finishJobs()
 		} else {
 			spec, _ := e.serve("testdata/charts/" + name)
 			e.install(spec)
