@@ -43,11 +43,13 @@ type fixedCost struct {
 func (l *Ledger) costs(q *query, prices map[string]Price, now time.Time) (map[group]charges, *client.UsageCost) {
 	l.mu.Lock()
 	pools := l.pricedPools(q, prices, dateOf(now))
-	parts := l.parts(q, pools)
-	l.mu.Unlock()
 	if len(pools) == 0 {
+		l.mu.Unlock()
 		return nil, nil
 	}
+	l.sumDays(pools)
+	parts := l.parts(q, pools)
+	l.mu.Unlock()
 
 	groups, total, unpriced := map[group]charges{}, charges{}, map[string]bool{}
 	add := func(g group, currency string, amount *big.Rat, usage client.UsageCounts) {

@@ -45,7 +45,7 @@ type pricedPool struct {
 	days    map[date]client.UsageCounts
 }
 
-// pricedPools returns the visible pools that have or had a price. It requires l.mu.
+// pricedPools returns the visible pools that have or had a price, without their usage. It requires l.mu.
 func (l *Ledger) pricedPools(q *query, current map[string]Price, today date) map[string]*pricedPool {
 	pools := map[string]*pricedPool{}
 	add := func(name string, price *Price) *pricedPool {
@@ -69,6 +69,11 @@ func (l *Ledger) pricedPools(q *query, current map[string]Price, today date) map
 	for _, p := range pools {
 		p.fillPrices(today)
 	}
+	return pools
+}
+
+// sumDays adds the usage of each day to the pools. It requires l.mu.
+func (l *Ledger) sumDays(pools map[string]*pricedPool) {
 	for on, d := range l.days {
 		for key, r := range d.rows {
 			if p := pools[key.Pool]; p != nil {
@@ -80,7 +85,6 @@ func (l *Ledger) pricedPools(q *query, current map[string]Price, today date) map
 			}
 		}
 	}
-	return pools
 }
 
 // fillPrices applies the current price from today until the end of the month. An earlier day without a stored price
