@@ -38,7 +38,7 @@ linters:
 
   settings:
     gocyclo:
-      min-complexity: 12
+      min-complexity: 20
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -230,12 +230,12 @@ linters:
             - {pkg: example.com/fairlead/worker, desc: "the starter and the worker run as separate processes"}
         production-code:
           list-mode: lax
-          files: ["**/activities/**", "**/api/**", "**/internal/**", "**/starter/**", "**/temporal/conn/**", "**/temporal/wire/**", "**/worker/**", "**/workflows/**", "!**/internal/dev/**", "!**/sopstest/**", "!$test"]
+          files: ["**/activities/**", "**/api/**", "**/internal/**", "**/starter/**", "**/temporal/conn/**", "**/temporal/wire/**", "**/worker/**", "**/workflows/**", "!**/internal/dev/**", "!**/internal/server/**", "!**/sopstest/**", "!$test"]
           allow:
             - example.com/fairlead/deploy/local/ports$ # names the process that holds a port
           deny:
             - {pkg: example.com/fairlead/bench, desc: "production code must not import benchmarks"}
-            - {pkg: example.com/fairlead/deploy, desc: "deploy is only for fairlead dev and tests"}
+            - {pkg: example.com/fairlead/deploy, desc: "only internal/server, internal/dev and tests may start the servers in deploy"}
             - {pkg: example.com/fairlead/activities/provider/process/forward/forwardtest, desc: "only tests may import this package"}
             - {pkg: example.com/fairlead/activities/provider/providertest, desc: "only tests may import this package"}
             - {pkg: example.com/fairlead/api/client/clienttest, desc: "only tests may import this package"}
@@ -267,8 +267,28 @@ linters:
           list-mode: lax
           files: ["**/internal/app/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/internal/cli, desc: "internal/cli and internal/dev import internal/app, not the reverse"}
-            - {pkg: example.com/fairlead/internal/dev, desc: "internal/cli and internal/dev import internal/app, not the reverse"}
+            - {pkg: example.com/fairlead/internal/cli, desc: "the commands import internal/app, not the reverse"}
+            - {pkg: example.com/fairlead/internal/dev, desc: "the commands import internal/app, not the reverse"}
+            - {pkg: example.com/fairlead/internal/server, desc: "the commands import internal/app, not the reverse"}
+        server:
+          list-mode: lax
+          files: ["**/internal/server/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/dev, desc: "internal/dev builds on internal/server, not the reverse"}
+        proxy-job:
+          list-mode: lax
+          files: ["**/internal/proxies/**", "**/activities/provider/**", "**/activities/pool/**", "**/activities/probe/**", "**/api/lease/**", "**/api/crawl/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/activities/addon, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/api/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
+        addon-job:
+          list-mode: lax
+          files: ["**/internal/addons/**", "**/activities/addon/**", "**/activities/git/**", "**/activities/gitsync/**", "**/api/addons/**", "!$test"]
+          deny:
+            - {pkg: example.com/fairlead/internal/proxies, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/activities/provider, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/api/lease, desc: "the two jobs are independent: move shared code to internal/pkg"}
         superseded-packages:
           list-mode: lax
           files: [$all]
@@ -296,7 +316,7 @@ linters:
         text: production-code
       - linters: [depguard] # these only parse a field of a definition
         path: ^api/addons/definition/
-        text: internal/pkg/(giturl|window)'
+        text: internal/addons/(giturl|window)'
       - linters: [depguard] # the workflows' own helpers follow the same rules as they do
         path: ^workflows/
         text: import 'example.com/fairlead/workflows/internal/

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/probestate"
+	"example.com/fairlead/internal/proxies/probestate"
 )
 
 // writeVerdicts stores probe results in one Secret per pool, and deletes the Secrets that are no longer needed. It

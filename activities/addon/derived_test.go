@@ -31,8 +31,8 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/inspect"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/inspect"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/rollout"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )

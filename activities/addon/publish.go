@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/rollout"
 	"example.com/fairlead/temporal/wire"
 )
 

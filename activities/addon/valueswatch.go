@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // valuesSelector is the label selector of the watches. It excludes Secrets that hold no values and can number in

@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/providertype"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // RequestFor is like Request, but clears the spec fields that prov does not use, so that they do not affect the

@@ -4,7 +4,7 @@ import (
 	"net/url"
 
 	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/addons/giturl"
 )
 
 const schemeSSH = giturl.SchemeSSH

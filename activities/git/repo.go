@@ -11,7 +11,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/transport"
 
 	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/addons/giturl"
 )
 
 // Repo is a repository together with its credentials. Open a new one for each reconcile,

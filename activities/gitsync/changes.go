@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // maxChanges is how far back an add-on's changes are read. maxSkipped bounds addons.AnnotationSkipped.

@@ -8,7 +8,7 @@ import (
 
 	pipeline "example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/credit"
+	"example.com/fairlead/internal/addons/credit"
 )
 
 // creditTimeout limits the time that one sync spends on finding the commits that changed its Addons.

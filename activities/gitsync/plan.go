@@ -14,9 +14,9 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/gitops/checkout"
-	"example.com/fairlead/internal/pkg/credit"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // plan holds the changes that make the cluster match a commit. After apply, it also holds their outcome.

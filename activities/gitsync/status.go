@@ -12,8 +12,8 @@ import (
 
 	"example.com/fairlead/activities/internal/ratelimit"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/window"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/pkg/window"
 )
 
 // Reasons of the Ready condition.

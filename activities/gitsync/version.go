@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // followedReports returns a function that asks the followed clusters for their reports on its first call.

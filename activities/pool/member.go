@@ -16,8 +16,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/providertype"
-	"example.com/fairlead/internal/pkg/proxylist"
+	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/proxylist"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/billing"
 	"example.com/fairlead/internal/pkg/origin"
-	"example.com/fairlead/internal/pkg/proxylist"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/proxies/billing"
+	"example.com/fairlead/internal/proxies/proxylist"
 )
 
 // Reasons of a pool's conditions.

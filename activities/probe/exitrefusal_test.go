@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/probe"
-	"example.com/fairlead/internal/pkg/exitrefusal"
+	"example.com/fairlead/internal/proxies/exitrefusal"
 )
 
 func TestProbeURLThatAnExitCannotFetchBlamesNoProxy(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"regexp"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/exitrefusal"
 	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/proxies/exitrefusal"
 )
 
 const maxMessage = 512

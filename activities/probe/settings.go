@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/lru"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/placeholder"
+	"example.com/fairlead/internal/proxies/placeholder"
 )
 
 // Health check defaults. They match those of the CRD.

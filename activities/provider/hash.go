@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/providertype"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // HashVersion prefixes every hash. Hashes of different versions are not comparable.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/billing"
+	"example.com/fairlead/internal/proxies/billing"
 )
 
 func TestAgeTakesTheInstanceNearestTheEndOfItsHour(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

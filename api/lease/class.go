@@ -9,7 +9,7 @@ import (
 
 	"github.com/tidwall/btree"
 
-	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (

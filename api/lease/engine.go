@@ -11,7 +11,7 @@ import (
 
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 // Default values for Options.

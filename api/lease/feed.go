@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // feedLength is the minimum number of changes that the feed retains for its readers, the gateways. A reader that

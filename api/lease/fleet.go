@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // fleet holds the proxies and their indexes.

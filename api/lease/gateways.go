@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 var (

@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"example.com/fairlead/internal/pkg/hostname"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

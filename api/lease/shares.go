@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // A gateway has no credential of its own, so any token can act as one. The engine therefore treats a share like

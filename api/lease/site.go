@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // catchUp is how late a turn may be taken without delaying the following ones. Timers fire late, so a limit of

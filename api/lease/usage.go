@@ -1,8 +1,8 @@
 package lease
 
 import (
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // Usage is the demand on a group of proxies.

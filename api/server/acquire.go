@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // cooldownView is a cooldown in a response. A cooldown excludes a proxy from leases for one target, or for

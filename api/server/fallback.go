@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // recheckPools is how long a request waits for one pool before it checks its pools again, in order.

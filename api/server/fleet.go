@@ -16,9 +16,9 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/probestate"
-	"example.com/fairlead/internal/pkg/recent"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 // maxFormerPools is the number of deleted proxies whose pool is remembered. It is the largest size of a pool.

@@ -18,9 +18,9 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/expiry"
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 const (

@@ -2,7 +2,7 @@ package server
 
 import (
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // targetOf normalizes the target host that a request body names. It returns "" if the body names no target.

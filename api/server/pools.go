@@ -15,9 +15,9 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/poolapi"
-	"example.com/fairlead/internal/pkg/probestate"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get;list;create;patch

@@ -12,7 +12,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 type proxyList struct {

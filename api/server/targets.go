@@ -19,10 +19,10 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/hostname"
 	"example.com/fairlead/internal/pkg/reload"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/yamldoc"
+	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 var unquotedPattern = regexp.MustCompile(`target:\s*\*`)

@@ -10,7 +10,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 // skipDuration is how long a proxy with unusable credentials is excluded from leasing. Once its Secret is

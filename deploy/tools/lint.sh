@@ -86,8 +86,8 @@ if [ $# -gt 0 ]; then
   exit
 fi
 check 'the module' in_module .
-check 'no additions to the frozen API' go -C "$root" run ./internal/apilint
-check 'links to and within the manual' go -C "$root" run ./internal/linklint
+check 'no additions to the frozen API' go -C "$root" run ./internal/tools/apilint
+check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
 check 'determinism of workflows/' workflows
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts

@@ -42,7 +42,7 @@ test/addons'
 # These take a minute or more, so they start halfway, and do not run alone at the end.
 waiting_packages='worker
 workflows/proxy
-internal/gateway
+internal/proxies/gateway
 api/server
 test/install
 workflows/addon'

@@ -29,8 +29,8 @@ import (
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/giturl"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )

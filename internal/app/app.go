@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/gateway"
+	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/temporal/conn"
 )
 

@@ -19,9 +19,9 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/gateway"
-	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/accesslog"
+	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/pflag"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/gateway"
-	"example.com/fairlead/internal/gateway/authority"
 	"example.com/fairlead/internal/pkg/reload"
+	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 // gatewayFiles are the files that enable the gateway's optional features.

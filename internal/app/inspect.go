@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/inspect"
-	"example.com/fairlead/internal/outdated"
+	"example.com/fairlead/internal/addons/inspect"
+	"example.com/fairlead/internal/addons/outdated"
 	"example.com/fairlead/internal/pkg/extension"
 )
 

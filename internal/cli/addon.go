@@ -11,9 +11,9 @@ import (
 
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/api/addoncli"
+	"example.com/fairlead/internal/addons/helmvalues"
+	"example.com/fairlead/internal/addons/importer"
 	"example.com/fairlead/internal/app"
-	"example.com/fairlead/internal/cli/importer"
-	"example.com/fairlead/internal/pkg/helmvalues"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/api/cli"
-	"example.com/fairlead/internal/cli/checker"
+	"example.com/fairlead/internal/addons/checker"
 )
 
 func checkCommand() *cobra.Command {

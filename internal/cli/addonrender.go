@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/giturl"
-	"example.com/fairlead/internal/pkg/keyservice"
+	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/keyservice"
 )
 
 // sourceFlags configure the commands that render definitions without a cluster.

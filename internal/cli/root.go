@@ -16,9 +16,10 @@ import (
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/api/leasecli"
 	"example.com/fairlead/internal/cli/backup"
-	"example.com/fairlead/internal/cli/poolcli"
 	"example.com/fairlead/internal/dev"
 	"example.com/fairlead/internal/pkg/telemetry"
+	"example.com/fairlead/internal/proxies/poolcli"
+	"example.com/fairlead/internal/server"
 )
 
 // Run executes the command named by the process's arguments and returns its exit code.
@@ -64,7 +65,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 	root.PersistentFlags().StringVar(&format, "log-format", "text", "log `format`: text or json")
 	root.AddCommand(
 		dev.Command(),
-		dev.ServerCommand(version, backup.Command),
+		server.Command(version, backup.Command),
 		workerCommand(),
 		starterCommand(),
 		apiCommand(),

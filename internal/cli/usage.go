@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/pkg/usagetable"
+	"example.com/fairlead/internal/proxies/usagetable"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/poolimport"
-	"example.com/fairlead/internal/pkg/proxylist"
+	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/proxylist"
 )
 
 const (

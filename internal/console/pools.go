@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/proxyurl"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/proxyurl"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/usagetable"
+	"example.com/fairlead/internal/proxies/usagetable"
 )
 
 // usagePage is the data of the usage page.

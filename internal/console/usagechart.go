@@ -6,7 +6,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/pkg/usagetable"
+	"example.com/fairlead/internal/proxies/usagetable"
 )
 
 // maxChartDays is the number of days that the API stores.

@@ -2,17 +2,15 @@ package dev
 
 import (
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
-	"time"
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/internal/server"
 )
 
 // example returns the path of an example manifest.
@@ -48,9 +46,9 @@ func (o devOptions) banner(stack *local.Stack, site string) string {
     kubectl wait --for=condition=Ready radd/hello radd/team --timeout=60s
 
   Press Ctrl-C to stop. Proxies keep running, and the next start adopts them.
-`, stack.RESTConfig.Host, quote(absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, dialAddress(o.HTTPAddress),
-		relative(o.tokenFile()), o.clientEnv(), dialAddress(o.components.GatewayAddress()), relative(o.components.GatewayCA()), echo, site, quote(absolute(stack.Kubeconfig)), o.kubectlPath(),
-		shellPath(o.example("proxy-process.yaml")), shellPath(o.tokenFile()), dialAddress(o.HTTPAddress),
+`, stack.RESTConfig.Host, quote(server.Absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, server.DialAddress(o.HTTPAddress),
+		relative(o.TokenFile()), o.clientEnv(), server.DialAddress(o.Components.GatewayAddress()), relative(o.Components.GatewayCA()), echo, site, quote(server.Absolute(stack.Kubeconfig)), o.kubectlPath(),
+		shellPath(o.example("proxy-process.yaml")), shellPath(o.TokenFile()), server.DialAddress(o.HTTPAddress),
 		shellPath(o.example("addon-chart.yaml")), shellPath(o.example("addon-folder.yaml")))
 }
 
@@ -71,11 +69,11 @@ func (o devOptions) kubectlPath() string {
 // clientEnv returns the export lines that the CLI needs for a non-default API address or token file.
 func (o devOptions) clientEnv() string {
 	lines := ""
-	if url := "http://" + dialAddress(o.HTTPAddress); url != cli.DefaultURL {
+	if url := "http://" + server.DialAddress(o.HTTPAddress); url != cli.DefaultURL {
 		lines += "\n                   export " + cli.EnvURL + "=" + url
 	}
-	if file := o.tokenFile(); relative(file) != cli.DefaultTokenFile {
-		lines += fmt.Sprintf("\n                   export %s=%s", cli.EnvTokenFile, quote(absolute(file)))
+	if file := o.TokenFile(); relative(file) != cli.DefaultTokenFile {
+		lines += fmt.Sprintf("\n                   export %s=%s", cli.EnvTokenFile, quote(server.Absolute(file)))
 	}
 	return lines
 }
@@ -93,14 +91,6 @@ func quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// absolute returns the absolute form of path, or path itself if that fails.
-func absolute(path string) string {
-	if abs, err := filepath.Abs(path); err == nil {
-		return abs
-	}
-	return path
-}
-
 // relative returns path relative to the working directory if it is inside that directory, and unchanged
 // otherwise.
 func relative(path string) string {
@@ -112,25 +102,4 @@ func relative(path string) string {
 		return r
 	}
 	return path
-}
-
-// progress prints start-up messages with the elapsed time.
-type progress struct {
-	mu    sync.Mutex
-	out   io.Writer
-	start time.Time
-}
-
-func (p *progress) print(message string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	// A closed terminal must not stop the stack.
-	_, _ = fmt.Fprintf(p.out, "%5.1fs  %s\n", time.Since(p.start).Seconds(), message)
-}
-
-func (p *progress) printReady(text string) {
-	p.print("Fairlead is ready")
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	_, _ = io.WriteString(p.out, text+"\n")
 }

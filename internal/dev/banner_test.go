@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/internal/server"
 )
 
 func TestBannerExportsNonDefaultEnv(t *testing.T) {
@@ -18,7 +19,7 @@ func TestBannerExportsNonDefaultEnv(t *testing.T) {
 		"with the token elsewhere": {"127.0.0.1:8090", "state", indent + "FAIRLEAD_TOKEN_FILE=" + filepath.Join(here, "state/operator.token")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := devOptions{stackOptions: stackOptions{Options: local.Options{HTTPAddress: test.address, StateDir: filepath.Join(here, test.dir)}}}
+			o := devOptions{StackOptions: server.StackOptions{Options: local.Options{HTTPAddress: test.address, StateDir: filepath.Join(here, test.dir)}}}
 			if got := o.clientEnv(); got != test.want {
 				t.Errorf("it says %q, want %q", got, test.want)
 			}

@@ -1,4 +1,4 @@
-// Package dev implements `fairlead dev` and `fairlead server`, which run the whole stack on one machine.
+// Package dev implements `fairlead dev`: the stack of package server, with practice content and emulators.
 package dev
 
 import (
@@ -11,11 +11,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/internal/server"
 )
 
 // devOptions are the flags of `fairlead dev`.
 type devOptions struct {
-	stackOptions
+	server.StackOptions
 	buildScript string
 	vms         vmOptions
 }
@@ -47,11 +48,11 @@ that it was created with.`,
 		},
 	}
 	f := cmd.Flags()
-	o.addFlags(f)
+	o.AddFlags(f)
 	f.BoolVar(&o.Clean, "clean", false, "delete the existing state and its local proxies first")
 	f.BoolVar(&o.Node, "node", false, "run a Kubernetes node on this machine (requires root and containerd)")
 	f.IntVar(&o.NodeSubnet, local.FlagNodeSubnet, 0, "third `octet` of the node's subnet, 10.200.N.0/30")
-	f.StringVar(&o.probeURL, "default-probe-url", "", "health check `URL` for proxies that set none (default: the echo target)")
+	f.StringVar(&o.ProbeURL, "default-probe-url", "", "health check `URL` for proxies that set none (default: the echo target)")
 	f.StringVar(&o.buildScript, "build-script", "", "`script` that compiles the servers; set by make dev")
 	f.Lookup("build-script").Hidden = true
 	o.vms.addFlags(cmd)
@@ -60,18 +61,18 @@ that it was created with.`,
 }
 
 func runDev(ctx context.Context, o devOptions, out io.Writer) error {
-	finder, err := o.prepare(out)
+	finder, err := o.Prepare(out)
 	if err != nil {
 		return err
 	}
 	finder.BuildScript = o.buildScript
 	o.FindServers = finder.Find
 	o.BeforeClean = func(ctx context.Context) error { return stopProxies(ctx, o.StateDir) }
-	return o.run(ctx, out, o.runWithSite)
+	return o.Run(ctx, out, o.runWithSite)
 }
 
 // runWithSite serves the practice site for as long as Fairlead's components run.
-func (o devOptions) runWithSite(ctx context.Context, stack *local.Stack, report *progress) error {
+func (o devOptions) runWithSite(ctx context.Context, stack *local.Stack, report *server.Progress) error {
 	site, err := openSite(ctx, o.StateDir)
 	if err != nil {
 		return fmt.Errorf("start the practice site: %w", err)
@@ -82,16 +83,16 @@ func (o devOptions) runWithSite(ctx context.Context, stack *local.Stack, report 
 }
 
 // runComponents runs Fairlead's own components until ctx is canceled.
-func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, site *practiceSite, report *progress) error {
-	env, err := o.environment(stack, devProviders(proxiesDir(o.StateDir)))
+func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, site *practiceSite, report *server.Progress) error {
+	env, err := o.Environment(stack, devProviders(proxiesDir(o.StateDir)))
 	if err != nil {
 		return err
 	}
 	if err := o.setUpConsole(ctx, stack); err != nil {
 		return err
 	}
-	env.ProbeURL = cmp.Or(o.probeURL, stack.EchoURL+"/")
-	env.TargetCA, env.Console, env.AnyGatewayPort = site.caFile, o.console, true
-	env.OnReady = func() { report.printReady(o.consoleBanner() + o.banner(stack, site.url)) }
-	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.components.Run(ctx, env) })
+	env.ProbeURL = cmp.Or(o.ProbeURL, stack.EchoURL+"/")
+	env.TargetCA, env.Console, env.AnyGatewayPort = site.caFile, o.Console, true
+	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url)) }
+	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.Components.Run(ctx, env) })
 }

@@ -16,17 +16,18 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/samples"
+	"example.com/fairlead/internal/server"
 )
 
 // setUpConsole completes the console's settings, and creates a GitSync for a local repository that the console can
 // commit to. It creates no GitSync if --kubeconfig selects an existing cluster, because Fairlead workers that run
 // in that cluster could not read a path on this machine.
 func (o *devOptions) setUpConsole(ctx context.Context, stack *local.Stack) error {
-	token, err := os.ReadFile(o.tokenFile())
+	token, err := os.ReadFile(o.TokenFile())
 	if err != nil {
 		return err
 	}
-	c := &o.console
+	c := &o.Console
 	c.LoginCode, c.LoginToken = rand.Text(), strings.TrimSpace(string(token))
 	c.CatalogFile, c.TemporalUI = cmp.Or(c.CatalogFile, o.example(samples.CatalogFile)), cmp.Or(c.TemporalUI, stack.UIAddress)
 	if o.Kubeconfig != "" {
@@ -62,5 +63,5 @@ func (o *devOptions) ensureGitSync(ctx context.Context, stack *local.Stack) erro
 // consoleBanner returns the banner's lines about the console and the repository.
 func (o *devOptions) consoleBanner() string {
 	return fmt.Sprintf("\n  Console          http://%s/login?code=%s  (works once)\n  GitOps repo      %s",
-		dialAddress(o.HTTPAddress), o.console.LoginCode, relative(o.example(samples.GitOpsRepository)))
+		server.DialAddress(o.HTTPAddress), o.Console.LoginCode, relative(o.example(samples.GitOpsRepository)))
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 const (

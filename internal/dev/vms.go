@@ -13,6 +13,7 @@ import (
 
 	"example.com/fairlead/internal/dev/gce"
 	"example.com/fairlead/internal/dev/kvmhost"
+	"example.com/fairlead/internal/server"
 )
 
 // generatedMark is the suffix of the lines in the providers file that are rewritten at each start.
@@ -35,14 +36,14 @@ func (o *vmOptions) addFlags(cmd *cobra.Command) {
 
 // withVMs starts the selected backends, lists them in the default providers file, and calls run. It stops the
 // backends when run returns. If the user supplied a providers file with --providers, it only calls run.
-func (o devOptions) withVMs(ctx context.Context, providersFile string, report *progress, run func() error) error {
-	if o.providersFile != "" {
+func (o devOptions) withVMs(ctx context.Context, providersFile string, report *server.Progress, run func() error) error {
+	if o.ProvidersFile != "" {
 		return run()
 	}
 	var entries []string
 	add := func(name, settings string) {
 		entries = append(entries, fmt.Sprintf("{name: %[1]s, type: %[1]s, %[1]s: %s}", name, settings))
-		report.print("provider " + name + " is available; example: " + relative(o.example("proxy-"+name+".yaml")))
+		report.Print("provider " + name + " is available; example: " + relative(o.example("proxy-"+name+".yaml")))
 	}
 	if o.vms.gcp {
 		emulator, err := gce.Start(o.StateDir)
@@ -53,7 +54,7 @@ func (o devOptions) withVMs(ctx context.Context, providersFile string, report *p
 		add("gcp", emulator.Settings())
 	}
 	if o.vms.kvm {
-		report.print("starting the libvirt host; the first start also builds a guest image")
+		report.Print("starting the libvirt host; the first start also builds a guest image")
 		image, err := kvmhost.TinyImage(ctx)
 		if err != nil {
 			return err

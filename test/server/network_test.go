@@ -26,8 +26,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/fairlead/internal/gateway/authority"
 	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 const (

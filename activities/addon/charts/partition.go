@@ -4,7 +4,7 @@ import (
 	"context"
 	"path/filepath"
 
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // partition returns the Fetcher for the account that confines ctx, or f itself. Each account has a cache of its own.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 func TestCacheDoesNotServeOneTeamsPrivateChartToAnother(t *testing.T) {

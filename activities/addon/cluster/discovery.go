@@ -17,7 +17,7 @@ import (
 	"k8s.io/client-go/restmapper"
 
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/pkg/text"
 )
 

@@ -14,7 +14,7 @@ import (
 	"k8s.io/client-go/transport"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // confiner sends each request as the ServiceAccount in its context, if there is one. This is the only place that

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/cluster"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // Helm's storage driver drops the caller's context, so it is the likeliest way back to the default identity.

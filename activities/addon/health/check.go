@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/activities/addon/internal/created"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/healthcheck"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/healthcheck"
 )
 
 // parallelReads bounds the load on the API server, and how many objects are in memory.

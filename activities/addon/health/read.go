@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/activities/addon/internal/created"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/healthcheck"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/healthcheck"
 )
 
 // kindMapping is the REST mapping of a kind, or the error from resolving it.

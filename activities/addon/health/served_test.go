@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"example.com/fairlead/activities/addon/hooks"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // identityRecorder reports the account of the first watch.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // history is the stored form of a release history.

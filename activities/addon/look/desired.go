@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/healthcheck"
+	"example.com/fairlead/internal/addons/healthcheck"
 )
 
 // sourceTimeout bounds the render in sourceChanged, so that an unavailable source cannot hold up a rollback.

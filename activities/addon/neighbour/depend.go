@@ -7,8 +7,8 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/derived"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/derived"
 )
 
 // processStart has the precision of the times in a status.

@@ -19,9 +19,9 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/derived"
-	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/giturl"
 	"example.com/fairlead/internal/pkg/text"
 )
 

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // autoscalers is the HorizontalPodAutoscaler resource, in the version that every supported cluster serves.

@@ -7,7 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set and r.Prune. Plan

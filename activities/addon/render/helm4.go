@@ -8,7 +8,7 @@ import (
 	"helm.sh/helm/v3/pkg/chart"
 	"helm.sh/helm/v3/pkg/chartutil"
 
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // helm4Function matches the error for a template function that Helm 4 added.

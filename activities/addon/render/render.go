@@ -21,7 +21,7 @@ import (
 	"helm.sh/helm/v3/pkg/releaseutil"
 
 	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // ErrPanic means that Helm panicked while rendering.

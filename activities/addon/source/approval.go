@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/pkg/extension"
 )
 

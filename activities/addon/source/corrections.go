@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // Fairlead 0.3.0 altered some values, and a database may have been set up with the altered password. So each

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/addons/giturl"
 	"example.com/fairlead/internal/pkg/text"
 )
 

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // inflater renders the helmCharts of kustomizations. It implements folder.Helm.

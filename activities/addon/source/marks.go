@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/derived"
+	"example.com/fairlead/internal/addons/derived"
 )
 
 // This file decides when a render is traced, which means compared with renders of altered secrets.

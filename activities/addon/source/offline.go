@@ -21,8 +21,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/derived"
-	"example.com/fairlead/internal/pkg/keyservice"
+	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/keyservice"
 )
 
 // ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // pipeline runs the stages that Sources.Render and Offline.Render share: fetch, decrypt, build, substitute and

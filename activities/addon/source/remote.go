@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/pkg/giturl"
+	"example.com/fairlead/internal/addons/giturl"
 )
 
 const maxRedirects = 10

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // minSecretLength is the length below which a value is not masked, because it would match many ordinary words.

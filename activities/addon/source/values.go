@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/helmvalues"
+	"example.com/fairlead/internal/addons/helmvalues"
 )
 
 // maxValuesFiles bounds the total size of spec.valuesFiles, in bytes.

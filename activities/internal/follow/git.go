@@ -8,10 +8,10 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/gitops/checkout"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/giturl"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // repositories implements rollout.Git for one change. It contacts a git server only when commits differ.

@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // Record waits longer for git if the add-on is Synced, because that status may be the last one for a long time.

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/squid"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/providertype"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // Type is the type of this provider in the providers file.

@@ -18,7 +18,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/squid"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;create;patch;delete

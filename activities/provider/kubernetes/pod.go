@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/squid"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Names and paths within a pod. squidUser is the UID of "proxy" on Debian and Ubuntu.

@@ -18,8 +18,8 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/providertype"
-	"example.com/fairlead/internal/pkg/squid"
+	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 // Type is the type of this provider in the providers file.

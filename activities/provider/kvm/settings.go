@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/squid"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 var (

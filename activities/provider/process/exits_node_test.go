@@ -25,7 +25,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
-	"example.com/fairlead/internal/pkg/exitrefusal"
+	"example.com/fairlead/internal/proxies/exitrefusal"
 )
 
 const exitHosts = `

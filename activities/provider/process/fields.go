@@ -2,7 +2,7 @@ package process
 
 import (
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/pkg/providertype"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // UsedFields implements provider.FieldUser.

@@ -10,8 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/giturl"
-	"example.com/fairlead/internal/pkg/window"
+	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/window"
 )
 
 var (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/selector"
+	"example.com/fairlead/internal/proxies/selector"
 )
 
 func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) {

@@ -12,7 +12,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/poolimport"
+	"example.com/fairlead/internal/proxies/poolimport"
 )
 
 // AnnotationScaledBy holds "<generation> <replicas> <caller>" on a ProxyPool. The API writes it in the same

@@ -22,8 +22,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/timeline"
+	"example.com/fairlead/internal/proxies/poolimport"
 )
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

@@ -17,9 +17,9 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/rollout"
+	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/window"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/pkg/window"
 )
 
 // Gate evaluates holds.

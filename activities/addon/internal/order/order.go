@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/account"
+	"example.com/fairlead/internal/addons/account"
 )
 
 // SameRemoval is the time within which the deletions of add-ons count as one removal. kubectl and scripts delete

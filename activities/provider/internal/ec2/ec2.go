@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/internal/optional"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
-	"example.com/fairlead/internal/pkg/providertype"
+	"example.com/fairlead/internal/proxies/providertype"
 )
 
 // Type is the type of this provider in the providers file.

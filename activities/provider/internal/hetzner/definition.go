@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/internal/cloud"
-	"example.com/fairlead/internal/pkg/squid"
+	"example.com/fairlead/internal/proxies/squid"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/internal/pkg/exitrefusal"
+	"example.com/fairlead/internal/proxies/exitrefusal"
 )
 
 var errUnroutable = errors.New("the target has no address in the IP version")

@@ -7,7 +7,7 @@ import (
 	"net/http/httputil"
 	"time"
 
-	"example.com/fairlead/internal/pkg/tunnel"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 const (

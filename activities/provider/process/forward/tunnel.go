@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/pkg/tunnel"
+	"example.com/fairlead/internal/proxies/tunnel"
 )
 
 // tunnelIdleTimeout closes a tunnel without traffic in either direction.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/gitops"
-	"example.com/fairlead/internal/pkg/catalog"
+	"example.com/fairlead/internal/addons/catalog"
+	"example.com/fairlead/internal/addons/gitops"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // CheckQuery rejects a malformed query. Otherwise url.URL.Query would silently drop the malformed parameter. If

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (

@@ -26,10 +26,10 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/poolimport"
-	"example.com/fairlead/internal/pkg/proxylist"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
+	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/proxylist"
 )
 
 const (

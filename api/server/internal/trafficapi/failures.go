@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // acceptFailures returns the valid failed requests on proxies that `who` has leased, with their namespaces and pools.

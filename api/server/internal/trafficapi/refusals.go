@@ -9,10 +9,10 @@ import (
 	"unicode"
 
 	apiclient "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/hostname"
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // maxRefusalMessage is above the length at which gateways shorten a message.

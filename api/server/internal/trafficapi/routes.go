@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // Handler is an httpapi.Handler that runs on the leader.

@@ -16,10 +16,10 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/pkg/hostname"
-	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // Fleet describes the proxies and their pools. Proxies and pools are named namespace/name, and must not be modified.

@@ -17,9 +17,9 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/ledger"
-	"example.com/fairlead/internal/pkg/providertype"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/pkg/traffic"
+	"example.com/fairlead/internal/proxies/providertype"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const defaultUsageRows = 100

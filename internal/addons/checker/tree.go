@@ -1,0 +1,165 @@
+package checker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/gitops/checkout"
+)
+
+// tree holds the add-on definitions that were read from either the git working copy or a commit.
+type tree struct {
+	*Check
+	files  fs.FS
+	addons []*addon
+	unread []checkout.Unread
+	// configMaps are the ConfigMaps that the add-ons render. Other add-ons may read variables and values from
+	// them.
+	configMaps []manifest.Object
+}
+
+// addon is a definition and its render. The embedded File.Err is set if the definition is invalid, fails to
+// render, or is part of a dependency cycle.
+type addon struct {
+	checkout.File
+	output source.Output
+}
+
+func (c *Check) newTree(definitions *checkout.Checkout, files fs.FS) *tree {
+	t := &tree{Check: c, files: files, unread: definitions.Unread}
+	for _, file := range definitions.Files {
+		if first := definitions.Find(file.Name, ""); file.Err == nil && first.Path != file.Path {
+			file.Err = fmt.Errorf("the add-on %s is also defined in %s", file.Name, first.Path)
+		}
+		t.addons = append(t.addons, &addon{File: file})
+	}
+	return t
+}
+
+func (t *tree) find(name string) *addon {
+	if i := slices.IndexFunc(t.addons, func(a *addon) bool { return a.Name == name }); i >= 0 {
+		return t.addons[i]
+	}
+	return nil
+}
+
+// render renders every valid definition. A definition that reads a ConfigMap deployed by an add-on is rendered
+// a second time, with that ConfigMap available.
+func (t *tree) render(ctx context.Context) {
+	valid := slices.DeleteFunc(slices.Clone(t.addons), func(a *addon) bool { return a.Err != nil })
+	var configMaps []manifest.Object
+	for _, a := range valid {
+		a.output, a.Err = t.renderOne(ctx, a)
+		for _, o := range a.output.Set.Objects {
+			if o.GetKind() == "ConfigMap" {
+				o.Unstructured = o.DeepCopy()
+				o.SetNamespace(cmp.Or(o.GetNamespace(), a.Definition.Spec.Namespace))
+				configMaps = append(configMaps, o)
+			}
+		}
+	}
+	t.configMaps = configMaps
+	for _, a := range valid {
+		if slices.ContainsFunc(configMaps, a.reads) {
+			a.output, a.Err = t.renderOne(ctx, a)
+		}
+	}
+}
+
+func (a *addon) reads(configMap manifest.Object) bool {
+	spec, name := a.Definition.Spec, configMap.GetName()
+	return slices.ContainsFunc(spec.ValuesFrom, func(v addons.ValuesSource) bool { return v.ConfigMapRef != nil && v.ConfigMapRef.Name == name }) ||
+		spec.Substitute != nil &&
+			slices.ContainsFunc(spec.Substitute.From, func(v addons.VariablesSource) bool { return v.ConfigMapRef != nil && v.ConfigMapRef.Name == name })
+}
+
+func (t *tree) renderOne(ctx context.Context, a *addon) (source.Output, error) {
+	files, err := t.repository(ctx, a.Definition.Spec.Source.Git)
+	if err != nil {
+		return source.Output{}, err
+	}
+	renderer := *t.Renderer
+	renderer.Objects = t.configMaps
+	output, err := renderer.Render(ctx, a.Definition.Addon(), files)
+	if err != nil {
+		return output, err
+	}
+	// manifest.Check rejects duplicate and unnamed objects. Hooks are exempt from those rules.
+	return output, manifest.Check(manifest.Set{Objects: slices.DeleteFunc(slices.Clone(output.Set.Objects), isHook)})
+}
+
+func (t *tree) repository(ctx context.Context, from *addons.GitSource) (fs.FS, error) {
+	switch {
+	case from == nil:
+		return nil, nil
+	case from.Repo == "" && t.files == nil:
+		return nil, errors.New("it has no git.repo and is not in a git working copy; pass --repo")
+	case from.Repo == "" && from.Revision == "":
+		return t.files, nil
+	case from.Repo == "":
+		return t.revision(ctx, from.Revision)
+	}
+	commit, err := t.Renderer.Git.Resolve(ctx, from.Repo, from.Revision, nil)
+	if err != nil {
+		return nil, err
+	}
+	return t.Renderer.Git.Files(ctx, from.Repo, commit, nil)
+}
+
+// checkTogether finds the problems that involve several definitions: dependency cycles, missing dependencies,
+// and objects that two add-ons both deploy.
+func (t *tree) checkTogether() {
+	owners := map[string]string{}
+	for _, a := range t.addons {
+		if a.Err != nil {
+			continue
+		}
+		if cycle := t.cycle([]string{a.Name}, map[string]bool{}); cycle != nil {
+			a.Err = fmt.Errorf("dependsOn has a cycle: %s", strings.Join(cycle, ", "))
+		}
+		for _, dependency := range a.Definition.Spec.DependsOn {
+			if t.find(dependency.Name) == nil {
+				a.warn("it depends on %s, which is not defined here", dependency.Name)
+			}
+		}
+		for _, o := range a.output.Set.Objects {
+			id := o.ID()
+			key := fmt.Sprint(id.GroupKind, cmp.Or(id.Namespace, a.Definition.Spec.Namespace), "/", id.Name)
+			if owners[key] = cmp.Or(owners[key], a.Name); owners[key] != a.Name && !manifest.IsDefinition(id.GroupKind) {
+				a.warn("%s is also in the add-on %s, and only one can own it", id, owners[key])
+			}
+		}
+	}
+}
+
+func (a *addon) warn(format string, args ...any) {
+	a.output.Warnings = append(a.output.Warnings, fmt.Sprintf(format, args...))
+}
+
+// cycle follows dependsOn from the last add-on in chain, and returns the extended chain if it leads back to the
+// first. Otherwise it returns nil.
+func (t *tree) cycle(chain []string, seen map[string]bool) []string {
+	last := t.find(chain[len(chain)-1])
+	if last == nil || last.Definition == nil || seen[last.Name] {
+		return nil
+	}
+	seen[last.Name] = true
+	for _, next := range last.Definition.Spec.DependsOn {
+		longer := append(slices.Clone(chain), next.Name)
+		if next.Name == chain[0] {
+			return longer
+		}
+		if found := t.cycle(longer, seen); found != nil {
+			return found
+		}
+	}
+	return nil
+}

@@ -1,0 +1,137 @@
+package commitstatus
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+
+	"example.com/fairlead/activities/git"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+const (
+	github, gitlab, gitea = "github", "gitlab", "gitea"
+	// maxField is the hosts' limit on a status's name and link. No state reaches GitHub's 140 for a description.
+	maxField = 255
+)
+
+// errRefused means that the host does not accept this status, as after a force push that dropped its commit.
+var errRefused = errors.New("refused")
+
+// host posts statuses to one repository.
+type host struct {
+	addons.CommitStatus
+	repo *git.Repo
+	// address is the repository's, as git uses it.
+	address, consoleURL string
+}
+
+type payload struct {
+	State       string `json:"state"`
+	Context     string `json:"context"`
+	Description string `json:"description"`
+	TargetURL   string `json:"target_url,omitempty"`
+}
+
+// post also returns the time until which the host wants no requests, if it gave one.
+func (h host) post(ctx context.Context, s credit.Status) (time.Time, error) {
+	to, err := h.endpoint(s.Commit)
+	if err != nil {
+		return time.Time{}, err
+	}
+	body, err := json.Marshal(h.payloadOf(s))
+	if err != nil {
+		return time.Time{}, err
+	}
+	code, reply, retryAt, err := h.repo.PostJSON(ctx, to, body, h.Provider == gitea)
+	if err == nil {
+		err = errorOf(code, reply)
+	}
+	if err != nil {
+		err = fmt.Errorf("POST %s: %w", to, err)
+	}
+	return retryAt, err
+}
+
+// errorOf never quotes the reply, which could echo the credentials.
+func errorOf(code int, reply []byte) error {
+	switch {
+	case code/100 == 2:
+		return nil
+	// GitLab refuses to set a pending status to pending again.
+	case code == http.StatusBadRequest && bytes.Contains(reply, []byte("Cannot transition status")):
+		return nil
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return fmt.Errorf("HTTP %d: the credentials may not write commit statuses", code)
+	case code == http.StatusBadRequest, code == http.StatusNotFound, code == http.StatusUnprocessableEntity:
+		return fmt.Errorf("HTTP %d: %w; check provider and apiURL, that the credentials may write commit statuses, and that the commit exists", code, errRefused)
+	}
+	return fmt.Errorf("HTTP %d %s", code, http.StatusText(code))
+}
+
+func (h host) payloadOf(s credit.Status) payload {
+	p := payload{Context: text.Middle("fairlead/"+h.Cluster+"/"+s.Addon, maxField), Description: s.State, TargetURL: h.consoleURL + "/addons/" + s.Addon}
+	if s.State == invalid {
+		p.TargetURL = h.consoleURL + "/git"
+	}
+	if h.consoleURL == "" || len(p.TargetURL) > maxField {
+		p.TargetURL = ""
+	}
+	switch {
+	case s.State == applied, s.State == included:
+		p.State = "success"
+	case s.State == superseded:
+		p.State = map[string]string{github: "error", gitlab: "canceled", gitea: "warning"}[h.Provider]
+	case !strings.HasPrefix(s.State, waiting):
+		p.State = map[string]string{github: "failure", gitlab: "failed", gitea: "failure"}[h.Provider]
+	case h.Provider == gitlab: // it cannot update the description of a pending status
+		p.State, p.Description = "pending", waiting
+	default:
+		p.State = "pending"
+	}
+	return p
+}
+
+// endpoint returns the URL that takes the statuses of a commit.
+func (h host) endpoint(commit string) (*url.URL, error) {
+	web := giturl.Web(h.address)
+	if web == nil {
+		return nil, errors.New("a local repository has no commit statuses")
+	}
+	origin, project := web.Scheme+"://"+web.Host, strings.Trim(web.Path, "/")
+	if h.Provider == gitlab {
+		base, err := url.Parse(strings.TrimRight(cmp.Or(h.APIURL, origin+"/api/v4"), "/"))
+		if err != nil {
+			return nil, err
+		}
+		// If GitLab is served under a path, that path is not part of the project's.
+		project = strings.TrimPrefix("/"+project, strings.TrimSuffix(base.Path, "api/v4"))
+		return url.Parse(base.String() + "/projects/" + url.PathEscape(strings.TrimPrefix(project, "/")) + "/statuses/" + commit)
+	}
+	owner, name := path.Split(project)
+	prefix, owner := path.Split(strings.TrimSuffix(owner, "/"))
+	base := origin + "/" + prefix + "api/v1"
+	switch {
+	case h.Provider == gitea:
+	case web.Host == "github.com", strings.HasSuffix(web.Host, ".ghe.com"):
+		base = "https://api." + web.Host
+	default:
+		base = origin + "/api/v3"
+	}
+	api, err := url.Parse(cmp.Or(h.APIURL, base))
+	if err != nil {
+		return nil, err
+	}
+	return api.JoinPath("repos", owner, name, "statuses", commit), nil
+}

@@ -1,0 +1,206 @@
+// Package commitstatus reports on each commit what has become of the add-ons that it changed. It only observes Addons
+// and GitSyncs, so a git host's failure cannot delay a sync.
+package commitstatus
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/api/addons/definition"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+const (
+	// A GitSync posts at most postsPerCheck statuses, in sequence, and then waits for checkInterval. GitHub allows 80
+	// such requests a minute.
+	checkInterval = 4 * time.Second
+	postsPerCheck = 4
+	postTimeout   = 10 * time.Second
+	maxBackoff    = 2 * time.Minute
+	maxMessage    = 512
+)
+
+// Reporter posts the commit statuses of all GitSyncs that have spec.commitStatus.
+type Reporter struct {
+	// Live is an uncached client, and Addons a cached reader.
+	Live   client.Client
+	Addons client.Reader
+	Source *checkout.Source
+	// Leads reports whether this replica is the one that posts.
+	Leads      func() bool
+	ConsoleURL func(context.Context) (string, error)
+	Now        func() time.Time
+	Log        *slog.Logger
+
+	// unsaved holds the ledgers that could not be written, by the GitSync's UID, so that their posts are not repeated.
+	unsaved sync.Map
+}
+
+// Run checks periodically until ctx is canceled.
+func (r *Reporter) Run(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		if !r.Leads() {
+			r.unsaved.Clear()
+			return
+		}
+		ctx, cancel := context.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		// `fairlead status` reports an outage of Kubernetes.
+		if err := r.Check(ctx); err != nil {
+			r.Log.DebugContext(ctx, "cannot check for commit statuses", "error", err)
+		}
+	}, checkInterval)
+}
+
+// Check posts the statuses that are due.
+func (r *Reporter) Check(ctx context.Context) error {
+	var syncs addons.GitSyncList
+	if err := r.Live.List(ctx, &syncs); err != nil {
+		return err
+	}
+	enabled := slices.DeleteFunc(syncs.Items, func(g addons.GitSync) bool { return g.Spec.CommitStatus == nil })
+	if len(enabled) == 0 {
+		return nil
+	}
+	var all addons.AddonList
+	consoleURL, err := r.ConsoleURL(ctx)
+	if err := errors.Join(err, r.Addons.List(ctx, &all, client.UnsafeDisableDeepCopy)); err != nil {
+		return err
+	}
+	managed := map[string][]*addons.Addon{}
+	for i := range all.Items {
+		owner := all.Items[i].Labels[addons.LabelGitSync]
+		managed[owner] = append(managed[owner], &all.Items[i])
+	}
+	var reports sync.WaitGroup
+	for _, g := range enabled {
+		reports.Go(func() { r.report(ctx, &g, managed[g.Name], strings.TrimRight(consoleURL, "/")) })
+	}
+	reports.Wait()
+	return nil
+}
+
+func (r *Reporter) report(ctx context.Context, g *addons.GitSync, managed []*addons.Addon, consoleURL string) {
+	ledger := credit.LedgerOf(g)
+	stored, wasUnsaved := r.unsaved.LoadAndDelete(g.UID)
+	if unsaved, ok := stored.(credit.Ledger); ok {
+		ledger = unsaved
+	}
+	// New settings may name another host or status, and may have corrected the last failure.
+	if target := fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendln(nil, g.Spec.Repo, *g.Spec.CommitStatus))); ledger.Target != target {
+		ledger = credit.Ledger{Target: target}
+	}
+	update(&ledger, g, managed, r.Now().UTC().Truncate(time.Second), func(file string) string { return r.blame(ctx, g, file) })
+	r.post(ctx, g, &ledger, consoleURL)
+	if err := r.save(ctx, g, ledger); err != nil {
+		r.unsaved.Store(g.UID, ledger)
+		if !wasUnsaved {
+			r.Log.WarnContext(ctx, "cannot record the commit statuses; a restart may post some again", "gitSync", g.Name, "error", err)
+		}
+	}
+}
+
+// blame returns the commit that made a definition file invalid, or "" if git cannot be read.
+func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) string {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	repo, err := r.Source.OpenRepository(ctx, g)
+	if err != nil {
+		return ""
+	}
+	commit, _, err := repo.LastChange(ctx, g.Status.Commit, func(files fs.FS) string {
+		content, err := fs.ReadFile(files, file)
+		// An edit that leaves the file unparsable did not break it.
+		if _, parseErr := definition.Parse(file, content); err == nil && parseErr != nil {
+			return invalid
+		}
+		return credit.Fingerprint(content, err)
+	})
+	if err != nil {
+		return ""
+	}
+	return commit
+}
+
+// post sends statuses until one fails. A failure pauses all of them, so an outage costs one request per backoff.
+func (r *Reporter) post(ctx context.Context, g *addons.GitSync, l *credit.Ledger, consoleURL string) {
+	for range postsPerCheck {
+		s := nextOf(l)
+		if s == nil {
+			l.Failure = nil
+			return
+		}
+		if l.Failure != nil && r.Now().Before(l.Failure.RetryAt) {
+			return
+		}
+		limitedUntil, err := r.postOne(ctx, g, *s, consoleURL)
+		if err == nil {
+			s.Posted, s.Refused, s.Attempts, l.Failure = true, false, 0, nil
+			continue
+		}
+		now := r.Now().UTC().Truncate(time.Second)
+		if l.Failure == nil {
+			l.Failure = &credit.Failure{Since: now}
+			r.Log.WarnContext(ctx, "cannot post a commit status; retrying", "gitSync", g.Name, "error", err)
+		}
+		s.Attempts++
+		s.Refused = errors.Is(err, errRefused)
+		l.Failure.Message = text.Middle(err.Error(), maxMessage)
+		l.Failure.RetryAt = now.Add(max(min(now.Sub(l.Failure.Since), maxBackoff), 2*checkInterval, limitedUntil.Sub(now)))
+		return
+	}
+}
+
+// nextOf returns the unposted status with the fewest attempts, so that one that always fails holds up no other.
+func nextOf(l *credit.Ledger) (next *credit.Status) {
+	for i := range l.Statuses {
+		if s := &l.Statuses[i]; !s.Posted && (next == nil || s.Attempts < next.Attempts) {
+			next = s
+		}
+	}
+	return next
+}
+
+func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s credit.Status, consoleURL string) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, postTimeout)
+	defer cancel()
+	repo, err := r.Source.OpenRepository(ctx, g)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return host{*g.Spec.CommitStatus, repo, giturl.Expand(g.Spec.Repo, r.Source.BaseURL), consoleURL}.post(ctx, s)
+}
+
+func (r *Reporter) save(ctx context.Context, g *addons.GitSync, l credit.Ledger) error {
+	value, err := json.Marshal(l)
+	if err != nil || string(value) == g.Annotations[credit.LedgerAnnotation] {
+		return err
+	}
+	annotations, err := json.Marshal(map[string]string{credit.LedgerAnnotation: string(value)})
+	if err != nil {
+		return err
+	}
+	// Record the posts even during a shutdown.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+	defer cancel()
+	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":%s}}`, g.UID, annotations)
+	return r.Live.Patch(ctx, g, client.RawPatch(types.MergePatchType, patch), kube.FieldOwner)
+}

@@ -1,0 +1,175 @@
+package commitstatus
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/credit"
+)
+
+// The states of a commit. They quote no message from the cluster, because the repository may be public.
+const (
+	waiting    = "Waiting"
+	applied    = "Applied"
+	failed     = "Sync failed"
+	rolledBack = "Rolled back"
+	invalid    = "Not applied: the definition is invalid"
+	superseded = "Not applied: replaced by a later commit"
+	included   = "Replaced by a later commit, which was applied"
+)
+
+// maxBacklog limits the statuses of earlier commits that wait for the end of an outage.
+const maxBacklog = 200
+
+// update records in l what has become of the commits that changed g's add-ons. blame finds the commit that broke a file.
+func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now time.Time, blame func(file string) string) {
+	since := l.Changed
+	set := func(addon, commit, state string) {
+		if record(l, addon, commit, state) {
+			l.Changed = now
+		}
+	}
+	current, latest := map[[2]string]bool{}, map[string]string{}
+	for _, a := range managed {
+		commit := credit.Of(a).ID
+		current[[2]string{a.Name, commit}] = true
+		latest[a.Name] = stateOf(a, commit)
+		for _, earlier := range unseenCommits(l, a, commit, latest[a.Name]) {
+			set(a.Name, earlier, waiting)
+		}
+		set(a.Name, commit, latest[a.Name])
+		// The Addon is at an earlier commit that has soaked, and the later ones still wait.
+		if a.Annotations[addons.AnnotationNewerWaits] != "" {
+			latest[a.Name] = waiting
+		}
+		// A commit may have come and gone between two checks, or while the API was down.
+		for i, e := range a.Status.History {
+			unseen := !since.IsZero() && e.At.After(since) && credit.InGitSync(a, i)
+			if s := l.Find(a.Name, e.Commit); e.Commit != commit && (unseen || s != nil) {
+				set(a.Name, e.Commit, outcomeOf(a.Status.History, e.Commit))
+			}
+		}
+	}
+	for _, f := range g.Status.Invalid {
+		commit := breakingCommit(l, f, g.Status.Commit, blame)
+		current[[2]string{f.Addon, commit}] = true
+		set(f.Addon, commit, invalid)
+	}
+	retire(l, current, latest)
+}
+
+// unseenCommits returns the commits that an add-on's new commit overtook before they got a status.
+func unseenCommits(l *credit.Ledger, a *addons.Addon, commit, state string) []string {
+	if state == "" || l.Find(a.Name, commit) != nil {
+		return nil
+	}
+	earlier := strings.Fields(a.Annotations[credit.SupersededAnnotation])
+	// The commits before a known one were handled with it, and may be forgotten.
+	if i := slices.IndexFunc(earlier, func(id string) bool { return l.Find(a.Name, id) != nil }); i >= 0 {
+		return earlier[:i]
+	}
+	return earlier
+}
+
+// breakingCommit returns the commit to blame for an invalid file. It searches once, so later pushes are not blamed.
+func breakingCommit(l *credit.Ledger, f addons.InvalidFile, tip string, blame func(file string) string) string {
+	if i := slices.IndexFunc(l.Statuses, func(s credit.Status) bool { return s.Addon == f.Addon && s.State == invalid }); i >= 0 {
+		return l.Statuses[i].Commit
+	}
+	// A file can also become invalid without changing, as when its GitSync is confined.
+	if commit := blame(f.File); commit != "" && l.Find(f.Addon, commit) == nil {
+		return commit
+	}
+	return tip
+}
+
+// retire concludes the statuses that are not current, by the state of their add-on's latest commit. It forgets them once
+// they are posted and that commit no longer waits.
+func retire(l *credit.Ledger, current map[[2]string]bool, latest map[string]string) {
+	backlog := 0
+	for i, s := range slices.Backward(l.Statuses) {
+		if current[[2]string{s.Addon, s.Commit}] {
+			continue
+		}
+		conclude(&l.Statuses[i], latest[s.Addon])
+		if l.Statuses[i].Posted && !strings.HasPrefix(latest[s.Addon], waiting) || l.Statuses[i].Refused || backlog == maxBacklog {
+			l.Statuses = slices.Delete(l.Statuses, i, i+1)
+			continue
+		}
+		backlog++
+	}
+}
+
+// conclude gives an overtaken commit its final state, unless the sync of the latest commit is in progress.
+func conclude(s *credit.Status, latest string) {
+	pending := strings.HasPrefix(s.State, waiting)
+	switch {
+	case latest == applied && (pending || s.State == superseded):
+		*s = credit.Status{Addon: s.Addon, Commit: s.Commit, State: included}
+	case latest != waiting && pending:
+		*s = credit.Status{Addon: s.Addon, Commit: s.Commit, State: superseded}
+	}
+}
+
+// record sets the state of a commit if that is news for its author, and reports whether it did. Retries, drift and later
+// outages therefore post nothing.
+func record(l *credit.Ledger, addon, commit, state string) bool {
+	s := l.Find(addon, commit)
+	switch {
+	case state == "", commit == "", addon == "":
+		return false
+	case s == nil:
+		l.Statuses = append(l.Statuses, credit.Status{Addon: addon, Commit: commit, State: state})
+	case s.State != state && (strings.HasPrefix(s.State, waiting) || s.State == superseded || state == applied || state == rolledBack):
+		*s = credit.Status{Addon: addon, Commit: commit, State: state}
+	default:
+		return false
+	}
+	return true
+}
+
+// stateOf returns the state of the commit that last changed a, or "" if there is nothing to report.
+func stateOf(a *addons.Addon, commit string) string {
+	s := &a.Status
+	switch outcome := outcomeOf(s.History, commit); {
+	case a.Suspended(), !a.DeletionTimestamp.IsZero():
+		return ""
+	case s.ObservedGeneration != a.Generation:
+		return waiting
+	case s.Phase == addons.PhaseSynced && s.Tests != nil && s.Tests.Result == addons.TestsPending:
+		return waiting + " for the tests"
+	case s.Phase == addons.PhaseSynced:
+		return applied
+	case s.Phase == addons.PhaseSyncing:
+		return waiting
+	case outcome != "":
+		return outcome
+	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
+		return failed
+	}
+	return waiting + waitsFor[s.Summarize().WaitingFor]
+}
+
+var waitsFor = map[string]string{
+	addons.WaitingForApproval: " for approval", addons.WaitingForDependencies: " for other add-ons",
+	string(addons.HoldFollow): " for another cluster", string(addons.HoldWindow): " for a window", string(addons.HoldFreeze): " for the end of a freeze",
+}
+
+// outcomeOf returns the result of a commit's last sync, or "" if it has had none.
+func outcomeOf(history []addons.HistoryEntry, commit string) (state string) {
+	latest := false
+	for _, e := range history {
+		switch {
+		case e.Purpose == addons.PurposeRollback && e.Outcome == addons.OutcomeSucceeded && latest:
+			state = rolledBack
+		case e.Purpose != "":
+		case e.Commit != commit:
+			latest = false
+		default:
+			latest, state = true, map[addons.Outcome]string{addons.OutcomeSucceeded: applied, addons.OutcomeFailed: failed}[e.Outcome]
+		}
+	}
+	return state
+}

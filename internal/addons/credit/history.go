@@ -1,0 +1,160 @@
+package credit
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/giturl"
+)
+
+var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
+
+// Causing returns the commit that causes a sync of a revision, after the syncs in history. The first candidate is the
+// revision, if it is a commit ID. The second is the commit that last changed the Addon's definition in git. A candidate
+// is skipped if a successful sync has already applied it. The result is "" if no candidate remains, as when a version
+// range resolves to a new chart.
+func Causing(a *addons.Addon, history []addons.HistoryEntry, revision string) string {
+	moved := movesSource(history, revision)
+	if moved && !readByGitSync(a, revision) {
+		return revision
+	}
+	commit := Of(a).ID
+	if moved || !slices.ContainsFunc(history, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && e.Commit == commit }) {
+		return commit
+	}
+	return ""
+}
+
+// Origin returns the commit that changed a, given a revision that is only the last commit of a push. It returns any
+// other revision as it is.
+func Origin(a *addons.Addon, revision string) string {
+	// The oldest sync of a revision is the one that its commit caused.
+	i := slices.IndexFunc(a.Status.History, func(e addons.HistoryEntry) bool { return e.Revision == revision && e.Commit != "" })
+	switch {
+	case !commitID.MatchString(revision):
+	case i >= 0:
+		return a.Status.History[i].Commit
+	case readByGitSync(a, revision):
+		return Of(a).ID
+	}
+	return revision
+}
+
+// readByGitSync reports whether a's GitSync chose the revision, and so has already found the commit that made the change.
+func readByGitSync(a *addons.Addon, revision string) bool {
+	_, read := a.DefinedIn()
+	return revision == read || strings.HasSuffix(a.Annotations[addons.AnnotationPin], "@"+revision)
+}
+
+func movesSource(history []addons.HistoryEntry, revision string) bool {
+	return commitID.MatchString(revision) &&
+		!slices.ContainsFunc(history, func(e addons.HistoryEntry) bool {
+			return e.Outcome == addons.OutcomeSucceeded && e.Revision == revision
+		})
+}
+
+// Repos finds and links the commits of add-ons. Its zero value links only those of a source with a full URL.
+type Repos struct {
+	// Base is the URL that owner/name is relative to.
+	Base string
+	// Syncs holds the GitSyncs by name.
+	Syncs map[string]*addons.GitSync
+}
+
+// InGitSync reports whether the commit of entry i of a's history is in its GitSync's repository, and not in that of its
+// source.
+func InGitSync(a *addons.Addon, i int) bool {
+	e := a.Status.History[i]
+	return a.Spec.Source.Git == nil || a.SourcePinned() || e.Commit == Of(a).ID || !movesSource(a.Status.History[:i], e.Revision)
+}
+
+// Origins returns the Origin of each of a's revisions that is a commit, or nil if there is none. It needs no GitSync.
+func (r Repos) Origins(a *addons.Addon, revisions ...string) *map[string]api.CommitRef {
+	origins := map[string]api.CommitRef{}
+	for _, revision := range revisions {
+		if commitID.MatchString(revision) {
+			id := Origin(a, revision)
+			origins[revision] = api.CommitRef{ID: id, URL: r.page(a, id, a.Spec.Source.Git == nil)}
+		}
+	}
+	if len(origins) == 0 {
+		return nil
+	}
+	return &origins
+}
+
+// Defining returns the commit that last changed a's definition, or nil if a does not come from git.
+func (r Repos) Defining(a *addons.Addon) *api.CommitRef { return r.describe(a, Of(a), true) }
+
+// URL returns the page of a commit that changed a, or "" if it has none or its repository is not known.
+func (r Repos) URL(a *addons.Addon, commit string) string {
+	i := slices.IndexFunc(a.Status.History, func(e addons.HistoryEntry) bool { return e.Commit == commit })
+	switch {
+	case commit == "":
+	case i >= 0:
+		return r.page(a, commit, InGitSync(a, i))
+	case a.Spec.Source.Git == nil, a.SourcePinned(), commit == Of(a).ID:
+		return r.page(a, commit, true)
+	}
+	return ""
+}
+
+// Pending returns the commit whose change is not applied yet, or nil.
+func (r Repos) Pending(a *addons.Addon) *api.CommitRef {
+	history := a.Status.History
+	id := Causing(a, history, a.Status.Revision)
+	switch last := len(history) - 1; {
+	case id == "":
+		return nil
+	case id == Of(a).ID:
+		return r.Defining(a)
+	case last >= 0 && history[last].Revision == id: // the failed sync has found the author
+		return r.ofSync(a, last)
+	case a.Spec.Source.Git != nil:
+		return r.describe(a, Commit{ID: id}, false)
+	}
+	return nil
+}
+
+// Undone returns the commit whose change the latest rollback undid, or nil.
+func (r Repos) Undone(a *addons.Addon) *api.CommitRef {
+	rolledBack := false
+	for i, e := range slices.Backward(a.Status.History) {
+		if rolledBack && e.Purpose == "" {
+			return r.ofSync(a, i)
+		}
+		rolledBack = rolledBack || e.Purpose == addons.PurposeRollback
+	}
+	return nil
+}
+
+func (r Repos) ofSync(a *addons.Addon, i int) *api.CommitRef {
+	e := a.Status.History[i]
+	return r.describe(a, Commit{e.Commit, e.Author, e.Subject}, InGitSync(a, i))
+}
+
+func (r Repos) describe(a *addons.Addon, c Commit, inGitSync bool) *api.CommitRef {
+	if c.ID == "" {
+		return nil
+	}
+	ref := &api.CommitRef{ID: c.ID, Author: c.Author, Subject: c.Subject, URL: r.page(a, c.ID, inGitSync)}
+	if g := r.Syncs[a.Labels[addons.LabelGitSync]]; g != nil && inGitSync {
+		ref.Reported = describeReport(g, a.Name, c.ID)
+	} else if !inGitSync {
+		ref.Reported = "not reported to the author: the commit is not in a GitSync's branch"
+	}
+	return ref
+}
+
+func (r Repos) page(a *addons.Addon, commit string, inGitSync bool) string {
+	var repo string
+	if g := r.Syncs[a.Labels[addons.LabelGitSync]]; g != nil && inGitSync {
+		repo = g.Spec.Repo
+	} else if !inGitSync {
+		repo = a.Spec.Source.Git.Repo
+	}
+	return giturl.CommitPage(giturl.Expand(repo, r.Base), commit)
+}

@@ -1,0 +1,221 @@
+// Package checkout reads the add-on definitions at the tip of a GitSync's branch.
+package checkout
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/lru"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/git"
+	"example.com/fairlead/api/addons/definition"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/giturl"
+)
+
+// UninstallTrailer is the commit message trailer that asks for an add-on's objects to be deleted
+// along with its definition. Its value is the add-on's name.
+const UninstallTrailer = "Fairlead-Uninstall"
+
+// cachedGuesses is the maximum number of guesses that are cached between polls. A guess records whether a file's
+// content looks like an add-on definition.
+const cachedGuesses = 100_000
+
+// cachedFiles is the maximum number of parsed definition files that are cached between polls.
+const cachedFiles = 10_000
+
+var nameLine = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
+
+// Source opens the repositories of GitSyncs.
+type Source struct {
+	Git *git.Reader
+	// Secrets reads credentials from Namespace.
+	Secrets   client.Reader
+	Namespace string
+	// BaseURL is the URL prefix for repositories that are written as owner/name.
+	BaseURL string
+
+	once            sync.Once
+	guesses, parsed *lru.Cache
+}
+
+// Checkout is the content of a branch at one commit.
+type Checkout struct {
+	git.Tip
+	Layout
+	Repo *git.Repo
+	FS   fs.FS
+	// FolderMissing is true if the commit lacks the definitions folder.
+	FolderMissing bool
+	// Files are the definition files, in the order of fs.WalkDir.
+	Files []File
+	// Unread lists the definition files in or below the folder that are skipped because of their path, such as a
+	// file in a subfolder when Recursive is false. See Layout.Excludes.
+	Unread []Unread
+
+	guesses, parsed *lru.Cache
+}
+
+// File is a definition file.
+type File struct {
+	Path string
+	Text []byte
+	// Name is the add-on's name. For an invalid file it is a best guess.
+	Name string
+	// Definition is only meaningful if Err is nil.
+	Definition *definition.Definition
+	Err        error
+}
+
+// LayoutOf returns where a GitSync reads definitions from.
+func LayoutOf(g *addons.GitSync) Layout { return Layout{g.Folder(), g.Spec.Recursive} }
+
+// Read parses the definitions in the given folder, as a GitSync would. The result has no Repo.
+func Read(files fs.FS, folder string, recursive bool) (*Checkout, error) {
+	c := &Checkout{Layout: Layout{path.Clean(folder), recursive}, FS: files, guesses: lru.New(cachedGuesses), parsed: lru.New(cachedFiles)}
+	return c, c.read()
+}
+
+// OpenRepository returns the repository of a GitSync, without fetching from it.
+func (s *Source) OpenRepository(ctx context.Context, g *addons.GitSync) (*git.Repo, error) {
+	access, err := s.access(ctx, g.Spec.CredentialsSecretRef)
+	if err != nil {
+		return nil, fmt.Errorf("credentialsSecretRef %s/%s: %w", s.Namespace, g.Spec.CredentialsSecretRef.Name, err)
+	}
+	return s.Git.Open(ctx, giturl.Expand(g.Spec.Repo, s.BaseURL), access)
+}
+
+// Open fetches the current tip and parses its definitions.
+func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error) {
+	repo, err := s.OpenRepository(ctx, g)
+	if err != nil {
+		return nil, err
+	}
+	s.once.Do(func() { s.guesses, s.parsed = lru.New(cachedGuesses), lru.New(cachedFiles) })
+	c := &Checkout{Layout: LayoutOf(g), Repo: repo, guesses: s.guesses, parsed: s.parsed}
+	if c.Tip, err = c.Repo.Tip(ctx, g.Spec.Branch); err != nil {
+		return nil, err
+	}
+	if c.FS, err = c.Repo.Files(ctx, c.Commit); err != nil {
+		return nil, err
+	}
+	return c, c.read()
+}
+
+// Find returns the file that defines the named add-on, or nil. The parameter current is the path of the file that
+// the Addon was last synced from. That file is preferred, unless it is valid and defines a different add-on.
+// Otherwise Find returns the first valid file that defines the add-on, or else the first invalid one.
+func (c *Checkout) Find(name, current string) *File {
+	var found *File
+	for i := range c.Files {
+		switch f := &c.Files[i]; {
+		case f.Path == current && (f.Name == name || f.Err != nil):
+			return f
+		case f.Name == name && (found == nil || found.Err != nil && f.Err == nil):
+			found = f
+		}
+	}
+	return found
+}
+
+func (s *Source) access(ctx context.Context, ref *addons.SecretRef) (git.Access, error) {
+	if ref == nil {
+		return git.Access{}, nil
+	}
+	var secret corev1.Secret
+	if err := s.Secrets.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: ref.Name}, &secret); err != nil {
+		return git.Access{}, err
+	}
+	return git.AccessFromSecret(secret.Data)
+}
+
+func (c *Checkout) read() error {
+	_, err := fs.ReadDir(c.FS, c.Folder)
+	if c.FolderMissing = errors.Is(err, fs.ErrNotExist); c.FolderMissing {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return c.walk(c.Folder, func(file string, e fs.DirEntry) error {
+		reason := c.Excludes(file)
+		if reason == "" && path.Dir(file) == c.Folder {
+			return c.add(file, e)
+		}
+		if !dataFile.MatchString(e.Name()) {
+			return nil
+		}
+		// The file is in a subfolder, or its path is excluded (reason is set). Such a file is often a manifest or
+		// a values file, so ignore it unless its content resembles a definition.
+		switch name, err := c.definedBy(file, e); {
+		case name == "":
+			return err
+		case reason != "":
+			c.Unread = append(c.Unread, Unread{file, name, reason})
+			return nil
+		}
+		return c.add(file, e)
+	})
+}
+
+// version identifies the content of a file in git.
+type version struct {
+	path string
+	mode fs.FileMode
+	id   git.ObjectID
+}
+
+func (c *Checkout) add(file string, e fs.DirEntry) error {
+	info, err := e.Info()
+	if err != nil {
+		return err
+	}
+	id, inGit := info.Sys().(git.ObjectID)
+	key := version{file, e.Type(), id}
+	cached, _ := c.parsed.Get(key)
+	f, ok := cached.(File)
+	if !ok {
+		f = File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
+		// A dangling symbolic link in a working copy cannot be read. That error is ignored, because parse rejects
+		// links anyway.
+		if f.Text, err = fs.ReadFile(c.FS, file); err != nil && e.Type().IsRegular() {
+			return err
+		}
+		f.parse(e.Type())
+	}
+	if !ok && inGit {
+		c.parsed.Add(key, f)
+	}
+	c.Files = append(c.Files, f.clone())
+	return nil
+}
+
+// clone returns a copy that the caller may modify without changing the cache.
+func (f *File) clone() File {
+	out := *f
+	out.Text = slices.Clone(f.Text)
+	if f.Definition != nil {
+		out.Definition = &definition.Definition{Name: f.Definition.Name, Spec: *f.Definition.Spec.DeepCopy()}
+	}
+	return out
+}
+
+func (f *File) parse(mode fs.FileMode) {
+	if !mode.IsRegular() {
+		f.Err = fmt.Errorf("%s: symbolic links are not followed", f.Path)
+		return
+	}
+	if f.Definition, f.Err = definition.Parse(f.Path, f.Text); f.Err == nil {
+		f.Name = f.Definition.Name
+	} else if m := nameLine.FindSubmatch(f.Text); m != nil {
+		f.Name = string(m[1])
+	}
+}

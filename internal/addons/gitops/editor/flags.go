@@ -1,0 +1,95 @@
+package editor
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	yaml3 "go.yaml.in/yaml/v3"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/internal/addons/gitops"
+)
+
+func setFlags(text []byte, flags gitops.Flags) (next edit, err error) {
+	next = edit{text: text, verb: "update"}
+	for _, f := range []struct {
+		key   string
+		value *bool
+	}{
+		{"adopt", flags.Adopt}, {"allowAdoptChanges", flags.AllowAdoptChanges},
+		{"manualSync", flags.ManualSync}, {"prune", flags.Prune}, {"suspend", flags.Suspend},
+	} {
+		if f.value == nil {
+			continue
+		}
+		if next.text, err = setFlag(next.text, f.key, *f.value); err != nil {
+			return edit{}, fmt.Errorf("%w: %w", gitops.ErrInvalid, err)
+		}
+		next.body += fmt.Sprintf("Set %s to %t.\n", f.key, *f.value)
+	}
+	if flags.Suspend != nil {
+		next.verb = map[bool]string{true: "suspend", false: "resume"}[*flags.Suspend]
+	}
+	return next, nil
+}
+
+// setFlag sets one top-level boolean and leaves the rest of the text unchanged, because re-encoding the
+// document would lose blank lines and alignment. It tries several textual edits, and returns the first one that
+// parses to the intended document.
+func setFlag(text []byte, key string, value bool) ([]byte, error) {
+	var want map[string]any
+	if err := yaml.Unmarshal(text, &want); err != nil {
+		return nil, err
+	}
+	if current, _ := want[key].(bool); current == value {
+		return text, nil
+	}
+	_, present := want[key]
+	want[key] = value
+	candidates := insertions
+	if present {
+		candidates = replacements
+	}
+	for _, candidate := range candidates(text, key, value) {
+		var got map[string]any
+		if yaml.Unmarshal(candidate, &got) == nil && reflect.DeepEqual(got, want) {
+			return candidate, nil
+		}
+	}
+	return nil, fmt.Errorf("cannot set %s without changing other values; edit the file instead", key)
+}
+
+func replacements(text []byte, key string, value bool) (candidates [][]byte) {
+	for _, m := range regexp.MustCompile(key+`["']? *:(?:( +)[\w~*]+)?`).FindAllSubmatchIndex(text, -1) {
+		head, word := text[:m[1]], fmt.Append([]byte(" "), value)
+		if m[3] >= 0 {
+			head, word = text[:m[3]], word[1:]
+		}
+		candidates = append(candidates, slices.Concat(head, word, text[m[1]:]))
+	}
+	return candidates
+}
+
+// insertions returns three candidate texts, each of which adds the missing key in a different position: at the end
+// of the file, on the line before the last key, or after the first "{" (for YAML in flow style).
+func insertions(text []byte, key string, value bool) [][]byte {
+	var doc yaml3.Node
+	if yaml3.Unmarshal(text, &doc) != nil {
+		return nil
+	}
+	entries, newline := doc.Content[0].Content, []byte("\n")
+	if bytes.Contains(text, []byte("\r\n")) {
+		newline = []byte("\r\n")
+	}
+	last, lines := entries[len(entries)-2], slices.Collect(bytes.Lines(text))
+	line := fmt.Appendf(nil, "%s%s: %t%s", strings.Repeat(" ", last.Column-1), key, value, newline)
+	return [][]byte{
+		slices.Concat(bytes.TrimSuffix(text, newline), newline, line),
+		slices.Concat(slices.Insert(lines, min(last.Line-1, len(lines)), line)...),
+		bytes.Replace(text, []byte("{"), fmt.Appendf(nil, "{%q: %t, ", key, value), 1),
+	}
+}

@@ -1,0 +1,86 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"example.com/fairlead/internal/proxies/traffic"
+)
+
+const established = "HTTP/1.1 200 Connection established\r\n"
+
+// connect serves a CONNECT request, and reports whether the connection can carry another request.
+func (p *peer) connect(ctx context.Context, t target) bool {
+	p.unread = false // the request is complete: any further bytes are tunnel data, not a request body
+	intercepts, err := p.intercepts(ctx, t.host)
+	if err != nil {
+		return p.refuse(err, &failover{peer: p, target: t})
+	}
+	if intercepts {
+		// Upstream connections are shared only if their CONNECT headers are equal. Leave out User-Agent as well as
+		// Host, so that clients with different user agents can share a connection.
+		t.header = string(appendFields(nil, &p.request, "Host", "User-Agent"))
+		p.intercept(ctx, t, []byte(established+"\r\n"))
+		return false
+	}
+	t.header = string(appendFields(nil, &p.request, "Host"))
+	x := &exchange{failover: failover{peer: p, target: t}, opaque: true, needsAttempt: true}
+	r, err := x.openTunnel(ctx)
+	if err != nil {
+		p.unread = p.conn.Buffered()
+		return p.refuse(err, &x.failover)
+	}
+	reply := x.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &r.conn.Established), r.attempt)
+	x.serveTunnel(ctx, r, append(reply, "\r\n"...))
+	return false
+}
+
+// openTunnel tries proxies until one opens a tunnel to the target. If x.body holds a ClientHello, the target must also
+// respond to it. The caller must pass the result to serveTunnel.
+func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
+	err := x.run(ctx)
+	x.dropPending()
+	r := x.final
+	if r == nil {
+		return nil, cmp.Or(err, context.Canceled)
+	}
+	x.final, x.latest = nil, r.attempt
+	if r.detour {
+		r.detour, x.moved = false, x.cause
+		x.slots.MoveSession(ctx, x.slotRequest(), r.Slot)
+		// After a ClientHello, the client already has its reply, so the session's next response reports the move.
+		if x.body != nil {
+			x.slots.AnnounceMove(x.slotRequest(), r.Slot, x.cause)
+		}
+	}
+	return r, nil
+}
+
+// serveTunnel sends the client the reply that accepts its tunnel, and relays until the tunnel ends. If the proxy
+// returns nothing for a ClientHello, the tunnel moves to another proxy, which the client does not notice.
+func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
+	m := x.newMonitor(ctx, false)
+	_, _ = x.conn.Write(reply) // if this fails, so does the relay
+	x.body = x.awaitHello(r.conn)
+	if x.body != nil {
+		first := r
+		x.write(ctx, first)
+		var err error
+		r, err = x.openTunnel(ctx)
+		// Only the log and the statistics can name the outcome, because the client has its reply.
+		switch {
+		case errors.Is(err, context.Canceled):
+			x.recordCanceled()
+			return
+		case err != nil:
+			x.options.Log.InfoContext(ctx, "no proxy reached the target", "target", x.target.host, "reason", x.refusalOf(err, &x.failover).Code, "error", err)
+			return
+		case r != first:
+			x.options.Log.InfoContext(ctx, "a tunnel returned no data; another proxy carries it", "target", x.target.host, "proxy", r.Proxy.Name, "failed", first.Proxy.Name)
+		}
+	}
+	x.metrics.of(r.Slot).requests.Inc()
+	x.count(r.attempt, &usage{started: r.started, latency: r.latency, result: traffic.Tunnel})
+	m.relay(r, x.body)
+}

@@ -1,0 +1,231 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/traffic"
+)
+
+// maxAttempts limits the attempts for one request. Each attempt uses a different proxy. The exception is a
+// rotating proxy, which has many exit addresses and may be tried again.
+const maxAttempts = 4
+
+// proxyError is a failure of a proxy, or of the proxy's connection to the target.
+type proxyError struct {
+	proxy string
+	err   error
+}
+
+func (e *proxyError) Error() string { return "proxy " + e.proxy + ": " + e.err.Error() }
+func (e *proxyError) Unwrap() error { return e.err }
+
+// attempt is one use of a proxy for a request. It holds a slot, which is the right to send one request or tunnel
+// at a time through that proxy.
+type attempt struct {
+	slots.Use
+	// detour is true if a session's request uses a proxy that the session is not bound to.
+	detour bool
+	// nextExit is true if the attempt stays on the session's rotating proxy, but asks it for a different exit
+	// address. It does so by sending the proxy a new session ID (see failover.route).
+	nextExit bool
+	// waited is how long it took to get the slot.
+	waited time.Duration
+}
+
+// failover selects one proxy after another for a request, and assigns the blame for failures.
+type failover struct {
+	*peer
+	target   target
+	attempts int
+	latest   attempt
+	tried    []string
+	// preferred, if set, is the UID of the proxy for the first attempt.
+	preferred string
+	// sameProxy makes the next attempt reuse the session's proxy, or the same rotating proxy. tryExit also makes
+	// that attempt ask for a different exit address (see attempt.nextExit).
+	sameProxy, tryExit bool
+	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
+	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
+	suspects, forbidden []*slots.Slot
+	// pace is the target's pace after its latest response.
+	pace reservation.Pace
+	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
+	// cause is the reason that the latest attempt was abandoned.
+	moved, cause string
+	// waitedInVain is how long the request last waited for a slot without getting one.
+	waitedInVain time.Duration
+	err          error
+}
+
+// next gets a slot for another attempt. The caller must return the slot with Broker.Put. If noWait is true,
+// next fails with slots.ErrNoOther instead of waiting for a busy proxy.
+//
+// When retrying on another proxy, next leaves the session out of the slot request, so the session stays bound to
+// its own proxy. The session moves only if the retry succeeds (see recordSuccess), so a broken URL cannot move it.
+func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
+	r := f.slotRequest()
+	r.Hurry = noWait
+	started := time.Now()
+	a, err := f.getSlot(ctx, r)
+	if refusal, ok := errors.AsType[*slots.Refusal](err); ok && refusal.Code == slots.CodeByteLimit && r.Session != "" {
+		// The session may be bound to a pool that has reached its limit, while another pool can serve it.
+		r.Session, r.Exclude, f.cause = "", slices.Clone(f.tried), slots.CodeByteLimit
+		a = attempt{detour: true}
+		a.Use, err = f.slots.Get(ctx, r)
+	}
+	a.waited = time.Since(started)
+	if err != nil {
+		f.waitedInVain = a.waited
+		if errors.Is(err, context.Canceled) && ctx.Err() == nil {
+			f.countRefusal(traffic.Refused{Status: statusClientGone, Reason: "client_gone"}, f)
+		}
+		return a, err
+	}
+	if a.Moved != "" {
+		f.moved = a.Moved
+	}
+	f.attempts++
+	f.latest, f.sameProxy, f.tryExit = a, false, false
+	return a, nil
+}
+
+// getSlot chooses between the request's own proxy and another one, and gets a slot on it.
+func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err error) {
+	if f.attempts > 0 && !f.sameProxy {
+		other := r
+		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
+		a.Use, err = f.slots.Get(ctx, other)
+	}
+	// If no other proxy is available, retry a rotating proxy: a new connection to it can get a new exit address.
+	if f.attempts == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
+		a = attempt{nextExit: f.tryExit}
+		a.Use, err = f.getPreferred(ctx, r)
+	}
+	return a, err
+}
+
+// getPreferred gets a slot on f.preferred if that proxy can serve the request, and otherwise on any proxy.
+func (f *failover) getPreferred(ctx context.Context, r slots.Request) (slots.Use, error) {
+	if f.preferred != "" && f.attempts == 0 {
+		use, err := f.slots.Get(ctx, r.On(f.preferred))
+		if !errors.Is(err, slots.ErrNoOther) {
+			return use, err
+		}
+	}
+	return f.slots.Get(ctx, r)
+}
+
+func (f *failover) slotRequest() slots.Request {
+	l := f.login
+	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Client: f.peer}
+}
+
+// markTried excludes the attempt's proxy from further attempts, although f.next may still reuse a rotating proxy.
+// The parameter cause is the reason to give the client if the session moves to another proxy.
+func (f *failover) markTried(a attempt, cause string) {
+	f.tried, f.cause = append(f.tried, a.Proxy.UID), cause
+}
+
+// fail records an attempt that yielded no response from the target, and reports whether another proxy could
+// help. It reports the failure to the API only if the proxy itself is unreachable and is not rotating.
+func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
+	if f.skipUnroutable(a, err) {
+		return ctx.Err() == nil
+	}
+	f.metrics.of(a.Slot).failures.Inc()
+	f.markTried(a, client.MovedUnhealthy)
+	// An invalid certificate may come from a proxy that intercepts TLS. If a second proxy gets one too, it is the
+	// target's. Later failures of other kinds do not replace that error, because it names its remedy.
+	_, invalid := errors.AsType[upstream.CertificateError](err)
+	_, invalidBefore := errors.AsType[upstream.CertificateError](f.err)
+	if !invalidBefore {
+		// The headers of a refusal name f.latest, and its body names the proxy of f.err.
+		f.latest, f.err = a, &proxyError{a.Proxy.Name, err}
+	}
+	if invalid && invalidBefore || ctx.Err() != nil {
+		return false
+	}
+	if _, ok := errors.AsType[upstream.UnreachableError](err); ok && !a.Proxy.Rotating {
+		f.options.Log.InfoContext(ctx, "proxy is unreachable", "proxy", a.Proxy.Name, "error", err)
+		f.report(ctx, a.Slot, client.Report{Result: client.Unreachable})
+	} else {
+		f.suspects = append(f.suspects, a.Slot)
+	}
+	return true
+}
+
+// finalError returns the error for the client when no further attempt is possible. The parameter err is the error
+// that f.next returned, or nil if that call did not fail.
+func (f *failover) finalError(err error) error {
+	switch {
+	case f.err == nil || errors.Is(err, context.Canceled):
+		return err
+	case err == nil || errors.Is(err, slots.ErrNoOther):
+		return f.err
+	}
+	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
+}
+
+// recordSuccess records that an attempt reached the target, which shows that the earlier failures were not the
+// target's fault. The proxies in f.suspects become a last resort for this host, and those in f.forbidden are
+// reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
+func (f *failover) recordSuccess(ctx context.Context, a attempt) {
+	f.slots.Served(a.Slot, f.target.host, f.suspects)
+	for _, s := range f.forbidden {
+		f.report(ctx, s, client.Report{Result: f.forbiddenResult()})
+	}
+	if a.detour {
+		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
+	}
+	if a.detour || a.nextExit {
+		f.moved = f.cause
+	}
+}
+
+func (f *failover) report(ctx context.Context, s *slots.Slot, r client.Report) {
+	r.Target = f.target.host
+	f.slots.Report(ctx, s, r)
+}
+
+// route returns the upstream route through the attempt's proxy, with the placeholders in the proxy's
+// credentials filled in.
+func (f *failover) route(a attempt) upstream.Route {
+	r := upstream.Route{Endpoint: a.Endpoint}
+	if !a.Proxy.Rotating {
+		return r
+	}
+	id := placeholder.RandomSessionID()
+	if exit := a.Exit; f.login.session != "" {
+		if a.nextExit {
+			exit++
+		}
+		id = reservation.SessionID(a.ID, a.Client, f.login.session, exit)
+		r.Session = a.Client + " " + f.login.session + " " + id
+	}
+	values := f.login.selection.Values(a.Proxy.Attributes, id, r.Username, r.Password)
+	r.Username, r.Password = placeholder.Fill(r.Username, values), placeholder.Fill(r.Password, values)
+	return r
+}
+
+// appendOrigin appends the Fairlead-* response headers that identify the attempt's proxy and lease.
+func (f *failover) appendOrigin(b []byte, a attempt) []byte {
+	b = append(http1.AppendField(b, headerProxy, a.Proxy.Name), headerLease+": "...)
+	b = append(append(append(append(b, a.ID...), reservation.HandleSeparator...), f.target.host...), "\r\n"...)
+	if f.moved != "" {
+		b = http1.AppendField(b, headerMoved, f.moved)
+	}
+	if a.Proxy.Rotating && f.login.session != "" && !slices.Contains(placeholder.Names(a.Endpoint.Username, a.Endpoint.Password), placeholder.Session) {
+		b = http1.AppendField(b, headerWarning, "the login of this rotating proxy has no {session} placeholder, so each new connection has another address")
+	}
+	return b
+}

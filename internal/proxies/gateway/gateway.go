@@ -1,0 +1,197 @@
+// Package gateway is a forward proxy in front of leased proxies. It serves HTTP, CONNECT and SOCKS5 on one port,
+// leases the proxies from the HTTP API with each client's own token, and stores nothing.
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/proxies/accesslog"
+	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/warm"
+)
+
+const (
+	// headerTimeout limits a client's handshakes and the head of each request.
+	headerTimeout = 10 * time.Second
+	acceptPause   = 50 * time.Millisecond
+)
+
+// defaultHedgeAfter is the default of Options.HedgeAfter.
+const defaultHedgeAfter = 3 * time.Second
+
+// Options configure a Gateway.
+type Options struct {
+	APIURL string
+	// Wait is how long a request may wait for a free proxy.
+	Wait time.Duration
+	// IdleTimeout closes connections, requests and tunnels that transfer nothing.
+	IdleTimeout time.Duration
+	// HedgeAfter is how long an attempt may take before the gateway also tries another proxy. It is capped at a
+	// third of IdleTimeout.
+	HedgeAfter time.Duration
+	// LeaseTTL is how long the leases of a crashed gateway hold capacity.
+	LeaseTTL time.Duration
+	// Grace is how long the gateway serves without the API. It adds to LeaseTTL.
+	Grace time.Duration
+	// ShutdownGrace is how long requests and tunnels may continue during shutdown.
+	ShutdownGrace  time.Duration
+	MaxConnections int
+	// TLS, if set, is required of all clients.
+	TLS *tls.Config
+	// Authority, if set, enables the interception of HTTPS. It issues the certificates that the gateway presents
+	// in place of the targets' own.
+	Authority *authority.Authority
+	// TargetRoots holds the CAs that verify the targets' certificates. Nil uses the system's roots.
+	TargetRoots *x509.CertPool
+	// Networks holds the logins, by source address, for clients that send no credentials.
+	Networks Networks
+	// Statistics sends traffic counts to the API.
+	Statistics bool
+	// AccessLog, if set, gets a line for each tunnel and for each attempt to send a request through a proxy.
+	AccessLog *accesslog.Log
+	// Clock measures the age of leases and the idle time of tunnels.
+	Clock   clock.PassiveClock
+	Metrics prometheus.Registerer
+	Log     *slog.Logger
+}
+
+// Gateway serves proxy requests.
+type Gateway struct {
+	options Options
+	slots   *slots.Broker
+	pool    *upstream.Pool
+	metrics *metrics
+	// meter is nil without statistics.
+	meter      *traffic.Meter
+	goroutines *warm.Pool
+	slow       slowHosts
+
+	draining atomic.Bool
+	mu       sync.Mutex
+	peers    map[*peer]struct{}
+	serving  sync.WaitGroup
+}
+
+// New returns a Gateway. It does not contact the API.
+func New(o Options) (*Gateway, error) {
+	m, err := newMetrics(o.Metrics)
+	if err != nil {
+		return nil, fmt.Errorf("register the gateway's metrics: %w", err)
+	}
+	var meter *traffic.Meter
+	if o.Statistics {
+		meter = &traffic.Meter{}
+	}
+	broker, err := slots.New(slots.Options{
+		APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Certificates: o.Certificates, Log: o.Log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
+	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
+	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
+	g.slow.slowest.Limit = maxSlowHosts
+	return g, nil
+}
+
+// Serve serves the TCP listener l until ctx is canceled, then drains connections and releases all
+// leases. It closes l and may be called once.
+func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
+	defer g.slots.Start(ctx, l.Addr())()
+	work, abort := context.WithCancel(context.WithoutCancel(ctx))
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer abort()
+	background.Go(func() {
+		g.pool.Run(work)
+		g.closePeers(func(*peer) bool { return true })
+	})
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
+
+	err := g.accept(ctx, work, l)
+	_ = l.Close()
+	g.draining.Store(true)
+	g.slots.Drain(g.options.ShutdownGrace)
+	g.closePeers(func(p *peer) bool { return p.idle.Load() })
+	defer time.AfterFunc(g.options.ShutdownGrace, abort).Stop()
+	g.serving.Wait()
+	return err
+}
+
+// accept serves connections from l until ctx is canceled. Connections beyond MaxConnections wait in the
+// kernel's accept queue.
+func (g *Gateway) accept(ctx, work context.Context, l net.Listener) error {
+	open := make(chan struct{}, g.options.MaxConnections)
+	for {
+		select {
+		case open <- struct{}{}:
+		case <-ctx.Done():
+			return nil
+		}
+		conn, err := l.Accept()
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			p := g.newPeer(tcp)
+			g.goroutines.Go(&g.serving, func() {
+				defer func() { <-open }()
+				g.serve(work, p)
+			})
+			continue
+		}
+		switch <-open; {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil || errors.Is(err, net.ErrClosed):
+			return fmt.Errorf("accept TCP connections on %s: %w", l.Addr(), err)
+		}
+		g.options.Log.Warn("cannot accept a connection", "error", err) // usually the limit on open files
+		time.Sleep(acceptPause)
+	}
+}
+
+func (g *Gateway) serve(ctx context.Context, p *peer) {
+	g.metrics.connections.Inc()
+	defer func() {
+		if v := recover(); v != nil {
+			g.options.Log.Error("panic while serving", "panic", v, "stack", string(debug.Stack()))
+		}
+		_ = p.tcp.Close()
+		g.metrics.connections.Dec()
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.peers, p)
+	}()
+	p.serve(ctx)
+	p.close()
+}
+
+func (g *Gateway) closePeers(matches func(*peer) bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for p := range g.peers {
+		switch {
+		case !matches(p):
+		case p.idle.Load():
+			_ = p.tcp.Close()
+		default:
+			p.abort()
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package gateway
+
+import (
+	"sync"
+	"time"
+
+	"example.com/fairlead/internal/proxies/recent"
+)
+
+// A hung proxy and a slow target look the same. So an attempt that takes too long continues, while the gateway
+// also tries another proxy (hedging).
+
+const (
+	// A request waits twice as long as its host's slowest response within slowFor, but at most maxHedgeFactor
+	// times Options.HedgeAfter. A slow site would otherwise get every request twice.
+	maxHedgeFactor = 5
+	slowFor        = 10 * time.Minute
+	maxSlowHosts   = 1 << 13
+)
+
+// mustHedge reports whether the latest attempt has been silent for so long that another should start. Connecting is
+// harmless, so even a request that may be sent only once hedges until it has a connection.
+func (x *exchange) mustHedge(waited time.Duration) bool {
+	switch latest := len(x.pending) - 1; {
+	case x.attempts >= maxAttempts:
+		return false
+	case x.opaque || x.pending[latest].dialed != nil:
+		return waited > x.options.HedgeAfter
+	default:
+		return x.movable() && waited > x.overdueAfter()<<latest
+	}
+}
+
+// slowHosts remembers the hosts that took long to respond. It is safe for concurrent use.
+type slowHosts struct {
+	mu      sync.Mutex
+	slowest recent.Map[string, slowResponse]
+}
+
+type slowResponse struct {
+	latency time.Duration
+	at      time.Time
+}
+
+// recordLatency records how long the target took to respond.
+func (f *failover) recordLatency(latency time.Duration) {
+	if latency < f.options.HedgeAfter/2 {
+		return
+	}
+	f.slow.mu.Lock()
+	defer f.slow.mu.Unlock()
+	if before, _ := f.slow.slowest.Get(f.target.host); latency > before.latency || time.Since(before.at) > slowFor {
+		f.slow.slowest.Set(f.target.host, slowResponse{latency, time.Now()})
+	}
+}
+
+// overdueAfter returns how long the target may take to respond before the proxy is suspected of hanging.
+func (f *failover) overdueAfter() time.Duration {
+	f.slow.mu.Lock()
+	defer f.slow.mu.Unlock()
+	least := f.options.HedgeAfter
+	if slowest, _ := f.slow.slowest.Get(f.target.host); time.Since(slowest.at) <= slowFor {
+		return max(least, min(2*slowest.latency, maxHedgeFactor*least, f.options.IdleTimeout/3))
+	}
+	return least
+}

@@ -1,0 +1,108 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"syscall"
+
+	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/hostname"
+)
+
+const codeInterceptRequired = "intercept_required"
+
+// intercepts reports whether to intercept a tunnel to host. It first verifies the client's token, because a client
+// cannot be asked for credentials inside a tunnel.
+func (p *peer) intercepts(ctx context.Context, host string) (bool, error) {
+	if err := p.slots.Login(ctx, p.login.token); err != nil {
+		return false, err
+	}
+	switch rules := p.slots.Rules(host); {
+	case rules.RequireIntercept && !p.login.intercept:
+		return false, &slots.Refusal{
+			Status: http.StatusForbidden, Code: codeInterceptRequired,
+			Message: host + " has requireIntercept in the targets file, because limits cannot count the requests in an opaque tunnel; " +
+				"add the option intercept to the user name, and trust the gateway's CA",
+		}
+	case rules.Tunnel || !p.login.intercept:
+		return false, nil
+	case p.options.Authority == nil:
+		return false, errNoCA
+	}
+	return true, nil
+}
+
+// intercept accepts a tunnel by sending the client the given reply, and then serves the HTTP requests inside the
+// tunnel. Each request gets its own slot (a lease on a proxy), so an idle intercepted tunnel holds none.
+func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
+	if _, err := p.conn.Write(reply); err != nil {
+		return
+	}
+	p.intercepted = &t
+	first, ok := p.awaitRequest()
+	if t.secure = first == tlsHandshake; t.secure {
+		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", "http/1.0"}, GetCertificate: p.certificate, SessionTicketsDisabled: true}
+		if err := p.startTLS(ctx, config); err != nil {
+			p.logFailedIntercept(ctx, t.host, err)
+			return
+		}
+		_, ok = p.awaitRequest()
+	}
+	if ok {
+		p.serveHTTP(ctx)
+	}
+}
+
+// certificate returns a certificate for the name that the client requests.
+//
+// If the target's host is an IP address, certificate first sets the host to the server name (SNI) from the TLS
+// handshake. Some clients, such as SOCKS clients, request a tunnel to an IP address and send the name only as SNI.
+func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	t := p.intercepted
+	name, err := hostname.Normalize(hello.ServerName)
+	if err != nil || name == "" {
+		name = t.host
+	}
+	t.serverName = name
+	if net.ParseIP(t.host) != nil {
+		t.host = name
+	}
+	return p.options.Authority.Certificate(name)
+}
+
+// tunnelAdvice names the setting that turns interception off for the current tunnel.
+func (p *peer) tunnelAdvice() string {
+	// The setting applies before the TLS handshake, so it must name the tunnel's host and not the server name.
+	host, _ := hostname.Normalize(p.intercepted.authority) // tunnelTarget has validated it
+	return "to tunnel without interception, set `intercept: false` for " + host + " in the targets file"
+}
+
+// advice names the setting that would avoid err, if err is a failure that an opaque tunnel may not have. It returns
+// "" otherwise. f may be nil if no proxy was tried.
+func (p *peer) advice(err error, f *failover) string {
+	if _, invalid := errors.AsType[upstream.CertificateError](err); invalid {
+		return "to accept it, set `insecureSkipVerify: true` for " + f.target.host + " in the targets file, or pass its CA as --gateway-target-ca"
+	}
+	_, handshake := errors.AsType[upstream.HandshakeError](err)
+	_, response := errors.AsType[responseError](err)
+	unreadable := errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) || errors.Is(err, errNestedConnect)
+	switch {
+	case p.intercepted == nil:
+	case handshake && gotNoReply(err): // A dead proxy fails an opaque tunnel too.
+		return "the proxy may be dead, so check whether it serves other sites; only if it does: " + p.tunnelAdvice()
+	case handshake || response || unreadable || errors.Is(err, errIdle):
+		return p.tunnelAdvice()
+	}
+	return ""
+}
+
+func gotNoReply(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, os.ErrDeadlineExceeded)
+}

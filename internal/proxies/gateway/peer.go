@@ -1,0 +1,165 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/socks"
+)
+
+const (
+	// tlsHandshake is the first byte of a TLS connection, and socks4 is the first byte of a SOCKS4 request.
+	tlsHandshake = 0x16
+	socks4       = 4
+	// lingerTimeout is how long the gateway discards the rest of an unread request before it closes the
+	// connection. Closing at once would reset the connection, and the client could miss the response.
+	lingerTimeout = 2 * time.Second
+)
+
+// peer is a client's connection.
+type peer struct {
+	*Gateway
+	tcp  *net.TCPConn
+	conn *http1.Conn
+	// idle is true between requests.
+	idle atomic.Bool
+	// unread is true if the client may still be sending a request.
+	unread bool
+
+	// login is the client's current login. authorization is the latest Proxy-Authorization header, stored so
+	// that a repeated header is not parsed again.
+	login         *login
+	authorization string
+	// intercepted is the target of all requests inside an intercepted tunnel.
+	intercepted *target
+	// pins holds, by host, the upstream connections that are authenticated for this client connection.
+	pins map[string]pin
+
+	// request, response and scratch are reused from one request to the next.
+	request  http1.Head
+	response []http1.Field
+	scratch  []byte
+}
+
+func (g *Gateway) newPeer(tcp *net.TCPConn) *peer {
+	p := &peer{Gateway: g, tcp: tcp, conn: http1.NewConn(http1.Direct(tcp), g.options.IdleTimeout)}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.peers[p] = struct{}{}
+	return p
+}
+
+// serve detects the client's protocol from its first byte, and serves the connection with that protocol.
+func (p *peer) serve(ctx context.Context) {
+	first, ok := p.awaitRequest()
+	if ok && p.options.TLS != nil {
+		if first != tlsHandshake {
+			p.unread = true
+			p.refuse(invalidRequest("this gateway requires TLS: use an https:// proxy URL"), nil)
+			return
+		}
+		if ok = p.startTLS(ctx, p.options.TLS) == nil; ok {
+			first, ok = p.awaitRequest()
+		}
+	}
+	switch {
+	case !ok:
+	case first == socks.Version:
+		p.serveSOCKS(ctx)
+	case first == socks4:
+		_, _ = p.conn.Write([]byte{0, 91, 0, 0, 0, 0, 0, 0}) // request rejected
+	case first == tlsHandshake:
+		p.unread = true
+		p.refuse(invalidRequest("this gateway does not serve TLS: use an http:// proxy URL"), nil)
+	default:
+		p.serveHTTP(ctx)
+	}
+}
+
+// serveHTTP serves requests until the connection cannot be reused.
+func (p *peer) serveHTTP(ctx context.Context) {
+	for {
+		p.conn.ReadUntil(time.Now().Add(headerTimeout))
+		err := p.conn.ReadRequest(&p.request)
+		p.conn.ReadUntil(time.Time{})
+		if errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) {
+			p.unread, p.request = true, http1.Head{}
+			p.refuse(err, nil)
+		}
+		if err != nil || !p.handle(ctx) || p.closing() {
+			return
+		}
+		if _, ok := p.awaitRequest(); !ok {
+			return
+		}
+	}
+}
+
+// handle serves p.request, and reports whether the connection can carry another.
+func (p *peer) handle(ctx context.Context) bool {
+	p.unread = p.request.Length != 0
+	t, err := parseTarget(&p.request, p.intercepted)
+	if err == nil && p.intercepted == nil {
+		err = p.authenticate()
+	}
+	switch {
+	case err != nil:
+		return p.refuse(err, nil)
+	case p.request.Method == http.MethodConnect:
+		return p.connect(ctx, t)
+	}
+	return p.forward(ctx, t)
+}
+
+// closing reports whether the current request is the connection's last.
+func (p *peer) closing() bool { return p.request.Close || p.unread || p.draining.Load() }
+
+func (p *peer) awaitRequest() (first byte, ok bool) {
+	p.idle.Store(true)
+	defer p.idle.Store(false)
+	if p.draining.Load() {
+		return 0, false
+	}
+	first, err := p.conn.Await(p.options.IdleTimeout)
+	return first, err == nil
+}
+
+func (p *peer) startTLS(ctx context.Context, config *tls.Config) error {
+	secure := tls.Server(p.conn.Unwrap(), config)
+	p.conn = http1.NewConn(secure, p.options.IdleTimeout)
+	_ = secure.SetDeadline(time.Now().Add(headerTimeout)) // later reads and writes set their own
+	return secure.HandshakeContext(ctx)
+}
+
+// Gone reports whether the client has disconnected. It reads from the connection, so it must not be called while
+// another goroutine is reading.
+func (p *peer) Gone() bool {
+	_, err := p.conn.Await(time.Millisecond)
+	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// abort resets the connection, so that the client cannot mistake the close for the normal end of a response.
+func (p *peer) abort() {
+	_ = p.tcp.SetLinger(0)
+	_ = p.tcp.Close()
+}
+
+func (p *peer) close() {
+	for _, pinned := range p.pins {
+		p.pool.CloseOwned(pinned.uid, p.tcp)
+	}
+	p.conn.Detach()
+	if p.unread && p.tcp.CloseWrite() == nil {
+		_ = p.tcp.SetReadDeadline(time.Now().Add(lingerTimeout))
+		_, _ = io.Copy(io.Discard, p.tcp)
+	}
+	_ = p.conn.Close()
+}

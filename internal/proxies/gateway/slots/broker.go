@@ -1,0 +1,179 @@
+// Package slots hands out the capacity of proxies to the gateway's requests.
+//
+// A slot is a lease that carries one request or tunnel at a time, so maxLeases and quotas bound concurrency
+// across all gateway replicas. The broker follows the API's feed of proxies and cooldowns, selects a proxy
+// locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
+// a request for a new slot.
+//
+// The broker also holds a share of every site limit, which it spends without an order (see allowance.go). A request
+// needs its own order if that share is too small or recalled, or if the request is a trial, which tests a proxy after
+// a ban. While the API is unavailable, the broker continues with the slots and the share that it has (see outage.go).
+package slots
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/traffic"
+)
+
+const (
+	// maxRemembered bounds each table that has an entry per host or session.
+	maxRemembered = 1 << 13
+	// maxVerifying limits the concurrent calls that verify unknown tokens.
+	maxVerifying = 16
+)
+
+// Options configure a Broker.
+type Options struct {
+	APIURL string
+	// Wait is how long a request may wait for a slot.
+	Wait time.Duration
+	// TTL is how long a slot is valid without a renewal. Grace extends that, so that the broker can serve for that
+	// long without the API. The slots of a crashed gateway hold capacity for both together.
+	TTL, Grace time.Duration
+	// Clock measures the age of slots.
+	Clock clock.PassiveClock
+	// Waiting counts the requests that wait for a slot.
+	Waiting interface{ Add(float64) }
+	// Traffic, if set, is sent to the API in the background.
+	Traffic *traffic.Meter
+	// Certificates, if set, are reported with each heartbeat, so that the API can warn of their expiry.
+	Certificates func() []expiry.Certificate
+	Log          *slog.Logger
+}
+
+// Broker acquires slots from the API and assigns them to requests. It is safe for concurrent use.
+type Broker struct {
+	options Options
+	api     *api
+	// ctx is canceled to stop the background goroutines. Those that request a slot from the API are tracked in
+	// b.orders, and all others in b.tasks.
+	ctx           context.Context
+	tasks, orders sync.WaitGroup
+	// verifying is a semaphore, and beatNow triggers a heartbeat.
+	verifying, beatNow chan struct{}
+
+	// mu also guards the mutable fields of every account, proxy, slot and waiter.
+	mu       sync.Mutex
+	stopping bool
+	// exitBy is set by Drain.
+	exitBy   time.Time
+	accounts map[string]*account
+	fleet    fleet
+	// feeds has an entry for each distinct set of namespaces among the accounts.
+	feeds    []*feed
+	bindings recent.Map[bindingKey, *binding]
+	// moves holds the reasons of the session moves that no response has reported yet.
+	moves recent.Map[bindingKey, string]
+	// unanswered holds, by host, the failures that await proof; see Unanswered.
+	unanswered recent.Map[string, []*Slot]
+	// sites, badPages and servedBy hold the evidence for slowdowns.
+	sites    recent.Map[siteKey, *site]
+	badPages recent.Map[pageKey, bool]
+	servedBy recent.Map[addressKey, bool]
+	waiters  []*waiter
+	// unusedWaiter saves an allocation for each request that need not wait.
+	unusedWaiter *waiter
+	// tunnels holds the slots that carry a tunnel.
+	tunnels map[*Slot]struct{}
+	// parked holds the open tunnels that gave up their slot while idle (see Hold), by proxy UID.
+	parked map[string]map[*Hold]struct{}
+	// slotsToFree is how many slots the broker should release, so that the lease requests that are queued at the
+	// API can be granted.
+	slotsToFree int
+	// allowances is indexed by site name.
+	share      share
+	allowances map[string]*allowance
+	// down is true during an API outage. unansweredSince is when the oldest call since the latest response was sent.
+	down            bool
+	unansweredSince time.Time
+	deferred        []deferredReport
+	// poolTurn rotates the pools that test a refusing target.
+	poolTurn int
+}
+
+// New returns a Broker. It does not contact the API.
+func New(o Options) (*Broker, error) {
+	a, err := newAPI(o)
+	return &Broker{
+		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
+		allowances: map[string]*allowance{}, verifying: make(chan struct{}, maxVerifying), beatNow: make(chan struct{}, 1),
+		parked:   map[string]map[*Hold]struct{}{},
+		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
+		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
+		moves: recent.Map[bindingKey, string]{Limit: maxRemembered}, unanswered: recent.Map[string, []*Slot]{Limit: maxRemembered},
+		servedBy: recent.Map[addressKey, bool]{Limit: maxRemembered},
+	}, err
+}
+
+// Start starts the broker's background tasks. The returned function stops them and releases every slot. Call it
+// after all requests have returned their slots with Put. listener is the address that the gateway has bound.
+func (b *Broker) Start(ctx context.Context, listener net.Addr) (stop func()) {
+	b.api.gateway = placeOf(listener) + "/" + rand.Text()
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	b.ctx = ctx
+	b.tasks.Go(b.sendHeartbeats)
+	if b.options.Traffic != nil {
+		b.tasks.Go(b.sendTraffic)
+	}
+	return func() {
+		b.mu.Lock()
+		b.stopping = true
+		b.mu.Unlock()
+		deadline := time.AfterFunc(2*time.Second, cancel)
+		// Let the orders in flight finish first. If an order is canceled after the API has granted its lease, the
+		// broker cannot release that lease.
+		b.orders.Wait()
+		deadline.Stop()
+		cancel()
+		b.tasks.Wait()
+		b.api.client.CloseIdleConnections()
+	}
+}
+
+// Drain announces that the process exits within d. If it is killed meanwhile, the API frees its leases and its share
+// after d instead of the grace period.
+func (b *Broker) Drain(d time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.exitBy = time.Now().Add(d)
+	notify(b.beatNow)
+}
+
+// placeOf identifies a listener among all machines and network namespaces, so that the API can detect that a restarted
+// gateway's predecessor is gone. Without Linux's /proc, the result is random.
+func placeOf(listener net.Addr) string {
+	boot, bootErr := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	namespace, namespaceErr := os.Readlink("/proc/self/ns/net")
+	// The kernel reuses the numbers of namespaces, and clones of a virtual machine can share a boot ID.
+	host, hostErr := os.Hostname()
+	if cmp.Or(bootErr, namespaceErr, hostErr) != nil {
+		return rand.Text()
+	}
+	sum := sha256.Sum256(fmt.Appendln(boot, namespace, host, listener))
+	return hex.EncodeToString(sum[:12])
+}
+
+// sleep reports whether d elapsed before ctx was canceled.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,92 @@
+package slots
+
+import (
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/reservation"
+)
+
+// triedBeforeFallback is the number of failed attempts after which a request moves on to its next pool. A large pool
+// would otherwise use up all attempts, and nothing would show that its proxies are to blame.
+const triedBeforeFallback = 2
+
+// The methods below require b.mu.
+
+// remainingPools returns the selection for an attempt of r, which has an ordered list of pools.
+func (b *Broker) remainingPools(a *account, r Request) *Selection {
+	terms := r.Selection.Terms
+	if len(r.Exclude) < triedBeforeFallback && !b.fleet.refuses(r.Host, a.feed.namespaces) {
+		return r.Selection
+	}
+	// While the target refuses, the rare requests that test it take turns, because any pool may be accepted first.
+	b.poolTurn++
+	skipped := b.poolTurn % len(terms.Pools)
+	if r.Exclude != nil || r.Session != "" || r.only != "" {
+		skipped = 0
+		for i, pool := range r.Selection.pools {
+			if slices.ContainsFunc(b.fleet.ring(a.confine(pool)), func(p *proxy) bool { return slices.Contains(r.Exclude, p.UID) }) {
+				skipped = i + 1
+			}
+		}
+	}
+	for skipped > 0 && !b.hasProxyFrom(a, r, skipped) {
+		skipped--
+	}
+	terms.Pools = terms.Pools[skipped:]
+	return NewSelection(terms)
+}
+
+// hasProxyFrom reports whether any of r's pools, starting at an index, has a proxy for it.
+func (b *Broker) hasProxyFrom(a *account, r Request, index int) bool {
+	w := &waiter{Request: r}
+	return slices.ContainsFunc(r.Selection.pools[index:], func(pool *Selection) bool {
+		return slices.ContainsFunc(b.fleet.ring(a.confine(pool)), w.allows)
+	})
+}
+
+// canFallBack reports whether r has a usable pool after that of the slot s.
+func (b *Broker) canFallBack(r Request, s *Slot) bool {
+	i := slices.IndexFunc(r.Selection.pools, func(pool *Selection) bool { return pool.matches(s.proxy) })
+	return i >= 0 && b.hasProxyFrom(s.account, r, i+1)
+}
+
+func (f *fleet) refuses(host string, namespaces team.Namespaces) bool {
+	for namespace, pace := range f.paces[host] {
+		if pace.Pace == reservation.Refusing && namespaces.Has(namespace) {
+			return true
+		}
+	}
+	return false
+}
+
+// choosePool sets w.pool to the first of w's ordered pools that has a proxy for the host. A pool that is merely busy
+// is skipped only after half of the wait, because the next one usually costs more. A session follows its proxy into
+// any of the pools.
+func (b *Broker) choosePool(w *waiter, now time.Time) {
+	w.pool, w.skipBusy = w.Selection, len(w.Selection.pools)
+	if len(w.Selection.pools) == 0 || w.only != "" {
+		return
+	}
+	overflow := w.waited() > b.options.Wait/2
+	serves := func(p *proxy) bool {
+		return b.suits(w, p, now) && (!b.down || p.slotOf(w.account, nil)) && (!overflow || b.servesAtOnce(p))
+	}
+	for i, pool := range w.Selection.pools {
+		pool = w.account.confine(pool)
+		if !slices.ContainsFunc(b.fleet.ring(pool), serves) {
+			continue
+		}
+		if !overflow {
+			w.skipBusy = i
+		}
+		if w.Session == "" {
+			w.pool = pool
+		}
+		return
+	}
+}
+
+// servesAtOnce reports whether p has an idle slot, or capacity for a lease that the API can grant.
+func (b *Broker) servesAtOnce(p *proxy) bool { return p.hasCapacity() && !b.down || len(p.idle) > 0 }

@@ -1,0 +1,316 @@
+package slots
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/selector"
+)
+
+const (
+	// firstPoll is how long a request waits for one of the gateway's own slots to become free before it queues at
+	// the API. After that, the request checks again every retryPause. A slot is a proxy lease, used for one request
+	// or tunnel at a time.
+	firstPoll = 50 * time.Millisecond
+	// slowOrder is how long a request waits for the API to grant a slot on the next proxy in round-robin order.
+	// After that, the request accepts a slot on any suitable proxy.
+	slowOrder = 500 * time.Millisecond
+)
+
+// Selection is a prepared selector.
+type Selection struct {
+	selector.Terms
+
+	selector selector.Selector
+	key      string
+	// pools holds a selection for each of Terms.Pools.
+	pools []*Selection
+}
+
+// NewSelection prepares terms, which must not change afterwards.
+func NewSelection(terms selector.Terms) *Selection {
+	s := &Selection{Terms: terms, selector: terms.Selector()}
+	if len(s.selector) > 0 {
+		s.key = fmt.Sprintf("%q", s.selector) // fmt sorts the keys
+	}
+	for _, pool := range terms.ByPool() {
+		s.pools = append(s.pools, NewSelection(pool))
+	}
+	if len(s.pools) > 0 {
+		// Without this, a>b would have the key of a|b.
+		s.key += ">"
+	}
+	return s
+}
+
+// Request describes the slot to get.
+type Request struct {
+	Token     string
+	Selection *Selection
+	Session   string
+	// Host is the normalized target.
+	Host string
+	// Exclude lists the UIDs of proxies that were tried. It cannot be combined with Session.
+	Exclude []string
+	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if the
+	// broker requested a new slot from the API.
+	Hurry bool
+	// Client, if set, is polled for a disconnect while the request waits.
+	Client interface{ Gone() bool }
+
+	// only restricts the request to the proxy with this UID.
+	only string
+}
+
+// Use is one use of a slot.
+type Use struct {
+	*Slot
+	// Moved is the reason that the session was moved to another proxy, or empty if it was not.
+	Moved string
+	// Bans are the ban rules of the target.
+	Bans []reservation.BanRule
+	// Exit identifies the session's exit address on a rotating proxy. In an outage, it can differ from the slot's.
+	Exit int
+}
+
+type waiter struct {
+	Request
+	account *account
+	// pool is the part of Selection that the request may use now (see Broker.choosePool). skipBusy is for its orders.
+	pool     *Selection
+	skipBusy int
+	// waitingSince is zero until the request has to wait.
+	waitingSince time.Time
+	// An order is a call to the API that requests a new slot. `order` is the state of this request's order, and
+	// orderedAt is when it was sent.
+	order     orderState
+	orderedAt time.Time
+	// polled is true once the request has waited for firstPoll.
+	polled bool
+	// refused is the error of the last order. pausedUntil is the earliest time for the next order.
+	refused     *Refusal
+	pausedUntil time.Time
+	evictAfter  time.Time
+	// throttledBy is set once the request has waited for the gateway's share of a site. exceeded names the limit that it
+	// waits for now, if any.
+	throttledBy *allowance
+	exceeded    string
+	// lastResort lets the request use the proxies that recently failed.
+	lastResort bool
+
+	// done is closed once the result (w.use or w.err) is set. It is nil until the request has to wait.
+	done     chan struct{}
+	finished bool
+	use      Use
+	err      error
+}
+
+// Get returns a slot for the caller's exclusive use, which ends with Put. The error is a *Refusal,
+// ErrNoOther or context.Canceled.
+func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
+	b.mu.Lock()
+	a, err := b.login(ctx, r.Token)
+	if err != nil {
+		b.mu.Unlock()
+		return Use{}, err
+	}
+	if len(r.Selection.pools) > 0 {
+		r.Selection = b.remainingPools(a, r)
+	}
+	r.Selection = a.confine(r.Selection)
+	w, now := b.unusedWaiter, b.options.Clock.Now()
+	if w == nil {
+		w = new(waiter)
+	}
+	*w = waiter{Request: r, account: a}
+	a.used, b.unusedWaiter = now, nil
+	b.advance(w, now)
+	if w.finished {
+		defer b.mu.Unlock()
+		if w.order == notOrdered {
+			b.unusedWaiter = w
+		}
+		return w.use, w.err
+	}
+	w.done, w.waitingSince, b.waiters = make(chan struct{}), time.Now(), append(b.waiters, w)
+	b.mu.Unlock()
+	b.await(ctx, w)
+	return w.use, w.err
+}
+
+// Rules returns the rules of a normalized host. They are known once Login or Get has succeeded.
+func (b *Broker) Rules(host string) reservation.Rules {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.fleet.rulesOf(host)
+}
+
+func (b *Broker) await(ctx context.Context, w *waiter) {
+	b.options.Waiting.Add(1)
+	defer b.options.Waiting.Add(-1)
+	deadline, timer := time.Now().Add(b.options.Wait), time.NewTimer(firstPoll)
+	defer timer.Stop()
+	for first := true; ; first = false {
+		select {
+		case <-w.done:
+			return
+		case <-ctx.Done():
+		case <-timer.C:
+		}
+		gone := ctx.Err() != nil || !first && w.Client != nil && w.Client.Gone()
+		b.mu.Lock()
+		w.polled, w.account.used = true, b.options.Clock.Now()
+		switch {
+		case w.finished:
+		case gone:
+			b.deliver(w, nil, context.Canceled)
+		case time.Now().After(deadline):
+			b.deliver(w, nil, b.timedOut(w))
+		default:
+			b.advance(w, b.options.Clock.Now())
+		}
+		b.mu.Unlock()
+		timer.Reset(min(retryPause, time.Until(deadline)))
+	}
+}
+
+func (b *Broker) timedOut(w *waiter) *Refusal {
+	switch now := b.options.Clock.Now(); {
+	case b.down:
+		return b.offlineRefusal(w, now)
+	case w.refused != nil && w.refused != errUnavailable:
+		return w.refused
+	case w.exceeded != "":
+		return budgetExceeded(w.Host, w.exceeded)
+	case w.refused != nil || w.order == ordered || b.outage(now):
+		return errUnavailable
+	}
+	return errBusy
+}
+
+// deliver finishes w with a slot or an error.
+func (b *Broker) deliver(w *waiter, s *Slot, err error) {
+	w.finished, w.err = true, err
+	if s != nil {
+		b.beginUse(w, s)
+	}
+	if w.done == nil {
+		return
+	}
+	if i := slices.Index(b.waiters, w); i == 0 {
+		b.waiters[0], b.waiters = nil, b.waiters[1:]
+	} else {
+		b.waiters = slices.Delete(b.waiters, i, i+1)
+	}
+	close(w.done)
+}
+
+func (b *Broker) beginUse(w *waiter, s *Slot) {
+	rules := b.fleet.rulesOf(w.Host)
+	w.use = Use{Slot: s, Bans: rules.Bans, Exit: s.Exit}
+	if w.Session != "" {
+		b.describeSession(w, s)
+	}
+	if rules.Budgeted || b.fleet.paces[w.Host] != nil {
+		b.spend(w, s, b.options.Clock.Now())
+	}
+	s.busy = true
+	s.uses++
+}
+
+// describeSession sets the fields of w.use that concern its session.
+func (b *Broker) describeSession(w *waiter, s *Slot) {
+	key := w.bindingKey()
+	if s.binding == nil || s.binding.key != key {
+		if bound, _ := b.bindings.Get(key); bound != nil {
+			w.use.Exit = bound.exit
+		}
+	} else if s.uses == 0 {
+		w.use.Moved = s.SessionMoved
+	}
+	if reason, _ := b.moves.Get(key.forMoves()); reason != "" {
+		w.use.Moved = cmp.Or(w.use.Moved, reason)
+		b.moves.Set(key.forMoves(), "")
+	}
+}
+
+// advance serves w from an idle slot, or takes the next step toward a slot.
+func (b *Broker) advance(w *waiter, now time.Time) {
+	if w.finished || !w.acceptsAnySlot(now) {
+		return
+	}
+	w.lastResort, w.exceeded = false, ""
+	if b.down {
+		b.prepareOffline(w, now)
+	}
+	b.choosePool(w, now)
+	if w.finished || b.fleet.limited(w.Host) && !b.checkLimits(w, now) {
+		return
+	}
+	mayOrder := w.mayOrder() && !b.down
+	s, p, usable := b.pick(w, mayOrder && b.canLease(w.account, now), now)
+	switch {
+	case s != nil:
+		b.deliver(w, s, nil)
+	case p != nil:
+		b.freeCapacity(w.account, p, now)
+		b.order(w, p, false, true)
+	default:
+		b.handleNoSlot(w, usable, mayOrder, now)
+	}
+}
+
+// canLease reports whether the API can grant the account a lease, if need be in place of an idle one.
+func (b *Broker) canLease(a *account, now time.Time) bool {
+	return !b.outage(now) && (!a.atQuota() || a.idleSlot() != nil)
+}
+
+// handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is
+// true if some proxy suits the request, apart from its capacity.
+func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
+	if w.order == notOrdered && (w.Hurry && usable || b.isOutOfProxies(w)) {
+		b.deliver(w, nil, ErrNoOther)
+		return
+	}
+	if b.evictFor(w, now) {
+		b.advance(w, now)
+		return
+	}
+	// If usable proxies are merely busy, wait for firstPoll before ordering: one of the gateway's own slots
+	// often becomes free before the API could respond.
+	if expects := usable || w.refused != nil; mayOrder && (w.polled || w.refused != nil || !usable) {
+		b.freeCapacity(w.account, nil, now)
+		b.order(w, nil, expects && len(w.Exclude) == 0, true)
+	}
+}
+
+// acceptsAnySlot reports whether w accepts any suitable slot. While w expects a prompt response to its order, it
+// waits up to slowOrder for the ordered slot, because taking another would skip a proxy in the round-robin rotation.
+func (w *waiter) acceptsAnySlot(now time.Time) bool {
+	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
+}
+
+func (w *waiter) waited() time.Duration {
+	if w.waitingSince.IsZero() {
+		return 0
+	}
+	return time.Since(w.waitingSince)
+}
+
+func (w *waiter) mayOrder() bool {
+	return w.order == notOrdered && (w.pausedUntil.IsZero() || time.Now().After(w.pausedUntil))
+}
+
+// needsCapacity reports whether releasing a slot could help w's next order succeed. That is the case if w has no
+// order in flight, and its last order, if any, was refused only for lack of quota or of an available proxy.
+func (w *waiter) needsCapacity() bool {
+	return w.order == notOrdered && (w.refused == nil || w.refused.Code == codeQuota || w.refused.Code == codeNoMatch)
+}
+
+func (w *waiter) bindingKey() bindingKey {
+	return bindingKey{w.account, w.Selection.key, w.Session, w.Host}
+}

@@ -1,0 +1,145 @@
+package slots
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/fairlead/internal/proxies/reservation"
+)
+
+// Tunnel is a connection that the broker may close. Its methods must not block.
+type Tunnel interface {
+	// Quiet returns how long the tunnel has been idle. The duration is negative if the tunnel must not be evicted,
+	// for example while it waits for a response. `sure` is true if the tunnel's last request appears to have been
+	// answered. If `sure` is false, the broker waits longer before it evicts the tunnel.
+	Quiet(now time.Time) (quiet time.Duration, sure bool)
+	// Close closes an idle tunnel normally. Abort resets a tunnel that may be in use.
+	Close()
+	Abort()
+}
+
+// Hold is a tunnel's claim on a proxy. To carry data, the tunnel needs a slot, which is a lease that serves one
+// request or tunnel at a time. An idle tunnel may be parked: it gives up its slot but remains open. It must get a
+// slot on the same proxy before it carries data again.
+type Hold struct {
+	broker  *Broker
+	tunnel  Tunnel
+	session string
+	// request is used to get a new slot when a parked tunnel resumes.
+	request  Request
+	resuming sync.Mutex
+	parked   atomic.Bool
+	// slot is nil while the tunnel is parked.
+	slot *Slot
+}
+
+// Attach gives slot s to a tunnel. r is the request that obtained the slot. To free the slot afterwards, the
+// caller must call Hold.Release instead of Broker.Put.
+func (b *Broker) Attach(r Request, s *Slot, t Tunnel) *Hold {
+	h := &Hold{broker: b, tunnel: t, session: r.Session, request: Request{Token: r.Token, Selection: r.Selection, Host: r.Host, only: s.Proxy.UID}}
+	h.attach(s)
+	return h
+}
+
+// Resume waits for a slot if the tunnel is parked, and returns how long that took. It may be called concurrently.
+func (h *Hold) Resume(ctx context.Context) (time.Duration, error) {
+	if !h.parked.Load() {
+		return 0, nil
+	}
+	h.resuming.Lock()
+	defer h.resuming.Unlock()
+	if !h.parked.Load() {
+		return 0, nil
+	}
+	started := time.Now()
+	use, err := h.broker.Get(ctx, h.request)
+	if err == nil {
+		h.attach(use.Slot)
+	}
+	return time.Since(started), err
+}
+
+// Release ends the claim and frees the tunnel's slot, if any. Call it only after the last Resume has returned.
+func (h *Hold) Release() {
+	b := h.broker
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	h.unpark()
+	if s := h.detach(); s != nil {
+		b.endUse(s, b.options.Clock.Now())
+	}
+}
+
+func (h *Hold) attach(s *Slot) {
+	b := h.broker
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	h.unpark()
+	h.slot, s.hold, b.tunnels[s] = s, h, struct{}{}
+	// The lease may have ended, or the address may have been banned, while the tunnel was opening.
+	_, held := s.account.slots[s]
+	banned := !s.Trial && s.proxy.Cooldowns[h.request.Host] == reservation.Banned
+	if !held || banned || s.retired && slices.ContainsFunc(s.proxy.Rejections, h.bannedBy) {
+		h.close(true)
+	}
+}
+
+// The methods below require the broker's mutex.
+
+func (h *Hold) bannedBy(r reservation.Rejection) bool {
+	return r.Banned && r.Target == h.request.Host && r.Exit == h.slot.exit(h.session)
+}
+
+func (h *Hold) detach() *Slot {
+	s := h.slot
+	if s != nil {
+		h.slot, s.hold = nil, nil
+		delete(h.broker.tunnels, s)
+	}
+	return s
+}
+
+func (h *Hold) park(now time.Time) {
+	b, uid := h.broker, h.request.only
+	if b.parked[uid] == nil {
+		b.parked[uid] = map[*Hold]struct{}{}
+	}
+	b.parked[uid][h] = struct{}{}
+	h.parked.Store(true)
+	b.endUse(h.detach(), now)
+}
+
+func (h *Hold) unpark() {
+	if b, uid := h.broker, h.request.only; h.parked.Swap(false) {
+		if delete(b.parked[uid], h); len(b.parked[uid]) == 0 {
+			delete(b.parked, uid)
+		}
+	}
+}
+
+// close closes or aborts the tunnel, whose owner then calls Release.
+func (h *Hold) close(abort bool) {
+	if delete(h.broker.tunnels, h.slot); abort {
+		h.tunnel.Abort()
+	} else {
+		h.tunnel.Close()
+	}
+}
+
+// closeTunnels aborts the tunnels through p whose target has banned p. It also closes each parked tunnel that
+// would be unable to resume, because p is unavailable or is cooling down for the tunnel's target.
+func (b *Broker) closeTunnels(p *proxy) {
+	for s := range p.slots {
+		if s.hold != nil && p.Cooldowns[s.hold.request.Host] == reservation.Banned {
+			s.hold.close(true)
+		}
+	}
+	for h := range b.parked[p.UID] {
+		if !p.Available || p.Cooldowns[h.request.Host] != "" {
+			h.close(false)
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package slots
+
+import (
+	"context"
+	"time"
+
+	"example.com/fairlead/internal/proxies/reservation"
+)
+
+// maxQueued limits how many orders (API calls that acquire a slot) may wait at the API for one token and host.
+const maxQueued = 32
+
+// overdueOrder is how long a request waits for the response to its order.
+const overdueOrder = 5 * time.Second
+
+type orderState int
+
+const (
+	notOrdered orderState = iota
+	// ordered means that an order is in flight and a prompt response is expected.
+	ordered
+	// queued means that the order waits at the API for capacity, for up to a second.
+	queued
+)
+
+// order requests a slot for w from the API, in the background. A slot is a lease that carries one request or
+// tunnel at a time. If p is not nil, it is the preferred proxy. If `wait` is true, the order queues at the API
+// until there is capacity, but it is not sent at all if maxQueued orders are already queued.
+//
+// If the host is limited, useShare says whether the gateway's share pays for the request, or the API must count it.
+//
+// The order continues even if w finishes first. Canceling it could leave a lease that the API has granted and the
+// broker does not know about. If w no longer needs the slot, it is offered to other requests.
+func (b *Broker) order(w *waiter, p *proxy, wait, useShare bool) {
+	a := w.account
+	if b.stopping || wait && a.queued[w.Host] >= maxQueued {
+		return
+	}
+	order := reservation.Order{
+		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Only: w.only, Wait: wait,
+		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
+	}
+	sent := b.options.Clock.Now()
+	order.SkipBusy, order.Prepaid = w.skipBusy, useShare && b.fleet.limited(w.Host)
+	if b.fleet.limited(w.Host) {
+		order.WaitedMillis = w.waited().Milliseconds()
+	}
+	// A proxy that recently failed is a last resort, for when the others stay busy.
+	if b.fleet.limited(w.Host) || w.waited() < b.options.Wait/2 {
+		order.Exclude = b.excluded(w, sent)
+	}
+	w.order, w.orderedAt = ordered, sent
+	if p != nil {
+		order.From = p.Name
+	}
+	if wait {
+		w.order = queued
+	} else {
+		b.expectResponse(sent)
+	}
+	b.countOrder(w, p, 1)
+	b.orders.Go(func() { b.awaitOrder(w, p, order, sent) })
+}
+
+// awaitOrder sends an order and applies the result. An overdue order no longer holds up its request, but the broker
+// still waits for the response: a lease that it did not release would hold capacity for the whole grace period.
+func (b *Broker) awaitOrder(w *waiter, p *proxy, order reservation.Order, sent time.Time) {
+	var settled bool
+	settle := func() (first bool) {
+		if !settled {
+			b.countOrder(w, p, -1)
+			w.order, settled, first = notOrdered, true, true
+		}
+		return first
+	}
+	defer time.AfterFunc(overdueOrder, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		settle()
+	}).Stop()
+	ctx, cancel := context.WithTimeout(b.ctx, apiTimeout+b.options.Grace)
+	defer cancel()
+	grant, err := post[reservation.Grant](ctx, b.api, w.account.token, reservation.PathReserve, order)
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch inTime := settle(); {
+	case inTime && err != nil:
+		b.unansweredSince = time.Time{}
+		b.handleRefusal(w, b.refusal(err), order.Wait)
+	case inTime:
+		b.unansweredSince = time.Time{}
+		if p != nil && p.UID != grant.Proxy.UID {
+			p.fullUntil = time.Now().Add(retryPause)
+		}
+		b.handleGrant(w, b.adopt(w, grant, order.Prepaid, sent), order.Prepaid)
+	case err == nil:
+		w.account.release(grant.ID)
+	}
+}
+
+func (b *Broker) handleGrant(w *waiter, s *Slot, prepaid bool) {
+	switch now := b.options.Clock.Now(); {
+	case w.finished:
+		b.passOn(s, w.Host, now)
+	case prepaid && !b.admits(w, s.proxy, now): // other requests have spent the share meanwhile
+		b.offer(s, now)
+		b.advance(w, now)
+	default:
+		b.deliver(w, s, nil)
+	}
+}
+
+func (b *Broker) countOrder(w *waiter, p *proxy, n int) {
+	a := w.account
+	if a.ordering += n; p != nil {
+		p.ordering += n
+	}
+	if w.order == queued {
+		if a.queued[w.Host] += n; a.queued[w.Host] == 0 {
+			delete(a.queued, w.Host)
+		}
+	}
+}
+
+// handleRefusal handles a failed order. It fails w if waiting cannot help, or if w does not want to wait
+// (w.Hurry). Otherwise it schedules w's next step.
+func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
+	if w.finished {
+		return
+	}
+	if r.Final || w.Hurry {
+		b.deliver(w, nil, r)
+		return
+	}
+	now := time.Now()
+	w.refused = r
+	switch {
+	case waited && (r.Code == codeBudget || r.Code == codeNoMatch):
+		// Queue again at once. The request waits even if its turn is too far away: a crawler that was refused
+		// at once would use up its retries within seconds.
+	case r.Code != codeNoMatch || len(w.Exclude) > 0:
+		w.pausedUntil = now.Add(retryPause / 2)
+	default:
+		b.markFull(w, now.Add(retryPause))
+	}
+	b.advance(w, b.options.Clock.Now())
+}
+
+// markFull records that the API has no capacity on any proxy that w could use.
+func (b *Broker) markFull(w *waiter, until time.Time) {
+	candidates := b.fleet.ring(w.pool)
+	if w.Session != "" {
+		candidates = nil
+		if p := b.boundProxy(w); p != nil {
+			candidates = append(candidates, p)
+		}
+	}
+	for _, p := range candidates {
+		if w.allows(p) {
+			p.fullUntil = until
+		}
+	}
+}

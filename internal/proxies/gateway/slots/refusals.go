@@ -1,0 +1,222 @@
+package slots
+
+import (
+	"context"
+	"hash/maphash"
+	"net/http"
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/reservation"
+)
+
+// A target is slowed down when it refuses severalAddresses in one run of refusals. Each served request takes one
+// page off the run, so a run lasts only while the target refuses more pages than it serves.
+//
+// A 429 or a Retry-After says that the target limits its load. A bare 403 or 503 may only concern the page, and a
+// rotating proxy may have many bad addresses. Those count once the run has severalPages. While the target is
+// recovering from a slowdown, the limit is the likely cause, so each page counts as pageWeightAgain.
+const (
+	severalAddresses = 3
+	severalPages     = 8
+	pageWeightAgain  = 3
+	// An address that the target has never served may have been banned all along. Its refusal counts only if the
+	// target has served no address for quietFor, or has refused manyRefusals in a row.
+	quietFor     = time.Second
+	manyRefusals = 64
+	// workedFor is how long a served request shows that a target works.
+	workedFor = 10 * time.Minute
+	// countFor is the longest period over which a target's served requests are counted.
+	countFor = 2 * time.Minute
+	// maxBadPages bounds the memory of pages that are refused while their target works.
+	maxBadPages = 1 << 15
+)
+
+var pageSeed = maphash.MakeSeed()
+
+// Outcome is how a target responded to one attempt.
+type Outcome struct {
+	// Path identifies the page. Status is 0 for a tunnel.
+	Path   string
+	Status int
+	// RetryAfter is the delay that the target asked for, or 0. Banned means that a ban rule matches.
+	RetryAfter time.Duration
+	Banned     bool
+}
+
+// Refused reports whether o has one of the statuses with which targets shed load.
+func (o Outcome) Refused() bool {
+	return o.Status == http.StatusTooManyRequests || o.Status == http.StatusForbidden || o.Status == http.StatusServiceUnavailable
+}
+
+// explicit reports whether the target said that it limits its load.
+func (o Outcome) explicit() bool { return o.Status == http.StatusTooManyRequests || o.RetryAfter > 0 }
+
+// siteKey has the scope of a slowdown: one host, through the proxies of one namespace.
+type siteKey struct{ host, namespace string }
+
+type pageKey struct {
+	site *site
+	page uint64
+}
+
+type addressKey struct {
+	site  *site
+	proxy *proxy
+}
+
+// site is what the gateway has recently seen of a target.
+type site struct {
+	// served counts the requests that were served since countedFrom. The latest was for lastPage.
+	served                  int
+	countedFrom, lastServed time.Time
+	lastPage                uint64
+	// addresses and pages list the current run of refusals. length is its number of pages, less the served requests.
+	addresses   []string
+	pages       []uint64
+	length      int
+	lastRefused time.Time
+	// inARow counts all refusals since the latest served request.
+	inARow      int
+	hasBadPages bool
+}
+
+// Observe records a target's response on the slot s, and returns the target's pace afterwards. If the response may
+// change that pace, Observe waits until the API has applied it.
+func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) reservation.Pace {
+	b.mu.Lock()
+	pace, observation := b.observe(r, s, o, b.options.Clock.Now())
+	b.mu.Unlock()
+	if observation == nil {
+		return pace
+	}
+	err := report(ctx, b, s, "report a target's response", reservation.PathSync, reservation.Sync{Observation: observation})
+	if err == nil && observation.SlowDown {
+		b.options.Log.InfoContext(ctx, "slowing down for a target that refuses requests", "target", r.Host, "status", o.Status)
+	}
+	return pace
+}
+
+func (b *Broker) observe(r Request, s *Slot, o Outcome, now time.Time) (reservation.Pace, *reservation.Observation) {
+	key, page := siteKey{r.Host, team.NamespaceOf(s.Proxy.Name)}, maphash.String(pageSeed, o.Path)
+	t, pace := b.siteOf(key), b.fleet.paces[key.host][key.namespace].Pace
+	if !o.Refused() && !o.Banned && o.Status < http.StatusInternalServerError {
+		b.countServed(t, page, now)
+		b.servedBy.Set(addressKey{t, s.proxy}, true)
+	}
+	slowDown := o.Refused() && pace != reservation.Refusing && b.mustSlowDown(t, r, s, o, pace, now)
+	if !slowDown && pace != reservation.Refusing {
+		return pace, nil
+	}
+	t.endRun()
+	return reservation.Refusing, &reservation.Observation{
+		ID: s.ID, Target: r.Host, Refused: o.Refused(), RetryAfterSeconds: seconds(o.RetryAfter),
+		SlowDown: slowDown, Served: t.served, ServedSeconds: min(now.Sub(t.countedFrom), workedFor).Seconds(),
+		Forbidden: o.Status == http.StatusForbidden && !o.Banned,
+	}
+}
+
+func (b *Broker) siteOf(key siteKey) *site {
+	t, known := b.sites.Get(key)
+	if !known {
+		t = &site{}
+		b.sites.Set(key, t)
+	}
+	return t
+}
+
+// countServed shortens the run of refusals. If that ends it, the target works, so the run's pages are refused for their
+// own sake, unless a retry is served. A crawler that retries such pages must not cause a slowdown.
+func (b *Broker) countServed(t *site, page uint64, now time.Time) {
+	if t.hasBadPages && b.isBad(t, page) {
+		b.badPages.Set(pageKey{t, page}, false)
+	}
+	t.pages = slices.DeleteFunc(t.pages, func(refused uint64) bool { return refused == page })
+	t.length--
+	if t.length <= 0 {
+		for _, refused := range t.pages {
+			b.badPages.Set(pageKey{t, refused}, true)
+			t.hasBadPages = true
+		}
+		t.endRun()
+	}
+	switch age := now.Sub(t.countedFrom); {
+	case now.Sub(t.lastServed) > countFor:
+		t.served, t.countedFrom = 0, now
+	case age > countFor:
+		t.served, t.countedFrom = t.served/2, now.Add(-age/2)
+	}
+	t.served++
+	t.lastServed, t.lastPage, t.inARow = now, page, 0
+}
+
+func (t *site) endRun() { t.addresses, t.pages, t.length = nil, nil, 0 }
+
+func (b *Broker) isBad(t *site, page uint64) bool {
+	bad, _ := b.badPages.Get(pageKey{t, page})
+	return bad
+}
+
+// mustSlowDown adds a refusal to the run, and reports whether the run shows that the target limits its load.
+func (b *Broker) mustSlowDown(t *site, r Request, s *Slot, o Outcome, pace reservation.Pace, now time.Time) bool {
+	rules := b.fleet.rulesOf(r.Host)
+	if rules.PauseSite && o.RetryAfter > 0 {
+		return true
+	}
+	t.inARow++
+	if rules.NoSlowDown || b.provesNothing(t, r, s, o, now) {
+		return false
+	}
+	t.addRefusal(s, maphash.String(pageSeed, o.Path), pace, now)
+	worked := pace == reservation.Recovering || now.Sub(t.lastServed) < workedFor
+	certain := o.explicit() && !s.Proxy.Rotating || t.length >= severalPages
+	return (worked || o.RetryAfter > 0) && certain && b.hasSeveralAddresses(t, r, s)
+}
+
+// provesNothing reports whether a refusal is explained by its page or its address, or is for the next pool to resolve.
+func (b *Broker) provesNothing(t *site, r Request, s *Slot, o Outcome, now time.Time) bool {
+	return !o.explicit() && b.isBad(t, maphash.String(pageSeed, o.Path)) || b.mayBeOldBan(t, s, now) || b.canFallBack(r, s)
+}
+
+func (b *Broker) mayBeOldBan(t *site, s *Slot, now time.Time) bool {
+	served, _ := b.servedBy.Get(addressKey{t, s.proxy})
+	return (!served || s.Proxy.Rotating) && now.Sub(t.lastServed) < quietFor && t.inARow < manyRefusals
+}
+
+func (t *site) addRefusal(s *Slot, page uint64, pace reservation.Pace, now time.Time) {
+	if now.Sub(t.lastRefused) > countFor {
+		t.endRun()
+	}
+	t.lastRefused = now
+	if len(t.addresses) < severalAddresses && (s.Proxy.Rotating || !slices.Contains(t.addresses, s.Proxy.UID)) {
+		t.addresses = append(t.addresses, s.Proxy.UID)
+	}
+	// The page that was served last is not forbidden in itself, so each refusal of it counts.
+	if page == t.lastPage || !slices.Contains(t.pages, page) {
+		t.pages = append(t.pages[max(0, len(t.pages)-manyRefusals):], page)
+		weight := 1
+		if pace == reservation.Recovering {
+			weight = pageWeightAgain
+		}
+		t.length = min(t.length+weight, severalPages)
+	}
+}
+
+// hasSeveralAddresses reports whether enough addresses were refused. Fewer are enough if they are the last of several
+// that r may use, because the others are cooling down.
+func (b *Broker) hasSeveralAddresses(t *site, r Request, s *Slot) bool {
+	if len(t.addresses) >= severalAddresses {
+		return true
+	}
+	r.Exclude, r.Selection = t.addresses, s.account.confine(r.Selection)
+	if !b.isOutOfProxies(&waiter{Request: r}) {
+		return false
+	}
+	cooling := func(p *proxy) bool { return p != s.proxy && p.Cooldowns[r.Host] != "" }
+	return len(t.addresses) > 1 || slices.ContainsFunc(b.fleet.ring(r.Selection), cooling)
+}
+
+func seconds(d time.Duration) int64 {
+	return int64((min(d, maxRetryAfter) + time.Second - 1) / time.Second)
+}

@@ -1,0 +1,235 @@
+package slots
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/url"
+	"slices"
+	"time"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/reservation"
+)
+
+const (
+	// feedLag is how long this gateway avoids a proxy after reporting a ban or rate limit on it. The API puts the
+	// proxy in cooldown, but the gateway learns of that only a little later, from the API's feed of updates.
+	feedLag = 500 * time.Millisecond
+	// suspectFor is how long a proxy is a last resort for a host: the gateway prefers any other proxy for that
+	// host. The period starts when a request to the host has failed on this proxy and then succeeded on another.
+	suspectFor = 30 * time.Second
+	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
+	maxStrikes = 3
+	// unreachableFor is how long a proxy is a last resort after it was reported as unreachable. The API
+	// withholds the proxy from the reporting client for the same time.
+	unreachableFor = 15 * time.Second
+	maxRetryAfter  = 24 * time.Hour
+	// defaultCooldown is what the API applies to a rate limit without Retry-After.
+	defaultCooldown = 30 * time.Second
+	// reportTimeout is short, because a client is waiting.
+	reportTimeout = 3 * time.Second
+)
+
+type reportBody struct {
+	Result            client.Result `json:"result"`
+	Target            string        `json:"target"`
+	RetryAfterSeconds int64         `json:"retryAfterSeconds,omitempty"`
+}
+
+// Report reports the result of a request that used the slot s, such as a ban, to the API. It waits for the API's
+// response, so that the report is in effect for the client's next request.
+func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
+	if !b.applyLocally(s, r) {
+		return
+	}
+	if b.sendReport(ctx, s, r) {
+		b.unbind(s.binding)
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.deferReport(s, r, b.options.Clock.Now())
+}
+
+// sendReport reports whether the API has responded.
+func (b *Broker) sendReport(ctx context.Context, s *Slot, r client.Report) bool {
+	body := reportBody{r.Result, r.Target, seconds(r.RetryAfter)}
+	return !errors.Is(report(ctx, b, s, "report on a lease", "/v1/leases/"+url.PathEscape(s.ID)+"/report", body), errUnavailable)
+}
+
+// report sends what the gateway has learned on the slot s to the API, and logs a failure. During an outage it
+// returns errUnavailable at once.
+func report[In any](ctx context.Context, b *Broker, s *Slot, action, path string, body In) error {
+	if b.isDown() {
+		return errUnavailable
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	_, err := post[struct{}](ctx, b.api, s.account.token, path, body)
+	if err == nil {
+		return nil
+	}
+	b.options.Log.WarnContext(ctx, "cannot "+action, "proxy", s.Proxy.Name, "error", err)
+	if errors.Is(err, errNotFound) {
+		return err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.refusal(err)
+}
+
+// deferredReport is a ban or rate limit that the gateway applies by itself until it can report it to the API.
+type deferredReport struct {
+	slot   *Slot
+	report client.Report
+	// until is the end of a rate limit.
+	until time.Time
+}
+
+// deferReport starts the gateway's own cooldown. It requires b.mu, as do the next two methods.
+func (b *Broker) deferReport(s *Slot, r client.Report, now time.Time) {
+	p := s.proxy
+	if r.Result != client.Banned && r.Result != client.RateLimited || p.Rotating || p.Cooldowns[r.Target] != "" || len(b.deferred) >= maxRemembered {
+		return
+	}
+	cooldown := reservation.Cooling
+	if r.Result == client.Banned {
+		cooldown = reservation.Banned
+	}
+	// The map may be shared with a slot's Grant, which is read without the lock.
+	p.Cooldowns = with(maps.Clone(p.Cooldowns), r.Target, cooldown)
+	b.deferred = append(b.deferred, deferredReport{s, r, now.Add(cmp.Or(r.RetryAfter, defaultCooldown))})
+	b.closeTunnels(p)
+}
+
+func (b *Broker) endOwnCooldowns(now time.Time) {
+	b.deferred = slices.DeleteFunc(b.deferred, func(d deferredReport) bool {
+		over := d.report.Result == client.RateLimited && now.After(d.until)
+		if over {
+			delete(d.slot.proxy.Cooldowns, d.report.Target)
+		}
+		return over
+	})
+}
+
+// sendDeferredReports hands the gateway's own cooldowns to the API, whose feed then replaces them.
+func (b *Broker) sendDeferredReports() {
+	now, deferred := b.options.Clock.Now(), b.deferred
+	b.deferred = nil
+	b.tasks.Go(func() {
+		for _, d := range deferred {
+			if d.report.Result == client.RateLimited {
+				d.report.RetryAfter = max(d.until.Sub(now), time.Second)
+			}
+			b.Report(b.ctx, d.slot, d.report)
+		}
+	})
+}
+
+// applyLocally applies a report to the broker's own state, and returns true if the report should also be sent to
+// the API. A ban or rate limit on a rotating proxy is sent only if the request belongs to a session (s.binding is
+// set). Without a session, the next request gets a new exit address from such a proxy anyway.
+func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch now := b.options.Clock.Now(); {
+	case r.Result == client.OK:
+	case r.Result == client.Unreachable:
+		s.proxy.avoidUntil = now.Add(unreachableFor)
+	case s.Proxy.Rotating:
+		return s.binding != nil
+	default:
+		b.fleet.avoid(s.proxy, r.Target, now.Add(feedLag))
+	}
+	return true
+}
+
+// Served records that a request to host succeeded on slot s. The parameter suspects lists the slots on which the
+// same request failed earlier. Their proxies become a last resort for that host. They are not reported to the API:
+// withdrawing a proxy is left to the prober.
+func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s.proxy.strikes = 0
+	now := b.options.Clock.Now()
+	if len(suspects) == 0 && now.After(b.fleet.avoidingUntil) {
+		return
+	}
+	for _, suspect := range append(b.takeUnanswered(s.proxy, host, now), suspects...) {
+		if p := suspect.proxy; p != s.proxy {
+			b.fleet.avoid(p, host, now.Add(suspectFor))
+			if p.strikes++; p.strikes >= maxStrikes {
+				p.avoidUntil = now.Add(suspectFor)
+			}
+		}
+	}
+}
+
+// Unanswered records that a request or tunnel to host got no byte on slot s, and could not be repeated. The host's
+// next requests prefer other proxies. The failure counts against the proxy only once one of those succeeds.
+func (b *Broker) Unanswered(s *Slot, host string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.fleet.avoid(s.proxy, host, b.options.Clock.Now().Add(suspectFor))
+	others, _ := b.unanswered.Get(host)
+	b.unanswered.Set(host, append(slices.DeleteFunc(others, func(o *Slot) bool { return o.proxy == s.proxy }), s))
+}
+
+// takeUnanswered returns the slots on which host recently did not answer, now that it has answered through p. If p
+// is among them, the target was at fault, so it clears them all and returns none. It requires b.mu.
+func (b *Broker) takeUnanswered(p *proxy, host string, now time.Time) []*Slot {
+	unanswered, _ := b.unanswered.Get(host)
+	if len(unanswered) == 0 {
+		return nil
+	}
+	b.unanswered.Set(host, nil)
+	unanswered = slices.DeleteFunc(unanswered, func(s *Slot) bool { return !b.fleet.avoids(s.proxy, host, now) })
+	if !slices.ContainsFunc(unanswered, func(s *Slot) bool { return s.proxy == p }) {
+		return unanswered
+	}
+	for _, s := range unanswered {
+		b.fleet.avoid(s.proxy, host, now)
+	}
+	return nil
+}
+
+// IsLast reports whether the proxy of s is the only one that could serve r.
+func (b *Broker) IsLast(r Request, s *Slot) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.Exclude = []string{s.Proxy.UID}
+	return b.isOutOfProxies(&waiter{Request: r})
+}
+
+// MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host. Without the API,
+// the session moves at this gateway only.
+func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
+	move := reservation.Sync{Move: &reservation.Move{ID: s.ID, Session: r.Session, Target: r.Host}}
+	err := report(ctx, b, s, "move a session", reservation.PathSync, move)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	key := bindingKey{s.account, s.account.confine(r.Selection).key, r.Session, r.Host}
+	b.bindings.Set(key, nil)
+	if err != nil {
+		b.bind(&binding{key: key, proxy: s.proxy, offline: true})
+	}
+}
+
+// AnnounceMove makes the next Get for r's session and host report that the session has moved to the proxy of s.
+func (b *Broker) AnnounceMove(r Request, s *Slot, reason string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.moves.Set(bindingKey{account: s.account, session: r.Session, host: r.Host}, reason)
+}
+
+// unbind forgets which proxy a session is bound to, so that its next request consults the API. It does nothing if
+// the argument is nil.
+func (b *Broker) unbind(bound *binding) {
+	if bound != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.bindings.Set(bound.key, nil)
+	}
+}

@@ -1,0 +1,278 @@
+package slots
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"example.com/fairlead/internal/proxies/reservation"
+)
+
+const (
+	// keepIdle is how long an unused slot (a lease that the gateway reuses) is kept before it is released. It is
+	// released sooner if another request needs the proxy's capacity.
+	keepIdle = 2 * time.Second
+	// maxAge is how long after its grant a slot may be reused, except during an API outage. It also bounds the
+	// delay before changed proxy credentials take effect.
+	maxAge = 30 * time.Second
+	// briefAge replaces maxAge for a session's slot, because another gateway replica may move the session to a
+	// different proxy. It also applies if the slot's API token has a quota of leases, because another replica may
+	// need that quota.
+	briefAge = time.Second
+	// contendedAge replaces maxAge while the API has queued lease requests that are waiting for the slot's proxy.
+	contendedAge = 250 * time.Millisecond
+	// quotaUses is how many times a token at its quota may use one slot. Such a token cannot get another slot
+	// until it releases one, so the limit makes it rotate between proxies.
+	quotaUses = 4
+	// An account retains its last slot on a proxy for keepSpare, so that it has one if an outage begins. That applies
+	// to at most maxSpares slots, and to proxies with at least minSpareCapacity, where one lease is not much load.
+	keepSpare        = 30 * time.Second
+	maxSpares        = 256
+	minSpareCapacity = 4
+	// keepLast is how long after its last request to a pool an account retains one slot in it, for a job that runs periodically.
+	keepLast = 15 * time.Minute
+	// yieldSpareAfter is how long a spare slot is withheld from requests that need its capacity. Another gateway's
+	// surplus usually serves them sooner.
+	yieldSpareAfter = 300 * time.Millisecond
+	// maxOffers limits how many waiting requests are checked when a slot becomes free. Requests further back in
+	// the queue find free slots by polling.
+	maxOffers = 128
+)
+
+// Slot is the right to send one request or tunnel at a time through a proxy. Its exported fields do not change, so
+// the caller can still use them after Put, to report a request's result to the API.
+type Slot struct {
+	reservation.Grant
+	// Client is the name of the API token that the slot was leased with.
+	Client string
+
+	account *account
+	proxy   *proxy
+	// binding is set if the slot belongs to a session.
+	binding                     *binding
+	granted, renewed, idleSince time.Time
+	// extended is like renewed, but by the real clock, which is what the API compares it with.
+	extended time.Time
+	uses     int
+	busy     bool
+	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
+	// next periodic check (Broker.sweep) has it renewed to find out.
+	retired, doubtful bool
+	// counted is true if the API counted the slot's only request against its host's limits. allowance is set while
+	// the slot carries a request to a limited host.
+	counted   bool
+	allowance *allowance
+	// hold is set while the slot carries a tunnel.
+	hold   *Hold
+	bytes  *atomic.Int64
+	cutOff atomic.Pointer[Refusal]
+}
+
+// bindingKey identifies the requests that share session slots. It includes the target host, because a session can
+// move to another proxy for one host and keep its proxy for all other hosts.
+type bindingKey struct {
+	account                 *account
+	selector, session, host string
+}
+
+// binding caches the API's choice of proxy for a bindingKey. For a rotating proxy, `exit` identifies the session's
+// exit address. It increases each time the session moves to a new address.
+type binding struct {
+	key   bindingKey
+	proxy *proxy
+	exit  int
+	// offline is true if the gateway chose the proxy during an outage.
+	offline bool
+}
+
+// primary returns the key of the proxy that the session gets for a new host.
+func (k bindingKey) primary() bindingKey { return bindingKey{account: k.account, session: k.session} }
+
+// forMoves returns the key in Broker.moves.
+func (k bindingKey) forMoves() bindingKey {
+	return bindingKey{account: k.account, session: k.session, host: k.host}
+}
+
+// Put ends the caller's use of s.
+func (b *Broker) Put(s *Slot) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.endUse(s, b.options.Clock.Now())
+}
+
+// The methods below require b.mu.
+
+// adopt turns a lease that the API granted for the waiting request w into a busy slot. `ordered` is when the lease
+// was requested; the TTL is counted from then.
+func (b *Broker) adopt(w *waiter, g reservation.Grant, prepaid bool, ordered time.Time) *Slot {
+	a, p, counted := w.account, b.fleet.find(g.Proxy), !prepaid && b.fleet.limited(w.Host)
+	s := &Slot{
+		Grant: g, Client: a.name, account: a, proxy: p, granted: b.options.Clock.Now(), renewed: ordered,
+		busy: true, retired: g.Trial || counted, counted: counted, bytes: a.bytes.of(p), extended: time.Now().Add(-overdueOrder),
+	}
+	a.slots[s], p.slots[s] = struct{}{}, struct{}{}
+	if w.Session == "" {
+		return s
+	}
+	key := w.bindingKey()
+	s.binding, _ = b.bindings.Get(key)
+	if s.binding != nil && s.binding.offline && s.binding.proxy != p {
+		b.moves.Set(key.forMoves(), movedInOutage)
+	}
+	if s.binding == nil || s.binding.proxy != p || s.binding.exit != g.Exit || s.binding.offline {
+		s.binding = &binding{key: key, proxy: p, exit: g.Exit}
+		b.bind(s.binding)
+	}
+	return s
+}
+
+// bind stores a binding. Like the API, it moves the whole session only if its first proxy serves no host any more.
+func (b *Broker) bind(bound *binding) {
+	b.bindings.Set(bound.key, bound)
+	if primary, _ := b.bindings.Get(bound.key.primary()); primary == nil || !primary.proxy.Available || primary.offline && !bound.offline {
+		b.bindings.Set(bound.key.primary(), &binding{key: bound.key.primary(), proxy: bound.proxy, offline: bound.offline})
+	}
+}
+
+// offer passes a free slot to the oldest waiter that can use it. Otherwise the slot becomes idle or is released. One
+// that is merely too old becomes idle too, in case the API turns out to be unavailable.
+func (b *Broker) offer(s *Slot, now time.Time) {
+	waiters, reusable := b.waiters[:min(len(b.waiters), maxOffers)], b.reusable(s, now)
+	if reusable {
+		if i := slices.IndexFunc(waiters, func(w *waiter) bool { return b.accepts(w, s, now) }); i >= 0 {
+			b.deliver(waiters[i], s, nil)
+			return
+		}
+	}
+	s.idleSince = now
+	if b.valid(s, now) && (!s.proxy.wanted || b.outage(now) || !s.yields(now)) {
+		s.busy, s.proxy.idle = false, append(s.proxy.idle, s)
+		if reusable {
+			return
+		}
+	} else {
+		b.release(s)
+	}
+	if i := slices.IndexFunc(waiters, func(w *waiter) bool { return w.account == s.account && w.needsCapacity() }); i >= 0 {
+		waiters[i].pausedUntil = time.Time{}
+		b.advance(waiters[i], now)
+	}
+}
+
+// valid reports whether the API still reserves s for the gateway. A renewal is due after a third of the TTL.
+func (b *Broker) valid(s *Slot, now time.Time) bool {
+	return !s.retired && s.proxy.Available && now.Sub(s.renewed) <= max(b.options.TTL*9/10, b.options.TTL/3+s.grace())
+}
+
+func (b *Broker) reusable(s *Slot, now time.Time) bool {
+	return b.valid(s, now) && (now.Sub(s.granted) <= s.maxAge() || b.outage(now))
+}
+
+func (s *Slot) grace() time.Duration { return time.Duration(s.GraceSeconds) * time.Second }
+
+// spare reports whether the idle slot s is worth holding for an outage. A token with a quota may need it elsewhere.
+// Spares take at most half of a proxy, because they stay reserved for the grace period if the gateway crashes.
+func (s *Slot) spare(now time.Time) bool {
+	a, p := s.account, s.proxy
+	switch {
+	case s.GraceSeconds == 0 || a.quota > 0 || p.slotOf(a, s) || slices.Index(p.idle, s) >= max(p.MaxLeases/2, 1):
+		return false
+	case !s.lastInPool():
+		return now.Sub(s.idleSince) < keepSpare && len(a.slots) <= maxSpares && p.MaxLeases >= minSpareCapacity
+	case s.Autoscaled:
+		return now.Sub(s.idleSince) < keepSpare
+	}
+	return now.Sub(s.idleSince) < keepLast
+}
+
+// lastInPool reports whether the account has no other reusable slot in the pool of s.
+func (s *Slot) lastInPool() bool {
+	pool := s.proxy.pool()
+	for other := range s.account.slots {
+		if other != s && !other.retired && other.proxy.pool() == pool {
+			return false
+		}
+	}
+	return true
+}
+
+// yields reports whether the idle slot s is released if its capacity is needed.
+func (s *Slot) yields(now time.Time) bool {
+	p := s.proxy
+	return p.MaxLeases < minSpareCapacity || p.wanted && time.Since(p.wantedSince) > yieldSpareAfter || !s.spare(now)
+}
+
+// surplus returns the longest idle slot on p that yields, or nil.
+func (p *proxy) surplus(now time.Time) *Slot {
+	for _, s := range p.idle {
+		if s.yields(now) {
+			return s
+		}
+	}
+	return nil
+}
+
+// slotOf reports whether an account has a reusable slot on p, other than `except`.
+func (p *proxy) slotOf(a *account, except *Slot) bool {
+	for s := range p.slots {
+		if s.account == a && s != except && !s.retired {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Slot) maxAge() time.Duration {
+	switch {
+	case s.account.atQuota() && s.uses >= quotaUses:
+		return -1
+	case s.proxy.wanted:
+		return contendedAge
+	case s.binding != nil || s.account.quota > 0:
+		return briefAge
+	}
+	return maxAge
+}
+
+// release drops s and releases its lease in the background. Request results can still be reported for the lease
+// afterwards: the API records a release by the gateway as an expiry, and accepts reports on recently expired
+// leases.
+func (b *Broker) release(s *Slot) {
+	if b.drop(s) {
+		s.account.release(s.ID)
+	}
+}
+
+func (a *account) release(id string) {
+	a.released = append(a.released, id)
+	notify(a.wake)
+}
+
+func notify(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
+
+// lose drops a slot that the API no longer honors, and aborts its tunnel.
+func (b *Broker) lose(s *Slot) {
+	if b.drop(s); s.hold != nil {
+		s.hold.close(true)
+	}
+}
+
+// drop removes s from its account and proxy, and reports whether it was still held.
+func (b *Broker) drop(s *Slot) bool {
+	if _, held := s.account.slots[s]; !held {
+		return false
+	}
+	delete(s.account.slots, s)
+	delete(s.proxy.slots, s)
+	if !s.busy {
+		i := slices.Index(s.proxy.idle, s)
+		s.proxy.idle = slices.Delete(s.proxy.idle, i, i+1)
+	}
+	s.retired = true
+	return true
+}

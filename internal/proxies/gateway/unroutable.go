@@ -1,0 +1,60 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/exitrefusal"
+	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
+)
+
+// missingVersion returns the IP version of a proxy's exit, if the proxy's response h says that the target has no address
+// of that version. Only local processes are believed, because other proxies would relay the header from a target.
+func missingVersion(a attempt, h *http1.Head) string {
+	if !a.Proxy.Managed || !strings.HasPrefix(a.Endpoint.Address, "127.") {
+		return ""
+	}
+	return exitrefusal.Version(h.Get(exitrefusal.HeaderUnroutable))
+}
+
+// handleUnroutable handles the response to a plain request if missingVersion applies, and reports whether it does.
+// The target has not received the request, so any method can be sent again.
+func (x *exchange) handleUnroutable(ctx context.Context, r *response) bool {
+	if r.tunneled || missingVersion(r.attempt, &r.head) == "" {
+		return false
+	}
+	x.needsAttempt = x.failRequest(ctx, r, &upstream.RefusedError{Head: &r.head}) && x.stream == nil
+	x.finish(r)
+	return true
+}
+
+// skipUnroutable reports whether err means that the target has no address of the exit's IP version. If so, it
+// excludes all such proxies from the request, without blaming any.
+func (f *failover) skipUnroutable(a attempt, err error) bool {
+	refused, ok := errors.AsType[*upstream.RefusedError](err)
+	if !ok {
+		return false
+	}
+	version := missingVersion(a, refused.Head)
+	if version == "" {
+		return false
+	}
+	// A pool may have many more such proxies than a request has attempts, so each gets one that is not counted.
+	if !slices.Contains(f.tried, a.Proxy.UID) {
+		f.attempts = max(f.attempts-1, 1)
+	}
+	f.markTried(a, client.MovedUnhealthy)
+	f.tried = append(f.tried, f.slots.Unroutable(f.slotRequest(), a.Slot, version)...)
+	slices.Sort(f.tried)
+	f.tried = slices.Compact(f.tried)
+	// The error of a proxy that could have reached the target is more useful.
+	if f.err == nil {
+		f.err = &proxyError{a.Proxy.Name, fmt.Errorf("%s has no %[2]s address, and the proxy's exit is %[2]s", f.target.host, version)}
+	}
+	return true
+}

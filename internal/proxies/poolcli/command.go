@@ -1,0 +1,184 @@
+// Package poolcli implements `fairlead pool`.
+package poolcli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+	"k8s.io/client-go/tools/clientcmd"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/api/cli"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/localserver"
+	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/proxyurl"
+)
+
+type importer struct {
+	poolimport.Import
+
+	kubeconfig string
+	dryRun     bool
+	timeout    time.Duration
+
+	cluster client.Client
+	out     io.Writer
+}
+
+// Command returns the pool command.
+func Command() *cobra.Command {
+	pool := &cobra.Command{Use: "pool", Short: "List, scale and import proxy pools"}
+	pool.AddCommand(importCommand(), listCommand(), scaleCommand())
+	return pool
+}
+
+func importCommand() *cobra.Command {
+	i := importer{Import: poolimport.Import{RotatingRemedy: "pass --rotating"}}
+	var rotating bool
+	cmd := &cobra.Command{
+		Use:   "import NAME FILE",
+		Short: "Create or update a ProxyPool from a list of proxies",
+		Long: `Stores the list in a Secret, creates or updates the ProxyPool, and waits until every
+proxy has been probed. Importing again replaces the list: proxies that it no longer
+contains are drained and removed.
+
+FILE, or - for standard input, has one proxy per line (host:port,
+host:port:user:password, user:password@host:port or a URL), or is a CSV or JSON
+file. Invalid lines are reported and skipped.`,
+		Example: `  fairlead pool import vendor proxies.txt --dry-run
+  fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50`,
+		Args: cli.Needs(2, "missing pool name", "missing list file"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			data, err := readList(args[1], cmd.InOrStdin())
+			if err != nil {
+				return err
+			}
+			if cmd.Flags().Changed("rotating") {
+				i.Rotating = &rotating
+			}
+			i.Name, i.out = args[0], cmd.OutOrStdout()
+			return i.run(cmd.Context(), data)
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&i.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, or ~/.kube/config)")
+	f.StringVarP(&i.Namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's)")
+	f.StringVar(&i.Scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5")
+	f.StringVar(&i.Format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
+	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
+	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
+	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy (default 10)")
+	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country}")
+	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list; do not contact the cluster")
+	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")
+	return cmd
+}
+
+func readList(path string, stdin io.Reader) ([]byte, error) {
+	if path == "-" {
+		return proxylist.Read(stdin)
+	}
+	f, err := os.Open(path) // #nosec G304 -- named on the command line
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }()
+	return proxylist.Read(f)
+}
+
+func (i *importer) run(ctx context.Context, data []byte) error {
+	if err := i.checkArguments(); err != nil {
+		return err
+	}
+	list, err := i.Read(data)
+	if err != nil {
+		return err
+	}
+	if i.describe(list); i.dryRun {
+		return i.CheckRotating(i.Rotating != nil && *i.Rotating)
+	}
+	if err := i.connect(); err != nil {
+		return fmt.Errorf("connect to Kubernetes (--kubeconfig): %w", err)
+	}
+	stored, err := i.Store(ctx, i.cluster, false)
+	if err != nil {
+		return err
+	}
+	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
+	i.printProxyURL()
+	if i.timeout == 0 {
+		return nil
+	}
+	return i.wait(ctx, stored.Revision)
+}
+
+func (i *importer) printProxyURL() {
+	advice, gateway := "replace TOKEN, and the address if your gateway has another", ""
+	// The user may have chosen another cluster, whose gateway is unknown.
+	kubeconfig := cmp.Or(localserver.Kubeconfig(i.kubeconfig), os.Getenv("KUBECONFIG"))
+	if server, ok := localserver.Find(); ok && server.Kubeconfig == kubeconfig {
+		advice, gateway = "replace TOKEN", server.Gateway
+	}
+	i.printf("proxy URL (%s): %s", advice, proxyurl.ForPool(i.Namespace, i.Name, gateway, ""))
+}
+
+func (i *importer) checkArguments() error {
+	if err := proxylist.CheckFormat(i.Format); err != nil {
+		return fmt.Errorf("--format: %w", err)
+	}
+	if _, err := proxylist.NormalizeScheme(i.Scheme); i.Scheme != "" && err != nil {
+		return errors.New("--scheme must be http, https or socks5")
+	}
+	return poolimport.CheckName(i.Name)
+}
+
+func (i *importer) describe(list *proxylist.List) {
+	if i.dryRun {
+		for _, e := range list.Entries {
+			i.printf("%s", e)
+		}
+	}
+	for _, problem := range list.Errors {
+		i.printf("skipped %s", problem)
+	}
+	if warning := list.Warning(); warning != "" {
+		i.printf("%s", warning)
+	}
+	i.printf("proxies: %d, duplicates: %d, invalid lines: %d", len(list.Entries), list.Duplicates, list.Invalid)
+}
+
+func (i *importer) connect() error {
+	rules := clientcmd.NewDefaultClientConfigLoadingRules()
+	rules.ExplicitPath = localserver.Kubeconfig(i.kubeconfig)
+	overrides := &clientcmd.ConfigOverrides{Timeout: "30s"}
+	overrides.Context.Namespace = i.Namespace
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
+	config, err := loader.ClientConfig()
+	if err != nil {
+		return err
+	}
+	if i.Namespace, _, err = loader.Namespace(); err != nil {
+		return err
+	}
+	scheme, err := kube.Scheme()
+	if err != nil {
+		return err
+	}
+	// Disable client-side rate limiting. When --timeout is about to expire, the limiter returns an error of its
+	// own, which i.wait would not recognize as a timeout.
+	config.QPS = -1
+	i.cluster, err = client.New(config, client.Options{Scheme: scheme})
+	return err
+}
+
+func (i *importer) printf(format string, args ...any) {
+	_, _ = fmt.Fprintf(i.out, format+"\n", args...) // a closed pipe must not interrupt the import
+}
