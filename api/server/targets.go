@@ -19,13 +19,18 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/yamldoc"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
-var unquotedPattern = regexp.MustCompile(`target:\s*\*`)
+var (
+	unquotedPattern = regexp.MustCompile(`target:\s*\*`)
+	// poolName excludes the characters that separate options and pools in a user name.
+	poolName = regexp.MustCompile(`^[^\pC\pZ,=|>]+$`)
+)
 
 // targetsFile is the content of a targets file.
 type targetsFile struct {
@@ -44,6 +49,9 @@ type targetEntry struct {
 	Intercept         *bool      `yaml:"intercept"`
 	RequireIntercept  *bool      `yaml:"requireIntercept"`
 	SkipVerify        *bool      `yaml:"insecureSkipVerify"`
+	Pool              string     `yaml:"pool"`
+	Block             *bool      `yaml:"block"`
+	RequestsPerTunnel *float64   `yaml:"requestsPerTunnel"`
 
 	line int
 }
@@ -60,25 +68,52 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
 	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent",
-		"slowDown", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains")
+		"slowDown", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains",
+		"pool", "block", "requestsPerTunnel")
 	if err != nil {
 		return err
 	}
 	for i := 0; i < len(n.Content); i += 2 {
-		if err := checkLimitNode(n.Content[i], n.Content[i+1]); err != nil {
+		if err := checkValue(n.Content[i], n.Content[i+1]); err != nil {
 			return err
 		}
 	}
 	return n.Decode((*plain)(e))
 }
 
-// checkLimitNode rejects a limit that is not a number. A template that leaves one empty must not lift it silently.
-func checkLimitNode(key, value *yaml.Node) error {
-	var limit *float64
-	if slices.Contains([]string{"perProxyPerMinute", "perMinute", "maxConcurrent"}, key.Value) && (value.Decode(&limit) != nil || limit == nil) {
-		return fmt.Errorf("line %d: %s must be a number above 0, without quotes", key.Line, key.Value)
+// checkValue rejects a limit, pool or block of the wrong type. A template that leaves one empty must not lift it silently.
+func checkValue(key, value *yaml.Node) error {
+	switch key.Value {
+	case "perProxyPerMinute", "perMinute", "maxConcurrent", "requestsPerTunnel":
+		var limit *float64
+		if value.Decode(&limit) != nil || limit == nil {
+			return fmt.Errorf("line %d: %s must be a number above 0, without quotes", key.Line, key.Value)
+		}
+	case "block":
+		var block *bool
+		if value.Decode(&block) != nil || block == nil {
+			return fmt.Errorf("line %d: block must be true or false, without quotes", key.Line)
+		}
+	case "pool":
+		var pool string
+		if value.Decode(&pool) != nil || !validPoolOption(pool) {
+			return fmt.Errorf("line %d: pool must be a name such as cheap, alternatives such as a|b, or up to %d pools in order such as own>vendor, without spaces",
+				key.Line, maxPools)
+		}
 	}
 	return nil
+}
+
+// validPoolOption reports whether a gateway accepts value as the pool option of a user name, and the API its orders.
+func validPoolOption(value string) bool {
+	names := strings.Split(value, "|")
+	if strings.Contains(value, ">") {
+		names = strings.Split(value, ">")
+		if len(names) > maxPools {
+			return false
+		}
+	}
+	return len(value) <= httpapi.MaxName && !slices.ContainsFunc(names, func(name string) bool { return !poolName.MatchString(name) })
 }
 
 // onlyFields returns an error unless n is a mapping whose keys are all among the given fields.
@@ -199,12 +234,15 @@ func (e targetEntry) validate() (string, error) {
 		return "", fmt.Errorf("retryAfter of %s must be proxy or site", target)
 	case e.MaxConcurrent != nil && *e.MaxConcurrent != math.Trunc(*e.MaxConcurrent):
 		return "", fmt.Errorf("maxConcurrent of %s must be a whole number", target)
+	case e.RequestsPerTunnel != nil && *e.RequestsPerTunnel != math.Trunc(*e.RequestsPerTunnel):
+		return "", fmt.Errorf("requestsPerTunnel of %s must be a whole number", target)
 	}
 	return target, cmp.Or(
 		e.checkConflicts(target),
 		checkLimit("perProxyPerMinute", target, e.PerProxyPerMinute),
 		checkLimit("perMinute", target, e.PerMinute),
 		checkLimit("maxConcurrent", target, e.MaxConcurrent),
+		checkLimit("requestsPerTunnel", target, e.RequestsPerTunnel),
 	)
 }
 
@@ -214,6 +252,9 @@ func (e targetEntry) checkConflicts(target string) error {
 	}
 	if r := e.rules(); r.RequireIntercept && r.Tunnel {
 		return fmt.Errorf("%s has both requireIntercept and intercept: false: remove one", target)
+	}
+	if r := e.rules(); r.Block && r.Pool != "" {
+		return fmt.Errorf("%s has both block and pool: remove one", target)
 	}
 	return nil
 }
@@ -237,6 +278,7 @@ func (e targetEntry) rules() reservation.Rules {
 	return reservation.Rules{
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
 		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site", RequireIntercept: ptr.Deref(e.RequireIntercept, false),
+		Pool: e.Pool, Block: ptr.Deref(e.Block, false), RequestsPerTunnel: int(min(ptr.Deref(e.RequestsPerTunnel, 0), math.MaxInt32)),
 	}
 }
 

@@ -16,6 +16,12 @@ type Rules struct {
 	// NoSlowDown disables slowdowns. PauseSite starts one at the first Retry-After.
 	NoSlowDown bool `json:"noSlowDown,omitempty"`
 	PauseSite  bool `json:"pauseSite,omitempty"`
+	// Pool, if set, replaces the pool option of a client's user name, and has the same syntax.
+	Pool string `json:"pool,omitempty"`
+	// Block refuses every request and tunnel.
+	Block bool `json:"block,omitempty"`
+	// RequestsPerTunnel, if above 0, is the number of requests after which an opaque tunnel is closed.
+	RequestsPerTunnel int `json:"requestsPerTunnel,omitempty"`
 }
 
 // AllRules returns the rules of a snapshot by target pattern.
