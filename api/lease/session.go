@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"strings"
 )
@@ -56,6 +57,19 @@ func (e *Engine) ReportSession(_ context.Context, client, name string, rep Repor
 		e.reportOn(p, r, rep, !p.banned(rep.Target), now)
 	}
 	return r.proxy.Candidate, e.finish()
+}
+
+// SessionProxy returns the Key of the proxy to which a client's session is bound for a target, or "" if the session
+// is unknown. moving is the reason why its next grant must have another address, or "".
+func (e *Engine) SessionProxy(client, name, target string) (key, moving string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	s := e.binding(client, name, target)
+	if s == nil {
+		return "", ""
+	}
+	_, moving = e.sessionProxy(&Request{Client: client, Session: name, Target: target})
+	return s.proxy.Key, cmp.Or(moving, s.moved)
 }
 
 // sessionName returns the client's name for a session: the binding's name without the target suffix.

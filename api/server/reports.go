@@ -7,6 +7,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -45,6 +46,7 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 	report, err := readReport(r, "")
 	var bound lease.Candidate
 	if err = cmp.Or(err, httpapi.CheckName("the session name", name)); err == nil {
+		name = s.routedSession(e, httpapi.CallerOf(r).Client, name, report.Target)
 		bound, err = e.ReportSession(r.Context(), httpapi.CallerOf(r).Client, name, report)
 	}
 	if err != nil {
@@ -55,6 +57,19 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 	s.recordReport(r, e, lease.Lease{Client: client, Session: name, Target: cmp.Or(report.Target, e.SessionTarget(client, name)), Proxy: bound}, report.Result)
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// routedSession returns the name under which gateways have bound a session for a target. It differs from the client's
+// name if the targets file sends the target through another pool.
+func (s *server) routedSession(e *lease.Engine, client, name, target string) string {
+	_, all := s.Targets.gatewayRules()
+	if rules, _ := hostname.Match(all, target); rules.Pool != "" {
+		routed := reservation.SessionInPool(name, rules.Pool)
+		if proxy, _ := e.SessionProxy(client, routed, target); proxy != "" {
+			return routed
+		}
+	}
+	return name
 }
 
 // recordReport adds a report that the lease engine accepted to the access log and to the traffic statistics of

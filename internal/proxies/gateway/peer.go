@@ -38,6 +38,7 @@ type peer struct {
 	// that a repeated header is not parsed again.
 	login         *login
 	authorization string
+	routing       routing
 	// intercepted is the target of all requests inside an intercepted tunnel.
 	intercepted *target
 	// pins holds, by host, the upstream connections that are authenticated for this client connection.
@@ -106,13 +107,19 @@ func (p *peer) serveHTTP(ctx context.Context) {
 // handle serves p.request, and reports whether the connection can carry another.
 func (p *peer) handle(ctx context.Context) bool {
 	p.unread = p.request.Length != 0
+	p.restoreLogin()
 	t, err := parseTarget(&p.request, p.intercepted)
 	if err == nil && p.intercepted == nil {
 		err = p.authenticate()
 	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return p.refuse(err, nil)
+	}
+	switch err := p.applyTarget(ctx, t.host); {
+	case errors.Is(err, errBlocked):
+		return p.refuseBlocked(t.host)
+	case err != nil:
+		return p.refuse(err, &failover{peer: p, target: t})
 	case p.request.Method == http.MethodConnect:
 		return p.connect(ctx, t)
 	}

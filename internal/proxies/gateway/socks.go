@@ -28,7 +28,9 @@ func (p *peer) serveSOCKS(ctx context.Context) {
 	}
 	x := &exchange{failover: failover{peer: p}, opaque: true, needsAttempt: true}
 	err = p.socksConnect(ctx, x, address)
-	if err != nil && !errors.Is(err, context.Canceled) {
+	if errors.Is(err, errBlocked) {
+		_, _ = p.conn.Write(socksReply(socks.NotAllowed))
+	} else if err != nil && !errors.Is(err, context.Canceled) {
 		// Log the reason, because a SOCKS reply carries only a code.
 		p.options.Log.InfoContext(ctx, "SOCKS request failed", "error", err)
 		_, _ = p.conn.Write(socksReply(socksCode(err, p.refusalOf(err, &x.failover))))
@@ -41,6 +43,9 @@ func (p *peer) socksConnect(ctx context.Context, x *exchange, address string) er
 		return err
 	}
 	x.target = t
+	if err := p.applyTarget(ctx, t.host); err != nil {
+		return err
+	}
 	intercepts, err := p.intercepts(ctx, t.host)
 	if err != nil {
 		return err

@@ -32,7 +32,9 @@ type teamEnv struct {
 	backend *testEnv
 }
 
-func newTeamEnv(t *testing.T) teamEnv {
+func newTeamEnv(t *testing.T) teamEnv { return newTeamEnvWith(t, "") }
+
+func newTeamEnvWith(t *testing.T, targetsFile string) teamEnv {
 	w, log, now := newTestEnv(t), slog.New(slog.DiscardHandler), clocktesting.NewFakeClock(time.Now())
 	path := writeFile(t, "teams.yaml", "")
 	moveA := func(namespace string) {
@@ -45,7 +47,8 @@ func newTeamEnv(t *testing.T) teamEnv {
 	}
 	moveA("team-a")
 	api := must(server.New(server.Options{
-		Desk: w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log, Tokens: must(server.OpenTokens(path, log, now)),
+		Targets: must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, now)),
+		Desk:    w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log, Tokens: must(server.OpenTokens(path, log, now)),
 	}))
 	check(api.Watch(t.Context(), &w.proxies))
 	for _, name := range []string{"a1", "a2", "b1"} {

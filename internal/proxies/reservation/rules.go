@@ -1,5 +1,13 @@
 package reservation
 
+import (
+	"crypto/sha256"
+	"encoding/hex"
+)
+
+// maxSession is the longest session name that the API accepts, in bytes.
+const maxSession = 253
+
 // Rules is an entry of the targets file, as far as a gateway applies it.
 type Rules struct {
 	// Bans and Budgeted come from the Update's fields of the same names, which older gateways read too.
@@ -41,4 +49,18 @@ func (u Update) AllRules() map[string]Rules {
 		all[target] = rules
 	}
 	return all
+}
+
+// SessionInPool returns the name under which a gateway binds a session for the targets whose Rules.Pool is pool. The
+// session thus has an address there, and keeps its own for other hosts. It returns "" for no session.
+func SessionInPool(session, pool string) string {
+	if session == "" {
+		return ""
+	}
+	name := session + "@" + pool
+	if len(name) > maxSession {
+		sum := sha256.Sum256([]byte(name))
+		return hex.EncodeToString(sum[:])
+	}
+	return name
 }
