@@ -27,18 +27,17 @@ type SiteSlowdown struct {
 	Next time.Time `json:"next"`
 }
 
-// Notes describes the site's limits and slowdowns for people, in one sentence each.
+// Notes describes the site's limits, settings, ban rules and slowdowns for people, in one sentence each.
 func (s SiteDetails) Notes() (notes []string) {
 	if l := s.Limits; l != nil {
-		target := l.Target
-		if l.IncludeSubdomains {
-			target += " and its subdomains"
-		}
-		notes = append(notes, fmt.Sprintf("Limits of %s: %s.", target, l.describe()))
+		notes = append(notes, fmt.Sprintf("Limits of %s: %s.", describeTarget(l.Target, l.IncludeSubdomains), l.describe()))
 		if s.Tunnels > 0 {
-			notes = append(notes, "The requests in opaque tunnels can only be estimated, so the site may get more than the limits allow. "+
-				"Add intercept to the crawlers' user names, and set requireIntercept for the target.")
+			notes = append(notes, "Requests in opaque tunnels count against these limits. The gateway recognizes them from TLS records: "+
+				"exactly for HTTP/1.1, and as an estimate for HTTP/2.")
 		}
+	}
+	if s.Entry != nil {
+		notes = append(notes, s.Entry.notes(s.Limits != nil)...)
 	}
 	for _, slow := range s.Slowdowns {
 		state := fmt.Sprintf("It accepts requests again, at %.0f per minute and rising.", slow.PerMinute)
@@ -48,6 +47,13 @@ func (s SiteDetails) Notes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("Slowed down: the site refused several addresses of namespace %s. %s", slow.Namespace, state))
 	}
 	return notes
+}
+
+func describeTarget(target string, includeSubdomains bool) string {
+	if includeSubdomains {
+		return target + " and its subdomains"
+	}
+	return target
 }
 
 func (l *SiteLimits) describe() string {

@@ -177,6 +177,10 @@ type SiteDetails struct {
 	// Limits is nil unless the targets file limits the site.
 	Limits    *SiteLimits    `json:"limits,omitempty"`
 	Slowdowns []SiteSlowdown `json:"slowdowns,omitempty"`
+	// Entry is nil unless the targets file has an entry for the site.
+	Entry *SiteEntry `json:"entry,omitempty"`
+	// Moves lists the sessions that moved within the window, newest first, and at most 20 for each namespace.
+	Moves []SessionMove `json:"moves,omitempty"`
 	// Refusals and Failures are as in Traffic.
 	Refusals []Refusal       `json:"refusals,omitempty"`
 	Failures []FailedRequest `json:"failures,omitempty"`

@@ -74,3 +74,17 @@ func printBans(w io.Writer, site *client.SiteDetails) error {
 	}
 	return t.Flush()
 }
+
+func printMoves(w io.Writer, moves []client.SessionMove) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	if _, err := fmt.Fprintln(w, "\nLatest sessions that moved:"); err != nil {
+		return err
+	}
+	t := cli.NewTable(w, "TIME", "CLIENT", "SESSION", "REASON", "FROM", "TO")
+	for _, m := range moves {
+		t.Row(clockTime(m.Time), m.Client, m.Session, m.Reason, m.From, m.To)
+	}
+	return t.Flush()
+}

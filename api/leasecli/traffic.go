@@ -148,7 +148,7 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	}
 	if site.Matches == 0 && site.FailingProxies == 0 && site.TrafficCounts == (client.TrafficCounts{}) {
 		_, err := fmt.Fprintf(w, "No traffic is recorded for %s in the last %s. In a crawl of many hosts, only the busiest are tracked.\n", site.Host, site.Window)
-		return errors.Join(err, printBans(w, &site))
+		return errors.Join(err, printBans(w, &site), printMoves(w, site.Moves))
 	}
 	t := newFittedTable(w, append([]string{"PROXY", "EXIT IP", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
 	for _, p := range site.Proxies {
@@ -163,7 +163,8 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	}
 	t.Row(countRow(site.TrafficCounts, "total", "", "", "", "")...)
 	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "", "")
-	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printBans(w, &site), printFailures(w, site.Failures), printRefusals(w, site.Refusals))
+	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printBans(w, &site), printMoves(w, site.Moves),
+		printFailures(w, site.Failures), printRefusals(w, site.Refusals))
 }
 
 // addRemainder adds a row for the traffic that no listed row accounts for, and a note on the number of hidden

@@ -161,6 +161,7 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
 	s.fleet.noteRequest(req.Selector, req.Target)
 	deadline := s.Clock.Now().Add(req.Wait)
+	recordMove := s.watchGrant(e, &req)
 	var skipped *credentialsError
 	for {
 		g, err := e.Acquire(ctx, req)
@@ -172,6 +173,7 @@ func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, re
 		}
 		credentials, err := s.readCredentials(ctx, e, g.Leases)
 		if err == nil {
+			recordMove(g)
 			return granted{g, credentials}, nil
 		}
 		if g.Repeated { // an earlier request with this Idempotency-Key got these leases, so they must not be undone

@@ -175,6 +175,9 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 	if err == nil {
 		err = s.usage.AddByteLimits(r.Context(), e, httpapi.CallerOf(r), &synced)
 	}
+	if err == nil && sync.Move != nil {
+		defer s.watchMove(e, sync.Caller.Client, sync.Move, synced.PoolLimits)()
+	}
 	if err == nil {
 		synced.Lost, err = s.syncLogged(r, e, sync)
 	}

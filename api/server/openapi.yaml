@@ -1329,7 +1329,7 @@ components:
             other: {$ref: "#/components/schemas/TrafficCounts"}
             limits:
               type: object
-              description: The entry of the targets file that limits the site. An opaque tunnel counts as one request.
+              description: The entry of the targets file that limits the site.
               required: [target]
               properties:
                 target: {type: string}
@@ -1337,6 +1337,43 @@ components:
                 perProxyPerMinute: {type: number}
                 maxConcurrent: {type: integer}
                 includeSubdomains: {type: boolean}
+            entry:
+              type: object
+              description: The entry of the targets file that applies to the site, apart from its limits.
+              required: [target]
+              properties:
+                target: {type: string}
+                includeSubdomains: {type: boolean}
+                block: {type: boolean}
+                pool: {type: string}
+                requestsPerTunnel: {type: integer}
+                slowDown: {type: boolean}
+                retryAfter: {enum: [proxy, site]}
+                intercept: {type: boolean}
+                requireIntercept: {type: boolean}
+                insecureSkipVerify: {type: boolean}
+                bans:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      status: {type: array, items: {type: integer}}
+                      header: {type: string}
+                      value: {type: string, description: Text that the header must contain.}
+                      body: {type: string}
+            moves:
+              type: array
+              description: The sessions that moved on a request for the site within the window, newest first, and at most 20 for each namespace.
+              items:
+                type: object
+                required: [time, client, session, to, reason]
+                properties:
+                  time: {type: string, format: date-time}
+                  client: {type: string}
+                  session: {type: string}
+                  from: {type: string, description: "The former proxy as namespace/name, if the caller may read it."}
+                  to: {type: string}
+                  reason: {enum: [cooldown, unhealthy, draining, proxy_gone, byte_limit]}
             refusals: {$ref: "#/components/schemas/Refusals"}
             failures: {$ref: "#/components/schemas/FailedRequests"}
             bans: {type: array, items: {$ref: "#/components/schemas/AddressBan"}, description: "The latest ban of each address in the last 7 days, newest first. The parameters search and limit apply."}

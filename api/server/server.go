@@ -127,7 +127,7 @@ func New(o Options) (*API, error) {
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
-	s.traffic = &trafficapi.Traffic{Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, Access: o.Tokens.accessOf, Clock: o.Clock}
+	s.traffic = &trafficapi.Traffic{Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}

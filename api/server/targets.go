@@ -140,6 +140,7 @@ type targetPolicies struct {
 	budgets []lease.Budget
 	bans    map[string][]reservation.BanRule
 	rules   map[string]reservation.Rules
+	entries map[string]*apiclient.SiteEntry
 }
 
 // OpenTargets reads the targets file at path.
@@ -194,7 +195,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 	if err := yamldoc.Single(data); err != nil {
 		return nil, err
 	}
-	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}}
+	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}, entries: map[string]*apiclient.SiteEntry{}}
 	seen := map[string]int{}
 	for _, t := range f.Targets {
 		target, err := t.validate()
@@ -212,6 +213,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 			}
 			seen[pattern] = t.line
 			policies.rules[pattern] = t.rules()
+			policies.entries[pattern] = t.describe(target)
 			for _, rule := range t.Bans {
 				policies.bans[pattern] = append(policies.bans[pattern], reservation.BanRule(rule))
 			}
@@ -280,6 +282,26 @@ func (e targetEntry) rules() reservation.Rules {
 		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site", RequireIntercept: ptr.Deref(e.RequireIntercept, false),
 		Pool: e.Pool, Block: ptr.Deref(e.Block, false), RequestsPerTunnel: int(min(ptr.Deref(e.RequestsPerTunnel, 0), math.MaxInt32)),
 	}
+}
+
+func (e targetEntry) describe(target string) *apiclient.SiteEntry {
+	entry := &apiclient.SiteEntry{
+		Target: target, IncludeSubdomains: e.IncludeSubdomains, Block: e.Block, Pool: e.Pool, RequestsPerTunnel: e.rules().RequestsPerTunnel,
+		SlowDown: e.SlowDown, RetryAfter: e.RetryAfter, Intercept: e.Intercept, RequireIntercept: e.RequireIntercept, InsecureSkipVerify: e.SkipVerify,
+	}
+	for _, rule := range e.Bans {
+		entry.Bans = append(entry.Bans, apiclient.SiteBanRule{Status: rule.Status, Header: rule.Header, Value: rule.Value, Body: rule.Body})
+	}
+	return entry
+}
+
+// entryOf returns the entry that applies to a host, or nil. t may be nil.
+func (t *Targets) entryOf(host string) *apiclient.SiteEntry {
+	if t == nil {
+		return nil
+	}
+	entry, _ := hostname.Match(t.file.Current().entries, host)
+	return entry
 }
 
 // limitsOf returns the configured limits of a host, or nil. t may be nil.

@@ -72,6 +72,8 @@ func (t *Traffic) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetai
 	addCooldowns(&site, cooldowns, t.readableTraffic(r, e))
 	addRemedies(site.Refusals)
 	site.Limits, site.Slowdowns = t.SiteLimits(host), slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
+	site.Entry = t.SiteEntry(host)
+	site.Moves = t.Moves.list(host, site.From, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
 	for i := range site.Proxies {
 		row := &site.Proxies[i]
 		_, cooling := cooldowns[traffic.Key{Host: lease.AllTargets, Proxy: row.Proxy}]

@@ -40,6 +40,9 @@ type Traffic struct {
 	Usage *Usage
 	// SiteLimits returns the configured limits of a host, or nil.
 	SiteLimits func(host string) *apiclient.SiteLimits
+	// SiteEntry returns the other settings of a host, or nil.
+	SiteEntry func(host string) *apiclient.SiteEntry
+	Moves     Moves
 	// Access returns the Access and Message of a client's Standing.
 	Access func(client string) (access, message string)
 	Clock  clock.PassiveClock

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// SiteEntry is the entry of the targets file that applies to a site, apart from its SiteLimits. The fields are named
+// as in the file, and are zero if it omits them.
+type SiteEntry struct {
+	// Target is the entry's host or pattern.
+	Target             string        `json:"target"`
+	IncludeSubdomains  bool          `json:"includeSubdomains,omitempty"`
+	Block              *bool         `json:"block,omitempty"`
+	Pool               string        `json:"pool,omitempty"`
+	RequestsPerTunnel  int           `json:"requestsPerTunnel,omitempty"`
+	SlowDown           *bool         `json:"slowDown,omitempty"`
+	RetryAfter         string        `json:"retryAfter,omitempty"`
+	Intercept          *bool         `json:"intercept,omitempty"`
+	RequireIntercept   *bool         `json:"requireIntercept,omitempty"`
+	InsecureSkipVerify *bool         `json:"insecureSkipVerify,omitempty"`
+	Bans               []SiteBanRule `json:"bans,omitempty"`
+}
+
+// SiteBanRule marks a response as a ban if it matches all fields that are set.
+type SiteBanRule struct {
+	Status []int `json:"status,omitempty"`
+	// Header is the name of a response header. Value is text that the header must contain.
+	Header string `json:"header,omitempty"`
+	Value  string `json:"value,omitempty"`
+	Body   string `json:"body,omitempty"`
+}
+
+// SessionMove records that a session got another address on a request for a site.
+type SessionMove struct {
+	Time    time.Time `json:"time"`
+	Client  string    `json:"client"`
+	Session string    `json:"session"`
+	// From and To are proxies as namespace/name. They are equal if the proxy is rotating or has a new instance. From is
+	// empty if it is unknown, or in a namespace that the caller may not read.
+	From string `json:"from,omitempty"`
+	To   string `json:"to"`
+	// Reason is one of the Moved constants, or byte_limit.
+	Reason string `json:"reason"`
+}
+
+// notes describes the settings and ban rules. An entry without limits says so, because it lifts those of a less
+// specific entry.
+func (e *SiteEntry) notes(limited bool) (notes []string) {
+	var settings []string
+	if !limited {
+		settings = append(settings, "no limits")
+	}
+	for _, s := range []string{
+		optionalSetting("block", e.Block), setting("pool", e.Pool), setting("requestsPerTunnel", e.RequestsPerTunnel),
+		optionalSetting("slowDown", e.SlowDown), setting("retryAfter", e.RetryAfter), optionalSetting("intercept", e.Intercept),
+		optionalSetting("requireIntercept", e.RequireIntercept), optionalSetting("insecureSkipVerify", e.InsecureSkipVerify),
+	} {
+		if s != "" {
+			settings = append(settings, s)
+		}
+	}
+	if len(settings) > 0 {
+		notes = append(notes, fmt.Sprintf("Settings of %s: %s.", describeTarget(e.Target, e.IncludeSubdomains), strings.Join(settings, ", ")))
+	}
+	for i, rule := range e.Bans {
+		notes = append(notes, fmt.Sprintf("Ban rule %d: %s.", i+1, rule.describe()))
+	}
+	return notes
+}
+
+func setting[T comparable](name string, value T) string {
+	if value == *new(T) {
+		return ""
+	}
+	return fmt.Sprintf("%s: %v", name, value)
+}
+
+func optionalSetting(name string, value *bool) string {
+	if value == nil {
+		return ""
+	}
+	return fmt.Sprintf("%s: %t", name, *value)
+}
+
+func (r SiteBanRule) describe() string {
+	var parts []string
+	if len(r.Status) > 0 {
+		parts = append(parts, "status "+strings.ReplaceAll(strings.Trim(fmt.Sprint(r.Status), "[]"), " ", " or "))
+	}
+	if r.Value != "" {
+		parts = append(parts, fmt.Sprintf("header %s contains %q", r.Header, r.Value))
+	} else if r.Header != "" {
+		parts = append(parts, "header "+r.Header)
+	}
+	if r.Body != "" {
+		parts = append(parts, fmt.Sprintf("body contains %q", r.Body))
+	}
+	return strings.Join(parts, " and ")
+}
