@@ -110,11 +110,15 @@ compat: ## check the Go API and an upgrade against each release
 
 BENCH ?= .
 COUNT ?= 1
+bench_flags = -vet=off -count 1 -run '^$$' -bench '$(BENCH)' -benchtime 1x
+# Crawl has a package and flags of its own, and needs no servers.
+only_crawl = $(filter Crawl Crawl/%,$(BENCH))
 bench: ## run the benchmarks; BENCH=regexp selects, COUNT=5 repeats, SIZES='-parked 1000' shrinks
 	@deploy/tools/setup.sh bench
-	@deploy/tools/build.sh etcd kube-apiserver temporal-devserver helm
+	@$(if $(only_crawl),,deploy/tools/build.sh etcd kube-apiserver temporal-devserver helm)
 	@for i in $$(seq $(COUNT)); do \
-	  go test ./bench -vet=off -count 1 -run '^$$' -bench '$(BENCH)' -benchtime 1x -timeout 3h $(if $(SIZES),-args $(SIZES)) || exit 1; \
+	  $(if $(only_crawl),,go test ./bench $(bench_flags) -timeout 3h -args $(filter-out -crawl.%,$(SIZES)) || exit 1;) \
+	  go test ./bench/crawl $(bench_flags) -timeout 12h -args $(filter -crawl.%,$(SIZES)) || exit 1; \
 	done
 
 # The seed of the chaos runs; 0 picks a random one.

@@ -1,0 +1,4 @@
+#!/bin/sh
+# Fetches the pages with one curl process. The arguments are further options.
+exec curl --silent --parallel --parallel-max "$CONCURRENCY" --cacert "$SSL_CERT_FILE" "$@" \
+  --output /dev/null --write-out '%{http_code} %{size_download} 0 %{errormsg}\n' "$SITE/[1-$PAGES]"
