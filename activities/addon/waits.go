@@ -1,12 +1,11 @@
 package addon
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -25,24 +24,33 @@ const (
 	resignalAfter = time.Minute
 )
 
+// dueSignal is an add-on whose status may not show its current wait.
+type dueSignal struct {
+	addon *addons.Addon
+	// details describes a wait that the status's fields do not identify, such as who froze the add-ons. The add-on gets
+	// one signal for each value. If it is empty, the fields are outdated, and the signal repeats until they change.
+	details string
+}
+
 // WatchWaits signals the add-ons whose wait for a freeze, a window or other uninstalls has changed, until ctx ends.
 // A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage loses no signal.
 func (a *Activities) WatchWaits(ctx context.Context) {
 	signalled := cache.NewExpiring()
-	watch := func(every time.Duration, outdated func(context.Context, []addons.Addon) ([]*addons.Addon, error)) {
+	watch := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
 			listErr := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
-			found, err := outdated(ctx, all.Items)
-			for _, o := range found {
-				key := o.Name + "@" + o.ResourceVersion
-				if _, sent := signalled.Get(key); sent {
-					continue
+			found, err := check(ctx, all.Items)
+			for _, due := range found {
+				cause := cmp.Or(due.details, due.addon.ResourceVersion)
+				if last, _ := signalled.Get(due.addon.UID); last != cause {
+					if err = a.Workflows.AddonChanged(ctx, addonRef(due.addon)); err != nil {
+						break
+					}
+				} else if due.details == "" {
+					continue // the entry expires, so that the signal repeats
 				}
-				if err = a.Workflows.AddonChanged(ctx, addonRef(o)); err != nil {
-					break
-				}
-				signalled.Set(key, nil, resignalAfter)
+				signalled.Set(due.addon.UID, cause, resignalAfter)
 			}
 			if err := errors.Join(listErr, err); err != nil {
 				a.Log.DebugContext(ctx, "failed to check the waiting add-ons; retrying", slog.Any("error", err))
@@ -50,30 +58,33 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 		}, every)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { watch(checkDeletionsEvery, a.outdatedDeletions) })
-	running.Go(func() { watch(checkSchedulesEvery, a.outdatedSchedules) })
+	running.Go(func() { watch(checkDeletionsEvery, a.checkDeletions) })
+	running.Go(func() { watch(checkSchedulesEvery, a.checkSchedules) })
 	running.Wait()
 }
 
-// outdatedDeletions returns the add-ons whose status names other uninstalls than it must wait for.
-func (a *Activities) outdatedDeletions(ctx context.Context, all []addons.Addon) (outdated []*addons.Addon, err error) {
+// checkDeletions returns the add-ons whose status shows a wait for other uninstalls.
+func (a *Activities) checkDeletions(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
 	for i := range all {
 		if s := all[i].Status.Summary; s != nil && s.WaitingFor == addons.WaitingForDependents && !all[i].Released() {
-			outdated = append(outdated, &all[i])
+			due = append(due, dueSignal{addon: &all[i]})
 		}
 	}
-	if len(outdated) == 0 {
+	if len(due) == 0 {
 		return nil, nil
 	}
 	waits, err := a.Look.Neighbours.DeletionWaits(ctx, all, a.Now())
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(outdated, func(o *addons.Addon) bool { return waits[o.Name] == o.Status.Message }), nil
+	for i := range due {
+		due[i].details = waits[due[i].addon.Name]
+	}
+	return due, nil
 }
 
-// outdatedSchedules returns the add-ons whose status shows a freeze or a window that has ended or changed.
-func (a *Activities) outdatedSchedules(ctx context.Context, all []addons.Addon) (outdated []*addons.Addon, err error) {
+// checkSchedules returns the add-ons whose status shows a freeze or a window that has ended or may have changed.
+func (a *Activities) checkSchedules(ctx context.Context, all []addons.Addon) (due []dueSignal, err error) {
 	freeze := sync.OnceValues(func() (gate.Hold, error) { return a.freeze(ctx) })
 	g, syncs := a.gate(), map[string]*addons.GitSync{}
 	for i := range all {
@@ -87,15 +98,17 @@ func (a *Activities) outdatedSchedules(ctx context.Context, all []addons.Addon) 
 			syncs[name], err = g.GitSync(ctx, o)
 		}
 		if err != nil {
-			return outdated, fmt.Errorf("check the hold of Addon %s: %w", o.Name, err)
+			return due, fmt.Errorf("check the hold of Addon %s: %w", o.Name, err)
 		}
 		if hold.Reason == "" {
 			hold = g.Window(o, syncs[name])
 		}
-		// The status has spaces in place of line breaks.
-		if !slices.Equal(strings.Fields(wireHold(hold).Message), strings.Fields(o.Status.Hold.Message)) {
-			outdated = append(outdated, o)
+		switch now, shown := wireHold(hold), fromHold(o.Status.Hold); {
+		case now.Reason != shown.Reason || now.Until != shown.Until:
+			due = append(due, dueSignal{addon: o})
+		case now.Until == 0: // a freeze, or a window that never opens
+			due = append(due, dueSignal{addon: o, details: now.Message})
 		}
 	}
-	return outdated, nil
+	return due, nil
 }

@@ -121,6 +121,13 @@ func endsWindowWait(g *graph) {
 	s.awaitHold("nightly", "the next window opens")
 	s.fairlead("freeze", "--reason", "incident")
 	s.awaitHold("nightly", "frozen")
+	// No field of the hold changes with the freeze's reason, but its message must.
+	s.fairlead("freeze", "--reason", "a second reason")
+	s.awaitHold("nightly", "a second reason")
+	s.kill("worker")
+	s.fairlead("freeze", "--reason", "a third reason")
+	s.launch("worker")
+	s.awaitHold("nightly", "a third reason")
 	// The end of the freeze is not lost while the worker is down.
 	s.kill("worker")
 	s.fairlead("unfreeze")
