@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 )
@@ -15,7 +17,7 @@ import (
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
 // nothing, and production must then read the report of a staging cluster that is newer, or older, than itself.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
-	for _, release := range []string{"9be99fe7"} {
+	for _, release := range []string{"9be99fe7", "d1edd719"} {
 		for _, upgraded := range []string{"staging", "production", "both"} {
 			t.Run(release+"/"+upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
 		}
@@ -33,6 +35,9 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 	p.commit()
 	p.production.awaitHold("shop", "has rolled back")
 
+	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Content; release != "9be99fe7" && (stored == nil || len(stored.Records) != 2) {
+		t.Fatalf("staging's status.content = %+v, want a record for each tag", stored)
+	}
 	for _, s := range map[string][]*stage{"staging": {p.staging}, "production": {p.production}, "both": {p.staging, p.production}}[upgraded] {
 		s.upgradeWithoutChanges("shop")
 	}
@@ -53,7 +58,7 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 
 // upgradeWithoutChanges upgrades a cluster, and checks that a git sync and a reconcile then change nothing.
 func (s *stage) upgradeWithoutChanges(name string) {
-	before := s.awaitAddon(name, "idle", func(st *addons.AddonStatus) bool { return st.Sync == nil })
+	before := s.awaitAddon(name, "idle", isIdle)
 	s.upgrade()
 	s.kubectl("annotate", "gitsync/main", "radd/"+name, addons.AnnotationRefresh+"=upgraded")
 	s.kubectl("wait", "gitsync/main", "--for=jsonpath={.status.observedInputs}=1/upgraded", "--timeout="+timeout.String())
@@ -66,7 +71,13 @@ func (s *stage) upgradeWithoutChanges(name string) {
 	if state(after) != state(before) {
 		s.Errorf("the upgrade changed %s from %s to %s", name, state(before), state(after))
 	}
+	// Release 0.4.0 stored no content.
+	if diff := cmp.Diff(before.Status.Content, after.Status.Content); before.Status.Content != nil && diff != "" {
+		s.Errorf("the upgrade changed status.content of %s (-before +after):\n%s", name, diff)
+	}
 }
+
+func isIdle(s *addons.AddonStatus) bool { return s.Sync == nil }
 
 // upgrade stops all components, and then starts them with the current binary.
 func (s *stage) upgrade() {

@@ -1,0 +1,191 @@
+//go:build soak
+
+package e2e
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
+)
+
+// The limits of the sites in checkGatewayWithAPI, and the size of its pool.
+const (
+	mixedPerMinute = 240
+	mixedPerProxy  = 5
+	mixedProxies   = 2
+)
+
+// TestSoakCompatGatewayAndAPIOneReleaseApart covers both orders of an upgrade. Only the latest release must pass.
+func TestSoakCompatGatewayAndAPIOneReleaseApart(t *testing.T) {
+	const release = "d1edd719"
+	t.Run(release, func(t *testing.T) {
+		released := localtest.Program(t, "fairlead-"+release)
+		t.Run("released gateway", func(t *testing.T) { checkGatewayWithAPI(t, released, program) })
+		t.Run("released API", func(t *testing.T) { checkGatewayWithAPI(t, program, released) })
+	})
+}
+
+func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
+	w, dir := newWeb(t), t.TempDir()
+	// Each host has its own limit, so each case below uses a new one.
+	targets := "targets:\n"
+	for i := range 3 {
+		targets += fmt.Sprintf("  - {target: 127.0.21.1%d, perMinute: %d}\n  - {target: 127.0.21.2%[1]d, perProxyPerMinute: %[3]d}\n", i, mixedPerMinute, mixedPerProxy)
+	}
+	write(t, dir, map[string]string{"targets.yaml": targets})
+	s := newStackOnSharedTemporal(t)
+	s.program = apiProgram
+	s.flags = append(s.flags, "--only=proxies", "--targets", filepath.Join(dir, "targets.yaml"))
+	s.start()
+	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", mixedProxies))
+	s.awaitPool("demo", fmt.Sprintf("Ready ready=%d updated=%[1]d draining=0", mixedProxies))
+	exits := s.members("demo", "{.status.ip}")
+	address := s.startGateway(gatewayProgram, w.caFile)
+
+	for i, mode := range []struct {
+		name, user string
+		serve      func(t *testing.T, host string, h http.Handler) string
+		// counted is false if the gateway cannot see the requests.
+		counted bool
+	}{
+		{"plain", "any", servePlainOn, true},
+		{"intercepted tunnel", "any,intercept", w.serveOn, true},
+		{"opaque tunnel", "any", w.serveOn, false},
+	} {
+		proxy := s.gatewayURL(mode.user)
+		proxy.Host = address
+		authorities := []string{w.caFile, filepath.Join(s.dir, "gateway-ca.crt")}
+
+		t.Run(mode.name+", perMinute", func(t *testing.T) {
+			const requests = 12
+			site := mode.serve(t, fmt.Sprint("127.0.21.1", i), &shop{limit: requests})
+			start := time.Now()
+			newKeepAliveClient(t, proxy, authorities).wantPages(site, requests)
+			// A request under a gateway's share may coincide with one that the API grants.
+			if took, least := time.Since(start), (requests-2)*time.Minute/mixedPerMinute; mode.counted && took < least {
+				t.Errorf("%d requests took %s, want at least %s", requests, took, least)
+			}
+		})
+		t.Run(mode.name+", perProxyPerMinute", func(t *testing.T) {
+			store := &shop{limit: mixedPerProxy}
+			site := mode.serve(t, fmt.Sprint("127.0.21.2", i), store)
+			c := newKeepAliveClient(t, proxy, authorities)
+			c.wantPages(site, mixedPerProxy)
+			if !mode.counted {
+				return
+			}
+			code, body := http.StatusOK, ""
+			for code == http.StatusOK {
+				code, body = c.get(site + "/more")
+			}
+			if code != http.StatusServiceUnavailable || !strings.Contains(body, "perProxyPerMinute") {
+				t.Errorf("beyond the limit, the response is %d %q, want the gateway's 503 for perProxyPerMinute", code, body)
+			}
+			for _, exit := range exits {
+				if got := store.requestsFrom(exit); got < 1 || got > mixedPerProxy {
+					t.Errorf("the site got %d requests from %s, want 1 to %d", got, exit, mixedPerProxy)
+				}
+			}
+		})
+	}
+}
+
+// startGateway runs a further gateway for the stack's API until the test ends, and returns its address.
+func (s *stack) startGateway(binary, targetCA string) string {
+	s.t.Helper()
+	free := porttest.Addresses(s.t, 2)
+	cmd := exec.CommandContext(s.t.Context(), binary, "gateway", "--api-url", s.http, // #nosec G204 -- the program under test
+		"--gateway-address", free[0], "--health-address", free[1], "--gateway-wait=5s", "--gateway-target-ca", targetCA,
+		"--gateway-ca-cert", filepath.Join(s.dir, "gateway-ca.crt"), "--gateway-ca-key", filepath.Join(s.dir, "gateway-ca.key"))
+	cmd.Stderr = s.t.Output()
+	if err := cmd.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { _ = cmd.Wait() }) // reports the kill
+	awaitStatus(s.t, "http://"+free[1]+"/readyz", http.StatusOK)
+	return free[0]
+}
+
+func servePlainOn(t *testing.T, host string, h http.Handler) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", host+":0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	site := &httptest.Server{Listener: listener, Config: &http.Server{Handler: h, ReadHeaderTimeout: poolTimeout}}
+	site.Start()
+	t.Cleanup(site.Close)
+	return site.URL
+}
+
+// keepAliveClient is an HTTP client that counts its connections to the gateway.
+type keepAliveClient struct {
+	t           *testing.T
+	client      http.Client
+	connections atomic.Int32
+}
+
+func newKeepAliveClient(t *testing.T, proxy *url.URL, authorities []string) *keepAliveClient {
+	roots := x509.NewCertPool()
+	for _, file := range authorities {
+		if data, err := os.ReadFile(file); err != nil || !roots.AppendCertsFromPEM(data) {
+			t.Fatalf("no certificate in %s: %v", file, err)
+		}
+	}
+	c := &keepAliveClient{t: t}
+	c.client = http.Client{Timeout: time.Minute, Transport: &http.Transport{
+		Proxy:           http.ProxyURL(proxy),
+		TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+		MaxConnsPerHost: 1,
+		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			c.connections.Add(1)
+			return new(net.Dialer).DialContext(ctx, network, address)
+		},
+	}}
+	t.Cleanup(c.client.CloseIdleConnections)
+	return c
+}
+
+// wantPages fetches n pages of a shop, which must all arrive over one connection.
+func (c *keepAliveClient) wantPages(site string, n int) {
+	c.t.Helper()
+	for i := range n {
+		page := fmt.Sprint("/", i)
+		if code, body := c.get(site + page); code != http.StatusOK || body != page {
+			c.t.Fatalf("GET %s = %d %q, want 200 and its path", page, code, body)
+		}
+	}
+	if got := c.connections.Load(); got != 1 {
+		c.t.Errorf("%d requests used %d connections, want 1", n, got)
+	}
+}
+
+func (c *keepAliveClient) get(page string) (code int, body string) {
+	c.t.Helper()
+	resp, err := c.client.Get(page)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	data, err := io.ReadAll(resp.Body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return resp.StatusCode, string(data)
+}
