@@ -280,11 +280,15 @@ linters:
           files: ["**/internal/proxies/**", "**/activities/provider/**", "**/activities/pool/**", "**/activities/probe/**", "**/api/lease/**", "**/api/crawl/**", "!$test"]
           deny:
             - {pkg: example.com/fairlead/internal/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/internal/gitops, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/internal/outdated, desc: "the two jobs are independent: move shared code to internal/pkg"}
+            - {pkg: example.com/fairlead/internal/pkg/keyservice, desc: "the two jobs are independent"}
             - {pkg: example.com/fairlead/activities/addon, desc: "the two jobs are independent: move shared code to internal/pkg"}
             - {pkg: example.com/fairlead/api/addons, desc: "the two jobs are independent: move shared code to internal/pkg"}
         addon-job:
           list-mode: lax
-          files: ["**/internal/addons/**", "**/activities/addon/**", "**/activities/git/**", "**/activities/gitsync/**", "**/api/addons/**", "!$test"]
+          # Released signatures name the types of gitops, outdated and keyservice, so those packages cannot move.
+          files: ["**/internal/addons/**", "**/internal/gitops/**", "**/internal/outdated/**", "**/internal/pkg/keyservice/**", "**/activities/addon/**", "**/activities/git/**", "**/activities/gitsync/**", "**/api/addons/**", "!$test"]
           deny:
             - {pkg: example.com/fairlead/internal/proxies, desc: "the two jobs are independent: move shared code to internal/pkg"}
             - {pkg: example.com/fairlead/activities/provider, desc: "the two jobs are independent: move shared code to internal/pkg"}

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 )
 
 // noise returns random lines that are still at least size bytes long after compression.

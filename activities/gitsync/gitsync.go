@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/gitops/checkout"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/credit"
-	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/gitops/checkout"
 )
 
 // plan holds the changes that make the cluster match a commit. After apply, it also holds their outcome.

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/gitops/checkout"
 )
 
 var (

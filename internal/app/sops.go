@@ -3,7 +3,7 @@ package app
 import (
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/internal/addons/keyservice"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 // sopsSettings configure the SOPS key service.

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/keyservice"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 // sourceFlags configure the commands that render definitions without a cluster.

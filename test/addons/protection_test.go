@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 )
 
 // The parts of a content that the clusters share.

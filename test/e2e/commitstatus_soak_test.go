@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 

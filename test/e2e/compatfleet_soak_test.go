@@ -12,8 +12,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/gitops/gittest"
 	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/internal/gitops/gittest"
 )
 
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1

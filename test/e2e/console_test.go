@@ -14,7 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/activities/addon/render/rendertest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/gittest"
+	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/temporal/wire"
 )

@@ -29,8 +29,8 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/gitops/gittest"
 	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 

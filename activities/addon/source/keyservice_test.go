@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/keyservice"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 func TestTheKeyServiceIsUsedOnlyOnRequestAndWithPermission(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/derived"
-	"example.com/fairlead/internal/addons/keyservice"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 // ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.

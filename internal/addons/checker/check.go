@@ -17,8 +17,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 
 	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/internal/addons/gitops/checkout"
 	"example.com/fairlead/internal/addons/healthcheck"
+	"example.com/fairlead/internal/gitops/checkout"
 )
 
 // Check is one run of the command.

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/gitops/checkout"
 )
 
 // tree holds the add-on definitions that were read from either the git working copy or a commit.

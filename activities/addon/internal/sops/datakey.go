@@ -16,7 +16,7 @@ import (
 	"filippo.io/age/armor"
 
 	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/internal/addons/keyservice"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 const typeAge = "age"

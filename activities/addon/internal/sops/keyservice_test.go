@@ -25,7 +25,7 @@ import (
 	"example.com/fairlead/activities/addon/internal/sops/sopstest"
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/keyservice"
+	"example.com/fairlead/internal/pkg/keyservice"
 )
 
 func must(t *testing.T, err error) {

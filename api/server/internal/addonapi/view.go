@@ -11,7 +11,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/credit"
-	"example.com/fairlead/internal/addons/outdated"
+	"example.com/fairlead/internal/outdated"
 )
 
 // addonView is an add-on in a list.

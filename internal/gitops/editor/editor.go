@@ -16,8 +16,8 @@ import (
 
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
-	"example.com/fairlead/internal/addons/gitops"
-	"example.com/fairlead/internal/addons/gitops/checkout"
+	"example.com/fairlead/internal/gitops"
+	"example.com/fairlead/internal/gitops/checkout"
 )
 
 const (
