@@ -48,12 +48,13 @@ const (
 	// maxLeases is the default of an imported list.
 	maxLeases = 10
 
-	// haproxyRotation retries a dropped connection on another exit.
+	// haproxyRotation allows retries on another exit. HAProxy 2.6 still answers 502 if an exit drops a connection that
+	// it has accepted, because it never sends a CONNECT twice.
 	haproxyRotation = `
   mode http
   balance leastconn
   retries 3
-  retry-on conn-failure empty-response
+  retry-on all-retryable-errors
   option redispatch 1
 `
 	haproxyBalancer = `

@@ -21,8 +21,8 @@ const (
 	// siteHost does not resolve. Only the exits know the site's address.
 	siteHost = "shop.test"
 	pageSize = 30_000
-	// pageHead has an icon, so that a browser requests nothing but the page.
-	pageHead = `<!doctype html><link rel="icon" href="data:,"><p>`
+	// pageHead leaves a browser no icon to request and no text to lay out.
+	pageHead = `<!doctype html><link rel="icon" href="data:,"><p hidden>`
 
 	// The limited site applies these to each address.
 	requestsPerSecond = 4
@@ -73,11 +73,12 @@ func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// The delay depends on the page, so that every front has the same work to do.
 	page, _ := strconv.ParseUint(strings.TrimPrefix(r.URL.Path, "/"), 10, 64)
 	time.Sleep(time.Duration(50+rand.New(rand.NewPCG(s.seed, page)).IntN(51)) * time.Millisecond)
+	w.Header().Set("Content-Type", "text/html")
 	if status != http.StatusOK {
-		http.Error(w, http.StatusText(status), status)
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, pageHead)
 		return
 	}
-	w.Header().Set("Content-Type", "text/html")
 	w.Header().Set("Content-Length", strconv.Itoa(pageSize))
 	_, _ = io.WriteString(w, pageHead+strings.Repeat("x", pageSize-len(pageHead)))
 }

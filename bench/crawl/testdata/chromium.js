@@ -11,7 +11,9 @@ async function work(tab) {
   while (next <= Number(PAGES)) {
     try {
       const response = await tab.goto(`${SITE}/${next++}`);
-      console.log(`${response.status()} ${(await response.body()).length} 0`);
+      // Playwright's response.body() may request the page again.
+      const bytes = await tab.evaluate(() => performance.getEntriesByType("navigation")[0].decodedBodySize);
+      console.log(`${response.status()} ${bytes} 0`);
     } catch (error) {
       console.log(`0 0 0 ${error.message.split("\n")[0].replace(/https:\S+/g, "URL")}`);
     }
