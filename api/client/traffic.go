@@ -48,16 +48,22 @@ type TrafficCounts struct {
 	// that a gateway waited for a lease, whether or not it got one. Both are 0 for a proxy.
 	Refused    int64   `json:"refused"`
 	WaitMillis float64 `json:"waitMillis"`
+	// NoProxy is how many of Refused got no proxy: a gateway answered 503, or the client disconnected while it waited.
+	NoProxy int64 `json:"noProxy,omitempty"`
 }
 
-// SuccessRate returns the fraction of requests that succeeded. known is false if there were no requests, or if the
-// only data is failure reports from clients. Most clients do not report successes, so a rate of 0 would then be
-// misleading.
+// SuccessRate returns the fraction of requests that succeeded, including those that got no proxy. known is false if
+// there were no requests, or if the only data is failure reports from clients. Most clients do not report successes,
+// so a rate of 0 would then be misleading.
 func (c TrafficCounts) SuccessRate() (rate float64, known bool) {
+	tunnels := c.Tunnels + c.TunnelsFailed
 	if c.Succeeded == 0 && c.Requests == c.Reported {
-		return 0, false
+		return 0, c.NoProxy > 0 && tunnels == 0
 	}
-	return float64(c.Succeeded) / float64(c.Requests), true
+	// NoProxy includes tunnels, which are not part of the rate, so only the requests' share of it counts.
+	requests := float64(c.Requests)
+	noProxy := float64(c.NoProxy) * requests / (requests + float64(tunnels))
+	return float64(c.Succeeded) / (requests + noProxy), true
 }
 
 // TrafficPeriod is the time that statistics cover.

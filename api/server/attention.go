@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 )
 
-// Findings judges the components, byte limits and certificates, for notifications. reporter is false while another
-// replica is the leader, so that only one of them notifies.
+// Findings judges the components, sites, byte limits and certificates, for notifications. reporter is false while
+// another replica is the leader, so that only one of them notifies.
 func (a *API) Findings(ctx context.Context) (seen attention.Observation, reporter bool) {
 	if a.server.leaderURL() != "" {
 		return seen, false
@@ -41,6 +41,7 @@ func (s *server) findings(ctx context.Context) attention.Observation {
 	seen.AddCertificates(certificates, s.Clock.Now())
 	// The limits cannot be read while the lease store is down, which has its own finding.
 	if e, err := s.Desk.Engine(); err == nil {
+		s.traffic.AddSiteFindings(seen, e)
 		if limits, err := s.usage.Limits(ctx, e); err == nil {
 			seen.AddByteLimits(limits)
 		}

@@ -766,7 +766,7 @@ paths:
       operationId: listAttention
       summary: List what needs a person, failures first and then the oldest first.
       description: >-
-        Without the read scope in all namespaces, the list has only the pools and proxies of the readable namespaces, the
+        Without the read scope in all namespaces, the list has only the pools, proxies and sites of the readable namespaces, the
         token's own limits, and the components without their messages.
       responses:
         "200":
@@ -874,7 +874,7 @@ components:
         type: {type: string, description: "The type of the notification, such as sync-failed."}
         severity: {enum: [Failure, Warning]}
         title: {type: string}
-        kind: {enum: [Addon, GitSync, ProxyPool, Proxy, Provider, Component, Certificate, Token, Receiver]}
+        kind: {enum: [Addon, GitSync, ProxyPool, Proxy, Provider, Site, Component, Certificate, Token, Receiver]}
         namespace: {type: string}
         name: {type: string}
         message: {type: string}
@@ -1147,6 +1147,7 @@ components:
         bytesReceived: {type: integer}
         latencyMillis: {type: number, description: "The mean time to a response's header or an open tunnel, or 0."}
         refused: {type: integer, description: Requests and tunnels that a gateway answered with its own error. It is 0 for a proxy.}
+        noProxy: {type: integer, description: "How many of the refused got no proxy: a gateway answered 503, or the client disconnected while it waited."}
         waitMillis: {type: number, description: The mean time that a gateway waited for a lease. It is 0 for a proxy.}
     Refusals:
       type: array

@@ -3,6 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -58,13 +59,17 @@ func (r *runner) servedPools(importNamespace string) *server.Pools {
 	return &server.Pools{Client: r.live, Namespaces: r.manager.namespaces, ImportNamespace: proposed}
 }
 
-// servePools returns a runnable that feeds the cached ProxyPools to the API and runs the pool autoscaler.
+// servePools returns a runnable that feeds the cached ProxyPools to the API and runs the pool autoscaler and
+// the replacement of refused pools.
 func (r *runner) servePools(api *server.API) anyReplica {
 	return r.withPools(func(ctx context.Context) error {
 		if err := api.WatchPools(ctx, r.mgr.GetCache()); err != nil && ctx.Err() == nil {
 			return err
 		}
+		var trials sync.WaitGroup
+		trials.Go(func() { api.ReplaceRefusedPools(ctx) })
 		api.Autoscale(ctx, r.live)
+		trials.Wait()
 		return nil
 	})
 }

@@ -21,13 +21,13 @@ const giveUpAfter = 24 * time.Hour
 
 // Installation is what the API knows about itself and the other components.
 type Installation interface {
-	// Findings judges the components, byte limits and certificates. reporter is false if another replica notifies
+	// Findings judges the components, sites, byte limits and certificates. reporter is false if another replica notifies
 	// about them.
 	Findings(ctx context.Context) (seen attention.Observation, reporter bool)
 }
 
-// Direct notifies about components, byte limits and certificates. It runs in the API and posts to the receivers itself, so it
-// needs neither Temporal nor another component. Undelivered notifications are stored with the active alerts.
+// Direct notifies about components, sites, byte limits and certificates. It runs in the API and posts to the receivers itself,
+// so it needs neither Temporal nor another component. Undelivered notifications are stored with the active alerts.
 type Direct struct {
 	// Live is an uncached client, and State names the ConfigMap.
 	Live         client.Client

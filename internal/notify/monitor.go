@@ -185,6 +185,9 @@ func goneMessage(key alertKey) string {
 	if key.Type == attention.DailyLimit || key.Type == attention.MonthlyLimit {
 		return attention.LimitRemoved
 	}
+	if key.Kind == attention.KindSite {
+		return "the site has had no request for an hour"
+	}
 	return "the " + key.Kind + " was deleted"
 }
 

@@ -24,6 +24,7 @@ const (
 	PoolStalled         = "pool-stalled"
 	ProxyFailing        = "proxy-failing"
 	ProviderDown        = "provider-down"
+	SiteFailing         = "site-failing"
 	ComponentDown       = "component-down"
 	CertificateExpiring = "certificate-expiring"
 	DailyLimit          = "daily-byte-limit"
@@ -43,6 +44,7 @@ const (
 	KindPool        = "ProxyPool"
 	KindProxy       = "Proxy"
 	KindProvider    = "Provider"
+	KindSite        = "Site"
 	KindComponent   = "Component"
 	KindCertificate = "Certificate"
 	KindToken       = "Token"
@@ -62,6 +64,7 @@ var Titles = map[string][2]string{
 	PoolStalled:         {"Pool stalled", "Pool recovered"},
 	ProxyFailing:        {"Proxy failing", "Proxy recovered"},
 	ProviderDown:        {"Provider down", "Provider recovered"},
+	SiteFailing:         {"Site serves nothing", "Site no longer failing"},
 	ComponentDown:       {"Component down", "Component recovered"},
 	CertificateExpiring: {"Certificate expiry", "Certificate renewed"},
 	DailyLimit:          {"Daily byte limit", "Below the daily byte limit again"},
@@ -161,7 +164,7 @@ func (s Subject) page(f Finding) string {
 	return cmp.Or(map[string]string{
 		KindAddon: "/addons/" + s.Name, KindGitSync: "/git", KindProvider: "/providers",
 		KindPool: "/pools/" + s.Namespace + "/" + s.Name, KindProxy: "/proxies/" + s.Namespace + "/" + s.Name,
-		KindReceiver: "/activity?action=" + api.ActionNotification,
+		KindSite: "/sites/" + s.Name, KindReceiver: "/activity?action=" + api.ActionNotification,
 	}[s.Kind], "/")
 }
 

@@ -99,7 +99,11 @@ func (s *Store) addRefusal(r *Refused, clientName string, now time.Time) {
 	if r.Wait > 0 {
 		c.Waits = r.Count
 	}
+	if r.gotNoProxy() {
+		c.NoProxy = r.Count
+	}
 	t.add(r.Host, clientName, c, now)
+	s.addToStalls(r, now)
 	for _, pool := range r.Pools {
 		t.pools.add(pool, now, c)
 	}

@@ -19,7 +19,7 @@ func TestRefusalsOfABroadCrawlStayCompleteAndBounded(t *testing.T) {
 		store.AddBatch(fmt.Sprint(batch), Batch{Client: "crawler", Refusals: meter.TakeRefusals("")["t"]}, noon)
 	}
 	got := store.Traffic(client.TrafficQuery{Client: "crawler"}, noon)
-	if want := (client.TrafficCounts{Refused: batches * hosts, WaitMillis: 1000}); got.Total != want {
+	if want := (client.TrafficCounts{Refused: batches * hosts, NoProxy: batches * hosts, WaitMillis: 1000}); got.Total != want {
 		t.Errorf("total = %+v, want %+v", got.Total, want)
 	}
 	if len(got.Refusals) != 1 || got.Refusals[0].Count != batches*hosts {

@@ -66,6 +66,8 @@ type entry struct {
 	streak
 	// refusal is the latest refusal, in a table of refusals.
 	refusal *client.Refusal
+	// service is set for a site, or a site and a proxy, once it has been tried.
+	service *Service
 	weight  int64
 }
 
@@ -110,7 +112,11 @@ func (t *table[K]) evict() {
 	}
 	all := make([]ranked, 0, len(t.entries))
 	for key, e := range t.entries {
-		all = append(all, ranked{key, min(e.FailingSince, 1), e.weight})
+		r := ranked{key, min(e.FailingSince, 1), e.weight}
+		if e.service != nil && e.service.Stalled() {
+			r.failing = 1
+		}
+		all = append(all, r)
 	}
 	slices.SortFunc(all, func(a, b ranked) int {
 		return cmp.Or(cmp.Compare(b.failing, a.failing), cmp.Compare(b.weight, a.weight))

@@ -91,6 +91,9 @@ func (s *Store) Add(e *Event) {
 func (s *Store) add(key Key, clientName string, c *counts, update streak, now time.Time) {
 	t := s.shardOf(team.NamespaceOf(key.Proxy), now)
 	t.add(key.Host, clientName, c, now)
+	if site := t.sites.entries[key.Host]; site != nil {
+		site.recordService(c, update, now)
+	}
 	pool, known := s.poolOf(key.Proxy)
 	if pool != "" {
 		t.pools.add(pool, now, c)
@@ -105,6 +108,7 @@ func (s *Store) add(key Key, clientName string, c *counts, update streak, now ti
 	if key.Host != "" {
 		pair, _ := t.pairs.add(key, now, &ofProxy)
 		pair.merge(update)
+		pair.recordService(c, update, now)
 	}
 }
 
@@ -253,7 +257,7 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 	}
 	site.Other, site.Refusals = other.view(), s.refusals(client.TrafficQuery{Site: host}, p)
 	site.Failures = s.failures(client.TrafficQuery{Site: host, Window: w}, now)
-	site.Other.Refused, site.Other.WaitMillis = 0, 0 // these belong to no proxy
+	site.Other.Refused, site.Other.NoProxy, site.Other.WaitMillis = 0, 0, 0 // these belong to no proxy
 	return site
 }
 

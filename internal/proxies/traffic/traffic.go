@@ -147,6 +147,7 @@ type counts struct {
 	Tunnels       uint32 `json:"tunnels,omitempty"`
 	TunnelsFailed uint32 `json:"tunnelsFailed,omitempty"`
 	Refused       uint32 `json:"-"`
+	NoProxy       uint32 `json:"-"`
 	// Timed counts the events with a known latency, and Waits those with a known wait for a lease. Latency and Wait
 	// are their sums, in nanoseconds.
 	Timed    uint32 `json:"timed,omitempty"`
@@ -186,6 +187,7 @@ func (c *counts) add(o *counts) {
 	c.Tunnels += o.Tunnels
 	c.TunnelsFailed += o.TunnelsFailed
 	c.Refused += o.Refused
+	c.NoProxy += o.NoProxy
 	c.Waits += o.Waits
 	c.Wait += o.Wait
 	c.Timed += o.Timed
@@ -222,6 +224,7 @@ func (s *sum) add(c *counts, sign int64) {
 	s.BytesSent += sign * c.Sent
 	s.BytesReceived += sign * c.Received
 	s.Refused += sign * int64(c.Refused)
+	s.NoProxy += sign * int64(c.NoProxy)
 	s.waits += sign * int64(c.Waits)
 	s.wait += float64(sign * c.Wait)
 	s.timed += sign * int64(c.Timed)
