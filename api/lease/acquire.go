@@ -43,8 +43,7 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 func (e *Engine) tryOrEnqueue(w *waiter, now instant) {
 	e.try(w, now)
 	if !w.done && w.site != nil {
-		w.client.contendsUntil = now + contendFor
-		w.site.demand(now)
+		w.site.demand(w.req.Client, now)
 	}
 	if !w.done && e.mayWait(w) && !e.waitIsTooShort(w, now) {
 		e.enqueue(w, now)

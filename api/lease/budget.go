@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"time"
-
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (
@@ -162,8 +160,7 @@ func (u *usage) change() Change {
 func (e *Engine) readUsage(d *decoder) {
 	name := d.text()
 	if name == shareRecord {
-		g := e.addGateway(d.text())
-		g.grace, g.share = d.instant(), reservation.Share(d.number())&reservation.AllGateways // #nosec G115 -- a set of bits
+		e.gateways.read(d)
 		return
 	}
 	if name == exitRecordSite {

@@ -35,8 +35,6 @@ type client struct {
 	// grants gain it: a grant at engine time t weighs 2^(t/grantHalfLife). The score therefore changes only on a
 	// grant, and the scores of different clients can be compared at any time.
 	grantScore float64
-	// contendsUntil is set when the client waits for a site's limits; see Engine.fairShare.
-	contendsUntil instant
 	// sidelined holds the proxies that the client recently reported as unreachable.
 	sidelined map[*proxy]*sideline
 }

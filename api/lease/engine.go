@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 // Default values for Options.
@@ -111,11 +112,9 @@ type Engine struct {
 	// has no entry.
 	gatewayLeases map[*proxy]int
 	feed          feed
-	// gateways holds the gateways that have a share of the site limits, by ID. recalled holds the sites whose shares
-	// the engine has asked back, and recalls counts all such requests.
-	gateways map[string]*gateway
+	// recalled holds the sites whose shares the engine has recalled from the gateways.
+	gateways gateways
 	recalled map[*site]struct{}
-	recalls  int
 }
 
 // Open restores an Engine from a journal. The engine grants nothing until the first Sync. Open takes ownership of
@@ -126,7 +125,7 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		stopped: make(chan struct{}), wake: make(chan struct{}, 1), commitSignal: make(chan struct{}, 1),
 		open: newGroup(), fleet: newFleet(), exits: newExits(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
-		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{}, gateways: map[string]*gateway{}, recalled: map[*site]struct{}{},
+		sites: map[string]*site{}, slowdowns: map[string][]*slowdown{}, gateways: gateways{Dealer: shares.NewDealer()}, recalled: map[*site]struct{}{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, gatewayLeases: map[*proxy]int{},
 	}
 	e.feed.reset()

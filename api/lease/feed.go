@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 // feedLength is the minimum number of changes that the feed retains for its readers, the gateways. A reader that
@@ -159,7 +160,7 @@ func (e *Engine) update(since reservation.Cursor) reservation.Update {
 }
 
 func (e *Engine) addSnapshot(u *reservation.Update) {
-	u.Limits = map[string]reservation.Limit{}
+	u.Limits = map[string]shares.Limit{}
 	for _, p := range e.fleet.proxies {
 		u.Proxies = append(u.Proxies, p.state())
 	}
@@ -183,7 +184,7 @@ func (e *Engine) paceOf(host, namespace string) reservation.TargetPace {
 			current.Pace = s.pace
 		}
 		if s.namespace == namespace && s.pace == reservation.Recovering {
-			current.PerMinute = min(s.perMinute, reservation.Unlimited)
+			current.PerMinute = min(s.perMinute, shares.Unlimited)
 		}
 	}
 	return current

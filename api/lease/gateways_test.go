@@ -9,23 +9,24 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 var (
 	crawlerToken = reservation.Caller{Client: "crawler"}
-	shopID       = reservation.IDOf("shop")
+	shopID       = shares.IDOf("shop")
 )
 
 // member plays a gateway's part in the heartbeats.
 type member struct {
 	w    *fixture
 	who  reservation.Caller
-	last reservation.Allowance
-	next reservation.Heartbeat
+	last shares.Allowance
+	next shares.Heartbeat
 }
 
 func (w *fixture) join(id string, who reservation.Caller) *member {
-	m := &member{w: w, who: who, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
+	m := &member{w: w, who: who, next: shares.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
 	m.beat()
 	m.beat()
 	return m
@@ -88,7 +89,7 @@ func (w *fixture) fill() (n int) {
 func TestGatewayGetsItsShareOnlyOnceAnotherHasGivenItUp(t *testing.T) {
 	w := newWithLimits(t)
 	a := w.join("a/1", crawlerToken)
-	w.assertEqual("share of the only gateway", reservation.AllGateways, a.last.Share)
+	w.assertEqual("share of the only gateway", shares.AllGateways, a.last.Share)
 	b := w.join("b/1", crawlerToken)
 	w.assertEqual("parts before the confirmation", []int{24, 0}, []int{a.beat(), b.beat()})
 	w.assertEqual("parts after it", []int{24, 24}, []int{a.beat(), b.beat()})
@@ -103,7 +104,7 @@ func TestTwoGatewaysDivideSmallRatesWithoutRoundingThemAway(t *testing.T) {
 	settle(a, b)
 	got := map[float64][2]float64{}
 	for _, perMinute := range []float64{0.5, 1, 2, 3, 4, 5, 10, 600} {
-		l := reservation.Limit{PerMinute: perMinute, PerProxy: reservation.Unlimited, Concurrent: reservation.Unlimited}
+		l := shares.Limit{PerMinute: perMinute, PerProxy: shares.Unlimited, Concurrent: shares.Unlimited}
 		got[perMinute] = [2]float64{a.last.Share.Of(l).PerMinute, b.last.Share.Of(l).PerMinute}
 	}
 	w.assertEqual("shares", map[float64][2]float64{0.5: {0.5, 0}, 1: {1, 0}, 2: {1, 1}, 3: {1, 1}, 4: {2, 1}, 5: {2, 2}, 10: {4, 4}, 600: {240, 240}}, got)
@@ -134,20 +135,20 @@ func TestShareOfACutOffGatewayIsWithheldAcrossARestart(t *testing.T) {
 func TestRecallCountsWhatTheGatewayHasSpent(t *testing.T) {
 	for name, tt := range map[string]struct {
 		budget        lease.Budget
-		use           reservation.Limit
+		use           shares.Limit
 		before, after int
 	}{
-		"in progress": {lease.Budget{Target: "shop", MaxConcurrent: 10}, reservation.Limit{Concurrent: 3}, 3, 4},
-		"per proxy":   {lease.Budget{Target: "shop", PerProxyPerMinute: 5}, reservation.Limit{PerProxy: 1}, 2 * 2, 2 * 2},
+		"in progress": {lease.Budget{Target: "shop", MaxConcurrent: 10}, shares.Limit{Concurrent: 3}, 3, 4},
+		"per proxy":   {lease.Budget{Target: "shop", PerProxyPerMinute: 5}, shares.Limit{PerProxy: 1}, 2 * 2, 2 * 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWithLimits(t, tt.budget)
 			g := w.join("a/1", crawlerToken)
 			w.assertEqual("grants from the engine's own part", tt.before, w.fill())
 			g.beat()
-			w.assertEqual("recalled", map[reservation.SiteID]bool{shopID: false}, g.last.Recalled)
+			w.assertEqual("recalled", map[shares.SiteID]bool{shopID: false}, g.last.Recalled)
 			w.assertEqual("grants before the confirmation", 0, w.fill())
-			g.next.Sites = map[reservation.SiteID]reservation.SiteUse{shopID: {Limit: tt.use}}
+			g.next.Sites = map[shares.SiteID]shares.SiteUse{shopID: {Limit: tt.use}}
 			g.beat()
 			w.assertEqual("grants after it", tt.after, w.fill())
 		})
@@ -167,8 +168,8 @@ func TestWaitingClientGetsItsTurnAgainstAShare(t *testing.T) {
 	w := newWithLimits(t, lease.Budget{Target: "shop", PerMinute: 300})
 	g := w.join("a/1", reservation.Caller{Client: "another"})
 	// The gateway claims to be using all that it ever had.
-	g.next.Holds = reservation.AllGateways
-	g.next.Sites = map[reservation.SiteID]reservation.SiteUse{shopID: {Limit: reservation.Limit{PerMinute: 300}}}
+	g.next.Holds = shares.AllGateways
+	g.next.Sites = map[shares.SiteID]shares.SiteUse{shopID: {Limit: shares.Limit{PerMinute: 300}}}
 	for range 4 {
 		w.grantsWithin(time.Second, g)
 		w.advance(50 * time.Second)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -16,70 +16,64 @@ const (
 	maxRecalledRate = 120_000
 )
 
-// recall is a site's state in the exchange with the gateways; see reservation.Share.
-type recall struct {
-	id reservation.SiteID
-	// number is the count of recalls when this one began, or 0 if the site is not recalled.
-	number int
-	until  instant
-	// lastTurn is the time of the latest turn.
-	lastTurn instant
-	// ordered counts the site's active leases by gateway ID.
-	ordered map[string]int
+// available returns the amount of the site's limits that the engine may spend on p, or on every proxy if p is nil.
+// orderer is the ID of the gateway that sent the request, if any.
+func (s *site) available(orderer string, p *proxy) limits {
+	key := ""
+	if p != nil {
+		key = p.Key
+	}
+	held := s.engine.gateways.Held(&s.recall, s.limits.forGateways(), orderer, key, s.engine.now())
+	return limits{perMinute: s.limits.perMinute - held.PerMinute, perProxy: s.limits.perProxy - held.PerProxy, concurrent: s.limits.concurrent - held.Concurrent}
 }
 
-// shared reports whether gateways may hold a part of the site's limits. A limit can be too small to divide.
-func (s *site) shared() bool {
-	return len(s.engine.gateways) > 0 && s.limits.any() && reservation.AllGateways.Of(s.limits.forGateways()).PerMinute > 0
-}
+// shared reports whether gateways may hold a share of the site's limits.
+func (s *site) shared() bool { return s.engine.gateways.Divides(s.limits.forGateways()) }
 
-// recallAll recalls the sites of which the engine may have spent more than its part.
+// recallAll recalls the sites of which the engine may have spent the gateways' shares.
 func (e *Engine) recallAll(now instant) {
 	for _, s := range e.sites {
 		s.beginRecall(now)
 	}
 }
 
-// demand recalls s, because a request could not be granted at once.
-func (s *site) demand(now instant) {
+// demand recalls s, because a request of the client could not be granted at once.
+func (s *site) demand(client string, now instant) {
+	s.engine.gateways.Contends(client, now)
 	if fast := s.limits.perMinute > maxRecalledRate && !math.IsInf(s.limits.perMinute, 1); !fast || !s.turn.pending() {
 		s.beginRecall(now + recallFor)
 	}
 }
 
 func (s *site) beginRecall(until instant) {
-	if !s.shared() {
-		return
-	}
-	s.until = max(s.until, until)
-	if s.number == 0 {
-		s.engine.recalls++
-		s.id, s.number, s.engine.recalled[s] = reservation.IDOf(s.name), s.engine.recalls, struct{}{}
+	if s.shared() {
+		s.engine.gateways.Recall(&s.recall, s.name, until)
+		s.engine.recalled[s] = struct{}{}
 	}
 }
 
 // endRecalls returns the quiet sites to the gateways.
 func (e *Engine) endRecalls(now instant) {
 	for s := range e.recalled {
-		if !s.shared() || now > s.until && len(s.requests) == 0 && s.withinOwnPart(now) {
-			s.number = 0
+		if !s.shared() || now > s.recall.Until && len(s.requests) == 0 && s.leavesSharesFree(now) {
+			s.recall.End()
 			delete(e.recalled, s)
 			s.wake(now)
 		}
 	}
 }
 
-// withinOwnPart reports whether the engine's grants leave all shares free.
-func (s *site) withinOwnPart(now instant) bool {
-	shares := reservation.AllGateways.Of(s.limits.forGateways())
+// leavesSharesFree reports whether the engine's recent grants fit beside all shares.
+func (s *site) leavesSharesFree(now instant) bool {
+	all := shares.AllGateways.Of(s.limits.forGateways())
 	for _, u := range s.usage {
-		if float64(u.total)+shares.PerProxy > s.limits.perProxy {
+		if float64(u.total)+all.PerProxy > s.limits.perProxy {
 			return false
 		}
 	}
 	// A low rate would be exceeded if every gateway took a turn soon after the engine's.
-	rested := s.limits.perMinute >= reservation.MinLocalRate || now > s.lastTurn+reservation.UsageWindow
-	return float64(s.active)+shares.Concurrent <= s.limits.concurrent && !s.turn.pending() && rested
+	rested := s.limits.perMinute >= shares.MinLocalRate || now > s.lastTurn+shares.UsageWindow
+	return float64(s.active)+all.Concurrent <= s.limits.concurrent && !s.turn.pending() && rested
 }
 
 // retimeRecalled applies a change of the gateways' holdings to the recalled sites.
@@ -100,18 +94,13 @@ func (s *site) pause() time.Duration {
 
 // awaitsGateways reports whether a gateway is about to give up its share of s.
 func (s *site) awaitsGateways() bool {
-	for _, g := range s.engine.gateways {
-		if g.confirmed.recalls < s.number && !g.silent(s.engine.now()) {
-			return true
-		}
-	}
-	return false
+	return s.engine.gateways.AwaitsGateways(&s.recall, s.engine.now())
 }
 
 // forGateways converts l to the form that gateways receive.
-func (l limits) forGateways() reservation.Limit {
-	limit := reservation.Limit{
-		PerMinute: min(l.perMinute, reservation.Unlimited), PerProxy: min(l.perProxy, reservation.Unlimited), Concurrent: min(l.concurrent, reservation.Unlimited),
+func (l limits) forGateways() shares.Limit {
+	limit := shares.Limit{
+		PerMinute: min(l.perMinute, shares.Unlimited), PerProxy: min(l.perProxy, shares.Unlimited), Concurrent: min(l.concurrent, shares.Unlimited),
 	}
 	if l.pattern != hostname.Any {
 		limit.Site = l.pattern

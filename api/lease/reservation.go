@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -34,9 +35,8 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 			e.markReservation(e.leases[id]) // record.reservation is not journaled, so a restart may have cleared it
 		}
 	}
-	if g := e.gateways[sync.Gateway]; g != nil {
-		g.tokens[client] = gatewayToken{sync.Caller, now}
-	}
+	sync.Caller.Client = client
+	e.gateways.UsesToken(sync.Gateway, shares.Token(sync.Caller), now)
 	if sync.Move != nil {
 		e.move(*sync.Move, own, now)
 	}

@@ -5,11 +5,8 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/shares"
 )
-
-// catchUp is how late a turn may be taken without delaying the following ones. Timers fire late, so a limit of
-// hundreds of grants per second would otherwise not be reached.
-const catchUp = 10 * time.Millisecond
 
 // site enforces the limits of one host, or of all hosts that a "*.domain" budget matches. It exists only while it
 // has requests, leases or recent grants, and only for targets with a budget or a slowdown.
@@ -30,7 +27,9 @@ type site struct {
 	// lastGrant holds the number of each client's latest grant, out of the site's count of grants.
 	lastGrant map[*client]uint64
 	grants    uint64
-	recall
+	// lastTurn is the time of the latest turn.
+	lastTurn instant
+	recall   shares.Recall
 }
 
 // limits is a Budget in which a missing limit is infinite.
@@ -138,7 +137,7 @@ func (e *Engine) siteOf(host string) *site {
 	return e.site(name, l)
 }
 
-// siteFor is like siteOf, but returns nil for a request that a gateway pays for.
+// siteFor is like siteOf, but returns nil for a request that a gateway's share pays for.
 func (e *Engine) siteFor(req *Request) *site {
 	if req.Prepaid {
 		return nil
@@ -150,7 +149,7 @@ func (e *Engine) site(name string, l limits) *site {
 	s := e.sites[name]
 	if s == nil {
 		s = &site{
-			engine: e, name: name, limits: l, turn: turn{next: never}, recall: recall{lastTurn: never, ordered: map[string]int{}},
+			engine: e, name: name, limits: l, turn: turn{next: never}, lastTurn: never, recall: shares.Recall{Ordered: map[string]int{}},
 			usage: map[string]*proxyUsage{}, requests: map[*waiter]struct{}{}, lastGrant: map[*client]uint64{},
 		}
 		s.turn.alarm.handler = s
@@ -207,7 +206,7 @@ func (r *record) joinSite(s *site) {
 	if s != nil {
 		r.site = s
 		s.active++
-		s.ordered[r.gateway]++
+		s.recall.Ordered[r.gateway]++
 	}
 }
 
@@ -215,7 +214,7 @@ func (r *record) leaveSite(now instant) {
 	if s := r.site; s != nil {
 		r.site = nil
 		s.active--
-		s.ordered[r.gateway]--
+		s.recall.Ordered[r.gateway]--
 		if len(s.requests) > 0 {
 			s.wake(now)
 		}
@@ -224,7 +223,7 @@ func (r *record) leaveSite(now instant) {
 }
 
 func (s *site) dropIfUnused() {
-	if s.active+len(s.requests)+len(s.usage)+s.number == 0 && !s.turn.pending() {
+	if s.active+len(s.requests)+len(s.usage) == 0 && !s.recall.Active() && !s.turn.pending() {
 		delete(s.engine.sites, s.name)
 	}
 }
@@ -244,7 +243,7 @@ func (s *site) spend(r *record, p *proxy, c *client, now instant) {
 }
 
 func (t *turn) take(e *Engine, interval time.Duration, now instant) {
-	if t.next < now-catchUp {
+	if t.next < now-shares.CatchUp {
 		t.next = now
 	}
 	t.next = min(t.next+interval, -never)

@@ -95,7 +95,10 @@ func refuseLease(w http.ResponseWriter, r *http.Request, err error) bool {
 	switch {
 	case errors.As(err, &none):
 		var why *unusableError
-		message := none.Error() + "; retry later or set waitSeconds"
+		message := none.Error() + "; retry later"
+		if !isGatewayCall(r) { // a gateway's clients cannot set it
+			message += " or set waitSeconds"
+		}
 		if none.Considered == 0 {
 			message = none.Error() + "; GET /v1/proxies lists the available attributes and schemes"
 		}

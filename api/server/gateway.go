@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -117,7 +118,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
 		Waited: time.Duration(order.WaitedMillis) * time.Millisecond,
 	}
-	req.Gateway, req.Prepaid = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderPrepaid) != ""
+	req.Gateway, req.Prepaid = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderFromShare) != ""
 	if grace, err := strconv.ParseUint(r.Header.Get(reservation.HeaderGrace), 10, 16); err == nil {
 		req.TTL = min(ttl+time.Duration(grace)*time.Second, s.MaxLeaseTTL.Truncate(time.Second))
 	}
@@ -216,8 +217,8 @@ func gatewayCaller(r *http.Request) reservation.Caller {
 }
 
 func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	var h reservation.Heartbeat
-	var allowance reservation.Allowance
+	var h shares.Heartbeat
+	var allowance shares.Allowance
 	err := httpapi.Decode(r, &h)
 	if err = cmp.Or(err, checkHeartbeat(h)); err == nil {
 		allowance, err = e.Heartbeat(r.Context(), gatewayCaller(r), h)
@@ -230,8 +231,8 @@ func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engi
 	httpapi.Respond(w, http.StatusOK, allowance)
 }
 
-func checkHeartbeat(h reservation.Heartbeat) error {
-	if longest := int64(reservation.MaxGrace / time.Second); h.Gateway == "" || h.GraceSeconds < 0 || h.GraceSeconds > longest {
+func checkHeartbeat(h shares.Heartbeat) error {
+	if longest := int64(shares.MaxGrace / time.Second); h.Gateway == "" || h.GraceSeconds < 0 || h.GraceSeconds > longest {
 		return httpapi.BadRequest("invalid_body", "a heartbeat requires a gateway, and graceSeconds between 0 and %d", longest)
 	}
 	for _, use := range h.Sites {

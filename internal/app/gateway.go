@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/accesslog"
 	"example.com/fairlead/internal/proxies/gateway"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -149,8 +149,8 @@ func (s *gatewaySettings) check() error {
 		return errors.New("--gateway-wait and --gateway-idle-timeout must be at least 1s")
 	case o.MaxConnections < 1:
 		return errors.New("--gateway-max-connections must be at least 1")
-	case o.Grace < 0 || o.Grace > reservation.MaxGrace:
-		return fmt.Errorf("--gateway-grace must be between 0s and %s", reservation.MaxGrace)
+	case o.Grace < 0 || o.Grace > shares.MaxGrace:
+		return fmt.Errorf("--gateway-grace must be between 0s and %s", shares.MaxGrace)
 	case o.LeaseTTL < 0:
 		return errors.New("--gateway-lease-ttl must not be negative")
 	}

@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -48,7 +49,7 @@ const (
 	shop     = "http://shop.example/"
 )
 
-// testEnv is a gateway in front of the real API and lease engine. The gateway's clock is frozen.
+// testEnv is a gateway in front of the real API and lease engine. The gateway's clock is fake.
 type testEnv struct {
 	t       *testing.T
 	gateway *Gateway
@@ -95,6 +96,7 @@ func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *
 		if r.URL.Path == reservation.PathReserve {
 			w.calls.Add(1)
 		}
+		hideFakeClock(r)
 		api.ServeHTTP(rw, r)
 	}).URL
 	w.api = must(client.New(client.Options{URL: apiURL, Token: "crawler-token"}))
@@ -115,7 +117,16 @@ func (w *testEnv) start(o Options) {
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan struct{})
 	go func() { check(g.Serve(ctx, l)); close(stopped) }()
-	w.stop = func() { cancel(); <-stopped }
+	var ticking sync.WaitGroup
+	if fake, ok := o.Clock.(*clocktesting.FakeClock); ok {
+		waiting := func() bool { return gaugeOf(o.Metrics.(prometheus.Gatherer), "fairlead_gateway_waiting_requests") > 0 }
+		ticking.Go(func() { advanceWhileWaiting(ctx, fake, waiting) })
+	}
+	w.stop = func() {
+		cancel()
+		<-stopped
+		ticking.Wait()
+	}
 	w.t.Cleanup(w.stop)
 }
 
@@ -221,8 +232,10 @@ func (w *testEnv) queued() int {
 	return n
 }
 
-func (w *testEnv) gauge(name string) float64 {
-	for _, family := range must(w.metrics.Gather()) {
+func (w *testEnv) gauge(name string) float64 { return gaugeOf(w.metrics, name) }
+
+func gaugeOf(metrics prometheus.Gatherer, name string) float64 {
+	for _, family := range must(metrics.Gather()) {
 		if family.GetName() == name {
 			return family.GetMetric()[0].GetGauge().GetValue()
 		}

@@ -65,6 +65,7 @@ func newBillingEnv(t *testing.T, edit func(*Options)) *billingEnv {
 		if api == nil {
 			panic(http.ErrAbortHandler)
 		}
+		hideFakeClock(r)
 		api.ServeHTTP(rw, r)
 	}).URL
 	w.api = must(client.New(client.Options{URL: apiURL, Token: "reader"}))

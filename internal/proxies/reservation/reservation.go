@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 // The routes, all POST.
@@ -20,6 +21,18 @@ const (
 	PathReserve = "/v1/gateway/reserve"
 	PathSync    = "/v1/gateway/sync"
 	PathFeed    = "/v1/gateway/feed"
+)
+
+// PathHeartbeat takes a shares.Heartbeat by PUT. An API of release 0.4.0 lacks it.
+const PathHeartbeat = "/v1/gateway/heartbeat"
+
+// These headers extend orders and renewals. They are not fields, because an older API rejects unknown fields.
+const (
+	// HeaderGateway holds shares.Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
+	HeaderGateway = "Fairlead-Gateway"
+	HeaderGrace   = "Fairlead-Grace"
+	// HeaderFromShare marks an order whose requests the gateway counts against its own share of the target's limits.
+	HeaderFromShare = "Fairlead-Prepaid"
 )
 
 // MaxIDs limits the lease IDs in each Renew or Release list, so that a request fits the API's body limit.
@@ -46,8 +59,8 @@ type Order struct {
 	WaitedMillis int64 `json:"waitedMillis,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`
-	// Prepaid is sent as HeaderPrepaid.
-	Prepaid bool `json:"-"`
+	// FromShare is sent as HeaderFromShare.
+	FromShare bool `json:"-"`
 }
 
 // Grant is a reservation.
@@ -191,11 +204,11 @@ type Update struct {
 	Proxies  []Proxy  `json:"proxies,omitempty"`
 	Removed  []string `json:"removed,omitempty"`
 	// Budgeted lists the targets that have a budget, which is a limit on leases per minute. Each request to such a
-	// target must count against the budget. Limits has the figures, for a gateway that holds a Share.
-	Budgeted []string             `json:"budgeted,omitempty"`
-	Limits   map[string]Limit     `json:"limits,omitzero"`
-	Bans     map[string][]BanRule `json:"bans,omitempty"`
-	Rules    map[string]Rules     `json:"rules,omitempty"`
+	// target must count against the budget. Limits has the figures, for a gateway that holds a share.
+	Budgeted []string                `json:"budgeted,omitempty"`
+	Limits   map[string]shares.Limit `json:"limits,omitzero"`
+	Bans     map[string][]BanRule    `json:"bans,omitempty"`
+	Rules    map[string]Rules        `json:"rules,omitempty"`
 	// Paces lists the targets whose pace changed. In a snapshot, it lists all that are slowed down.
 	Paces []TargetPace `json:"paces,omitempty"`
 	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.

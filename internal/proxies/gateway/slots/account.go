@@ -12,8 +12,8 @@ import (
 
 const (
 	sweepEvery = 100 * time.Millisecond
-	// checkEvery is how often a token in use is verified.
-	checkEvery = time.Second
+	// A token in use is verified after sweepsPerCheck sweeps without a call.
+	sweepsPerCheck = 10
 	// forgetAfter is how long the state of a token (its account) is retained after its last request, if it holds
 	// no leases.
 	forgetAfter = 30 * time.Second
@@ -92,7 +92,7 @@ func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
 			return nil, errUnverified
 		case b.accounts[token] == nil:
 			a := &account{
-				token: token, name: synced.Client, quota: synced.Quota, used: b.options.Clock.Now(),
+				token: token, name: synced.Client, quota: synced.Quota, used: b.clock.Now(),
 				slots: map[*Slot]struct{}{}, queued: map[string]int{}, wake: make(chan struct{}, 1),
 			}
 			b.accounts[token] = a
@@ -136,7 +136,7 @@ func (a *account) pendingReleases() []string {
 func (b *Broker) maintain(a *account) {
 	ticker := time.NewTicker(sweepEvery)
 	defer ticker.Stop()
-	for checked := time.Now(); ; {
+	for sweeps := 0; ; {
 		var renew []*Slot
 		select {
 		case <-b.ctx.Done():
@@ -144,15 +144,16 @@ func (b *Broker) maintain(a *account) {
 			return
 		case <-a.wake:
 		case <-ticker.C:
+			sweeps++
 			var active bool
 			if renew, active = b.sweep(a); !active {
 				return
 			}
 		}
-		if sent, err := b.sync(b.ctx, a, renew, time.Since(checked) >= checkEvery); err != nil {
+		if sent, err := b.sync(b.ctx, a, renew, sweeps >= sweepsPerCheck); err != nil {
 			sleep(b.ctx, retryPause)
 		} else if sent {
-			checked = time.Now()
+			sweeps = 0
 		}
 	}
 }
@@ -162,11 +163,11 @@ func (b *Broker) maintain(a *account) {
 func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now := b.options.Clock.Now()
-	if len(a.slots)+a.ordering+len(a.released) == 0 && now.Sub(a.used) > forgetAfter && b.accounts[a.token] == a && !b.down {
+	now := b.clock.Now()
+	if len(a.slots)+a.ordering+len(a.released) == 0 && now.Sub(a.used) > forgetAfter && b.accounts[a.token] == a && !b.link.down {
 		// A parked tunnel must still be closed if its token is revoked.
 		a.used = now
-		if len(b.parkedOf(a)) == 0 {
+		if len(b.tunnels.parkedOf(a)) == 0 {
 			delete(b.accounts, a.token)
 		}
 	}
@@ -176,7 +177,7 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 		}
 	}
 	b.freeForAPIWaiters(now)
-	if b.down {
+	if b.link.down {
 		b.checkByteLimits(a)
 		b.endOwnCooldowns(now)
 	}
@@ -187,10 +188,10 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 // renewal. Otherwise it reports whether s is due for renewal.
 func (b *Broker) sweepSlot(s *Slot, now time.Time) (due bool) {
 	switch {
-	case !s.busy && (!b.valid(s, now) || b.dispensable(s, now)):
-		b.release(s)
+	case !s.busy && (!s.valid(now) || b.dispensable(s, now)):
+		s.release()
 	case now.Sub(s.renewed) > b.options.TTL+s.grace() && (s.GraceSeconds > 0 || now.Sub(s.renewed) > maxOutage):
-		b.lose(s)
+		s.lose()
 	default:
 		return s.doubtful || now.Sub(s.renewed) > b.options.TTL/3
 	}
@@ -200,13 +201,13 @@ func (b *Broker) sweepSlot(s *Slot, now time.Time) (due bool) {
 // dispensable reports whether the idle slot s is unused or too old, and the API has responded since its last use.
 func (b *Broker) dispensable(s *Slot, now time.Time) bool {
 	unwanted := !b.reusable(s, now) || now.Sub(s.idleSince) > keepIdle
-	return unwanted && !b.outage(now) && !b.share.received.Before(s.idleSince) && !s.spare(now)
+	return unwanted && !b.link.doubtful(now) && !b.link.lastHeartbeat.Before(s.idleSince) && !s.spare(now)
 }
 
 // sync sends the account's renewals and pending releases to the API, if there are any or force is true.
 func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool) (sent bool, err error) {
 	b.mu.Lock()
-	message, now := reservation.Sync{Release: a.pendingReleases()}, b.options.Clock.Now()
+	message, now := reservation.Sync{Release: a.pendingReleases()}, b.clock.Now()
 	for _, s := range renew {
 		message.Renew, s.doubtful = append(message.Renew, s.ID), false
 	}
@@ -214,7 +215,6 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 	if len(message.Release)+len(renew) == 0 && !force {
 		return false, nil
 	}
-	sentAt := time.Now()
 	synced, err := post[reservation.Synced](ctx, b.api, a.token, reservation.PathSync, message)
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -226,9 +226,9 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 	b.setNamespaces(a, synced.Namespaces)
 	b.applyByteLimits(a, &synced)
 	for _, s := range renew {
-		s.renewed, s.extended = now, sentAt
+		s.renewed = now
 		if slices.Contains(synced.Lost, s.ID) {
-			b.lose(s)
+			s.lose()
 		}
 	}
 	return true, nil
@@ -252,7 +252,7 @@ func (b *Broker) releaseAll(a *account) {
 	defer cancel()
 	b.mu.Lock()
 	for s := range a.slots {
-		b.release(s)
+		s.release()
 	}
 	b.mu.Unlock()
 	for sent, err := true, error(nil); sent && err == nil; {

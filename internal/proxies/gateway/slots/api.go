@@ -87,8 +87,12 @@ func newAPI(o Options) (*api, error) {
 	if u, err := url.Parse(base); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("invalid API URL %q; use a URL such as http://127.0.0.1:8090", base)
 	}
+	transport := o.Transport
+	if transport == nil {
+		transport = &http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second}
+	}
 	return &api{base: strings.TrimRight(base, "/"), sendsTraffic: o.Traffic != nil, certificates: o.Certificates, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
-		Transport: &http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second},
+		Transport: transport,
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
@@ -115,8 +119,8 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 		return out, err
 	}
 	req.Header = a.header(token, path)
-	if order, ok := any(in).(reservation.Order); ok && order.Prepaid {
-		req.Header.Set(reservation.HeaderPrepaid, "true")
+	if order, ok := any(in).(reservation.Order); ok && order.FromShare {
+		req.Header.Set(reservation.HeaderFromShare, "true")
 	}
 	resp, err := a.client.Do(req)
 	if err != nil {
@@ -162,7 +166,7 @@ func refusalOf(status int, body []byte) error {
 	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":
 		return &Refusal{
 			Status: http.StatusServiceUnavailable, Code: r.Error, Cause: r.Cause(), RetryAfter: time.Duration(r.RetryAfterSeconds) * time.Second, Final: r.Final,
-			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // gateway clients cannot set waitSeconds
+			Message: r.Message,
 		}
 	}
 	return fmt.Errorf("the API returned HTTP %d: %s", status, r.Message)

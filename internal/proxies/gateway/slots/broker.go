@@ -5,7 +5,7 @@
 // locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
 // a request for a new slot.
 //
-// The broker also holds a share of every site limit, which it spends without an order (see allowance.go). A request
+// The broker also holds a share of every site limit, which it spends without an order (see package shares). A request
 // needs its own order if that share is too small or recalled, or if the request is a trial, which tests a proxy after
 // a ban. While the API is unavailable, the broker continues with the slots and the share that it has (see outage.go).
 package slots
@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"sync"
 	"time"
@@ -27,6 +28,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/shares"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -40,12 +42,14 @@ const (
 // Options configure a Broker.
 type Options struct {
 	APIURL string
+	// Transport, if set, carries the calls to the API.
+	Transport http.RoundTripper
 	// Wait is how long a request may wait for a slot.
 	Wait time.Duration
 	// TTL is how long a slot is valid without a renewal. Grace extends that, so that the broker can serve for that
 	// long without the API. The slots of a crashed gateway hold capacity for both together.
 	TTL, Grace time.Duration
-	// Clock measures the age of slots.
+	// Clock is the only source of the time. Timers merely wake the broker, or end a wait.
 	Clock clock.PassiveClock
 	// Waiting counts the requests that wait for a slot.
 	Waiting interface{ Add(float64) }
@@ -59,6 +63,7 @@ type Options struct {
 // Broker acquires slots from the API and assigns them to requests. It is safe for concurrent use.
 type Broker struct {
 	options Options
+	clock   clock.PassiveClock
 	api     *api
 	// ctx is canceled to stop the background goroutines. Those that request a slot from the API are tracked in
 	// b.orders, and all others in b.tasks.
@@ -76,48 +81,40 @@ type Broker struct {
 	fleet    fleet
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
-	bindings recent.Map[bindingKey, *binding]
-	// moves holds the reasons of the session moves that no response has reported yet.
-	moves recent.Map[bindingKey, string]
+	sessions sessions
 	// unanswered holds, by host, the failures that await proof; see Unanswered.
 	unanswered recent.Map[string, []*Slot]
-	// sites, badPages and servedBy hold the evidence for slowdowns.
-	sites    recent.Map[siteKey, *site]
-	badPages recent.Map[pageKey, bool]
-	servedBy recent.Map[addressKey, bool]
-	waiters  []*waiter
+	evidence   evidence
+	waiters    []*waiter
 	// unusedWaiter saves an allocation for each request that need not wait.
 	unusedWaiter *waiter
-	// tunnels holds the slots that carry a tunnel.
-	tunnels map[*Slot]struct{}
-	// parked holds the open tunnels that gave up their slot while idle (see Hold), by proxy UID.
-	parked map[string]map[*Hold]struct{}
+	tunnels      tunnels
 	// slotsToFree is how many slots the broker should release, so that the lease requests that are queued at the
 	// API can be granted.
 	slotsToFree int
-	// allowances is indexed by site name.
-	share      share
-	allowances map[string]*allowance
-	// down is true during an API outage. unansweredSince is when the oldest call since the latest response was sent.
-	down            bool
-	unansweredSince time.Time
-	deferred        []deferredReport
-	// poolTurn rotates the pools that test a refusing target.
-	poolTurn int
+	share       shares.Spender
+	throttles   recent.Map[shares.SiteID, *throttle]
+	link        link
+	deferred    []deferredReport
 }
 
 // New returns a Broker. It does not contact the API.
 func New(o Options) (*Broker, error) {
 	a, err := newAPI(o)
-	return &Broker{
-		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
-		allowances: map[string]*allowance{}, verifying: make(chan struct{}, maxVerifying), beatNow: make(chan struct{}, 1),
-		parked:   map[string]map[*Hold]struct{}{},
-		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
-		sites:    recent.Map[siteKey, *site]{Limit: maxRemembered}, badPages: recent.Map[pageKey, bool]{Limit: maxBadPages},
-		moves: recent.Map[bindingKey, string]{Limit: maxRemembered}, unanswered: recent.Map[string, []*Slot]{Limit: maxRemembered},
-		servedBy: recent.Map[addressKey, bool]{Limit: maxRemembered},
-	}, err
+	b := &Broker{
+		options: o, clock: o.Clock, api: a, accounts: map[string]*account{}, fleet: newFleet(),
+		verifying: make(chan struct{}, maxVerifying), beatNow: make(chan struct{}, 1),
+		tunnels: tunnels{held: map[*Slot]struct{}{}, parked: map[string]map[*Hold]struct{}{}, wait: o.Wait},
+	}
+	b.evidence.fleet = &b.fleet
+	b.evidence.sites.Limit = maxRemembered
+	b.evidence.badPages.Limit = maxBadPages
+	b.evidence.servedBy.Limit = maxRemembered
+	b.sessions.bindings.Limit = maxRemembered
+	b.sessions.moves.Limit = maxRemembered
+	b.unanswered.Limit = maxRemembered
+	b.throttles.Limit = maxRemembered
+	return b, err
 }
 
 // Start starts the broker's background tasks. The returned function stops them and releases every slot. Call it
@@ -150,7 +147,7 @@ func (b *Broker) Start(ctx context.Context, listener net.Addr) (stop func()) {
 func (b *Broker) Drain(d time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.exitBy = time.Now().Add(d)
+	b.exitBy = b.clock.Now().Add(d)
 	notify(b.beatNow)
 }
 

@@ -60,10 +60,10 @@ func (b *Broker) applyByteLimits(a *account, synced *reservation.Synced) {
 
 // checkByteLimits applies the limits of which the gateway has used up its part during an outage.
 func (b *Broker) checkByteLimits(a *account) {
-	known, part := &a.bytes.known, b.share.Share.Portion()
+	known, portion := &a.bytes.known, b.share.Portion()
 	for _, l := range known.BytesLeft {
 		switch {
-		case float64(b.bytesSinceSync(a, l.Pool)) < part*float64(l.Bytes):
+		case float64(b.bytesSinceSync(a, l.Pool)) < portion*float64(l.Bytes):
 		case l.Pool == "":
 			known.TokenLimit = "token " + a.name + byteLimitOffline
 		default:
@@ -86,15 +86,15 @@ func (b *Broker) bytesSinceSync(a *account, pool string) (n int64) {
 }
 
 // reachedByteLimit returns the refusal for a request whose token, or every pool, has reached its limit, or nil.
-func (b *Broker) reachedByteLimit(w *waiter) *Refusal {
+func (f *fleet) reachedByteLimit(w *waiter) *Refusal {
 	known := &w.account.bytes.known
 	if known.TokenLimit != "" {
 		return byteLimit(known.TokenLimit)
 	}
-	if len(known.PoolLimits) == 0 || len(b.fleet.ring(w.account.confine(NewSelection(w.Selection.Terms)))) > 0 {
+	if len(known.PoolLimits) == 0 || len(f.ring(w.account.confine(NewSelection(w.Selection.Terms)))) > 0 {
 		return nil
 	}
-	for _, p := range b.fleet.ring(NewSelection(w.Selection.Terms)) {
+	for _, p := range f.ring(NewSelection(w.Selection.Terms)) {
 		if message := known.PoolLimits[p.pool()]; message != "" {
 			return byteLimit(message)
 		}
@@ -125,25 +125,13 @@ func (b *Broker) cutOff(a *account, reasonFor func(*proxy) *Refusal) {
 	for s := range a.slots {
 		if reason := reasonFor(s.proxy); reason != nil {
 			s.cutOff.Store(reason)
-			b.release(s)
-			b.lose(s)
+			s.release()
+			s.lose()
 		}
 	}
-	for _, h := range b.parkedOf(a) {
+	for _, h := range b.tunnels.parkedOf(a) {
 		if p := b.fleet.proxies[h.request.only]; p == nil || reasonFor(p) != nil {
 			h.close(true)
 		}
 	}
-}
-
-// parkedOf returns the account's open tunnels that have no slot.
-func (b *Broker) parkedOf(a *account) (parked []*Hold) {
-	for _, holds := range b.parked {
-		for h := range holds {
-			if h.request.Token == a.token {
-				parked = append(parked, h)
-			}
-		}
-	}
-	return parked
 }

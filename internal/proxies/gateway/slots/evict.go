@@ -23,26 +23,34 @@ const (
 	parkQuiet = 20 * time.Millisecond
 )
 
+// tunnels holds the open tunnels.
+type tunnels struct {
+	// held has the slots that carry a tunnel.
+	held map[*Slot]struct{}
+	// parked has the tunnels that gave up their slot while idle, by proxy UID.
+	parked map[string]map[*Hold]struct{}
+	// wait is Options.Wait.
+	wait time.Duration
+}
+
 // The methods below require b.mu.
 
 // freeForAPIWaiters frees capacity for the requests that are queued at the API. On the proxies that those requests
 // are waiting for, it releases idle slots and evicts idle tunnels.
 func (b *Broker) freeForAPIWaiters(now time.Time) {
-	if b.outage(now) {
+	if b.link.doubtful(now) {
 		return
 	}
 	for _, p := range b.fleet.wanted {
 		for s := p.surplus(now); s != nil; s = p.surplus(now) {
-			b.release(s)
+			s.release()
 			b.slotsToFree--
 		}
 	}
 	for ; b.slotsToFree > 0; b.slotsToFree-- {
-		victim := b.evictionCandidate(func(s *Slot) bool { return s.proxy.wanted }, now)
-		if victim == nil {
+		if !b.tunnels.evict(func(s *Slot) bool { return s.proxy.wanted }, now) {
 			return
 		}
-		b.evict(victim, now)
 	}
 }
 
@@ -50,61 +58,62 @@ func (b *Broker) freeForAPIWaiters(now time.Time) {
 // account is at its quota, evictFor picks one of that account's tunnels. Otherwise it picks a tunnel on a proxy
 // that w could use. It does nothing while w is queued at the API, because freeForAPIWaiters handles that case.
 func (b *Broker) evictFor(w *waiter, now time.Time) bool {
-	if len(b.tunnels) == 0 || w.order == queued && !b.down || time.Now().Before(w.evictAfter) {
+	if len(b.tunnels.held) == 0 || w.order == queued && !b.link.down || now.Before(w.evictAfter) {
 		return false
 	}
 	needs := b.neededSlots(w, now)
-	if needs == nil {
+	if needs == nil || b.tunnels.evictionCandidate(needs, now) == nil {
 		return false
 	}
-	victim := b.evictionCandidate(needs, now)
-	if victim != nil {
-		w.evictAfter = time.Now().Add(retryPause)
-		b.evict(victim, now)
-	}
-	return victim != nil
+	w.evictAfter = now.Add(retryPause)
+	return b.tunnels.evict(needs, now)
 }
 
 // neededSlots returns a filter for the slots whose eviction would help w, or nil if none would.
 func (b *Broker) neededSlots(w *waiter, now time.Time) func(*Slot) bool {
 	switch {
-	case b.down:
+	case b.link.down:
 		return func(s *Slot) bool { return !s.retired && b.accepts(w, s, now) }
 	case w.account.atQuota():
 		return func(s *Slot) bool { return s.account == w.account }
-	case !w.needsCapacity() || b.outage(now):
+	case !w.needsCapacity() || b.link.doubtful(now):
 		return nil
 	}
-	return func(s *Slot) bool { return w.Session == "" && b.suits(w, s.proxy, now) && w.selects(s.proxy) }
+	return func(s *Slot) bool { return w.Session == "" && b.fleet.suits(w, s.proxy, now) && w.selects(s.proxy) }
 }
 
-// evict frees slot s. If the proxy is Managed (run by Fairlead), it parks the slot's tunnel. Otherwise it closes
-// the tunnel: a parked one would still count against a proxy vendor's limit on open connections.
-func (b *Broker) evict(s *Slot, now time.Time) {
-	if s.proxy.Managed {
+// evict frees a matching slot whose tunnel is idle, and reports whether there was one. If the proxy is Managed (run by
+// Fairlead), it parks the tunnel. Otherwise it closes the tunnel: a parked one would still count against a proxy
+// vendor's limit on open connections.
+func (t *tunnels) evict(matches func(*Slot) bool, now time.Time) bool {
+	switch s := t.evictionCandidate(matches, now); {
+	case s == nil:
+		return false
+	case s.proxy.Managed:
 		s.hold.park(now)
-	} else {
+	default:
 		s.hold.close(false)
 	}
+	return true
 }
 
 // evictionCandidate returns a matching slot whose tunnel has been silent long enough to be evicted, or nil. It
 // picks the quietest tunnel that can be parked. If none qualifies, it picks the quietest tunnel that would have to
 // be closed.
-func (b *Broker) evictionCandidate(matches func(*Slot) bool, now time.Time) *Slot {
+func (t *tunnels) evictionCandidate(matches func(*Slot) bool, now time.Time) *Slot {
 	var best [2]struct { // the best candidate to close, and the best to park
 		slot  *Slot
 		quiet time.Duration
 	}
 	answered := 0
-	for s := range b.tunnels {
+	for s := range t.held {
 		if !matches(s) {
 			continue
 		}
 		quiet, sure := s.hold.tunnel.Quiet(now)
 		if sure {
 			answered++
-		} else if quiet < min(unsureQuiet, b.options.Wait/2) {
+		} else if quiet < min(unsureQuiet, t.wait/2) {
 			continue
 		}
 		candidate := &best[0]
@@ -118,7 +127,7 @@ func (b *Broker) evictionCandidate(matches func(*Slot) bool, now time.Time) *Slo
 	switch {
 	case best[1].quiet >= parkQuiet:
 		return best[1].slot
-	case best[0].quiet >= min(max(quietShare/time.Duration(max(answered, 1)), minQuiet), maxQuiet, b.options.Wait/2):
+	case best[0].quiet >= min(max(quietShare/time.Duration(max(answered, 1)), minQuiet), maxQuiet, t.wait/2):
 		return best[0].slot
 	}
 	return nil

@@ -15,23 +15,23 @@ const triedBeforeFallback = 2
 // The methods below require b.mu.
 
 // remainingPools returns the selection for an attempt of r, which has an ordered list of pools.
-func (b *Broker) remainingPools(a *account, r Request) *Selection {
+func (f *fleet) remainingPools(a *account, r Request) *Selection {
 	terms := r.Selection.Terms
-	if len(r.Exclude) < triedBeforeFallback && !b.fleet.refuses(r.Host, a.feed.namespaces) {
+	if len(r.Exclude) < triedBeforeFallback && !f.refuses(r.Host, a.feed.namespaces) {
 		return r.Selection
 	}
 	// While the target refuses, the rare requests that test it take turns, because any pool may be accepted first.
-	b.poolTurn++
-	skipped := b.poolTurn % len(terms.Pools)
+	f.poolTurn++
+	skipped := f.poolTurn % len(terms.Pools)
 	if r.Exclude != nil || r.Session != "" || r.only != "" {
 		skipped = 0
 		for i, pool := range r.Selection.pools {
-			if slices.ContainsFunc(b.fleet.ring(a.confine(pool)), func(p *proxy) bool { return slices.Contains(r.Exclude, p.UID) }) {
+			if slices.ContainsFunc(f.ring(a.confine(pool)), func(p *proxy) bool { return slices.Contains(r.Exclude, p.UID) }) {
 				skipped = i + 1
 			}
 		}
 	}
-	for skipped > 0 && !b.hasProxyFrom(a, r, skipped) {
+	for skipped > 0 && !f.hasProxyFrom(a, r, skipped) {
 		skipped--
 	}
 	terms.Pools = terms.Pools[skipped:]
@@ -39,17 +39,17 @@ func (b *Broker) remainingPools(a *account, r Request) *Selection {
 }
 
 // hasProxyFrom reports whether any of r's pools, starting at an index, has a proxy for it.
-func (b *Broker) hasProxyFrom(a *account, r Request, index int) bool {
+func (f *fleet) hasProxyFrom(a *account, r Request, index int) bool {
 	w := &waiter{Request: r}
 	return slices.ContainsFunc(r.Selection.pools[index:], func(pool *Selection) bool {
-		return slices.ContainsFunc(b.fleet.ring(a.confine(pool)), w.allows)
+		return slices.ContainsFunc(f.ring(a.confine(pool)), w.allows)
 	})
 }
 
 // canFallBack reports whether r has a usable pool after that of the slot s.
-func (b *Broker) canFallBack(r Request, s *Slot) bool {
+func (f *fleet) canFallBack(r Request, s *Slot) bool {
 	i := slices.IndexFunc(r.Selection.pools, func(pool *Selection) bool { return pool.matches(s.proxy) })
-	return i >= 0 && b.hasProxyFrom(s.account, r, i+1)
+	return i >= 0 && f.hasProxyFrom(s.account, r, i+1)
 }
 
 func (f *fleet) refuses(host string, namespaces team.Namespaces) bool {
@@ -69,9 +69,10 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 	if len(w.Selection.pools) == 0 || w.only != "" {
 		return
 	}
-	overflow := w.waited() > b.options.Wait/2
+	overflow := w.waited(now) > b.options.Wait/2
 	serves := func(p *proxy) bool {
-		return b.suits(w, p, now) && (!b.down || p.slotOf(w.account, nil)) && (!overflow || b.servesAtOnce(p))
+		atOnce := len(p.idle) > 0 || p.hasCapacity(now) && !b.link.down
+		return b.fleet.suits(w, p, now) && (!b.link.down || p.slotOf(w.account, nil)) && (!overflow || atOnce)
 	}
 	for i, pool := range w.Selection.pools {
 		pool = w.account.confine(pool)
@@ -87,6 +88,3 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 		return
 	}
 }
-
-// servesAtOnce reports whether p has an idle slot, or capacity for a lease that the API can grant.
-func (b *Broker) servesAtOnce(p *proxy) bool { return p.hasCapacity() && !b.down || len(p.idle) > 0 }

@@ -30,7 +30,7 @@ type feed struct {
 func (b *Broker) poll(f *feed) {
 	poll := reservation.Poll{Reader: rand.Text()}
 	for a := b.feedAccount(f); a != nil; a = b.feedAccount(f) {
-		started, pause := time.Now(), minPoll
+		started, pause := b.clock.Now(), minPoll
 		update, err := post[reservation.Update](b.ctx, b.api, a.token, reservation.PathFeed, poll)
 		b.mu.Lock()
 		switch {
@@ -44,7 +44,7 @@ func (b *Broker) poll(f *feed) {
 			b.apply(f, update)
 		}
 		b.mu.Unlock()
-		if !sleep(b.ctx, pause-time.Since(started)) {
+		if !sleep(b.ctx, pause-b.clock.Since(started)) {
 			return
 		}
 	}
@@ -70,15 +70,16 @@ func (b *Broker) feedAccount(f *feed) *account {
 }
 
 func (b *Broker) apply(from *feed, u reservation.Update) {
-	f := &b.fleet
+	f, now := &b.fleet, b.clock.Now()
 	if u.Snapshot {
+		b.share.Limits = u.Limits
 		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
 	}
 	f.setPaces(u)
 	for _, uid := range u.Removed {
 		if p := f.remove(uid); p != nil {
-			b.markDoubtful(p)
-			b.closeTunnels(p)
+			p.markDoubtful()
+			b.tunnels.closeOn(p)
 		}
 	}
 	for _, state := range u.Proxies {
@@ -89,11 +90,11 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 	for _, each := range b.feeds {
 		maps.Copy(wanted, each.wanted)
 	}
-	b.slotsToFree = f.setWanted(wanted)
+	b.slotsToFree = f.setWanted(wanted, now)
 	for _, a := range b.accounts {
 		b.slotsToFree -= len(a.released)
 	}
-	b.freeForAPIWaiters(b.options.Clock.Now())
+	b.freeForAPIWaiters(now)
 	if !from.known {
 		from.known = true
 		close(from.synced)
@@ -103,21 +104,21 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 func (b *Broker) update(state reservation.Proxy) {
 	p := b.fleet.find(state)
 	if p.Address != state.Address || p.Rotating != state.Rotating || p.MaxLeases > state.MaxLeases {
-		b.markDoubtful(p)
+		p.markDoubtful()
 	}
 	for _, r := range state.Rejections {
 		if !slices.Contains(p.Rejections, r) {
-			b.reject(p, r)
+			p.reject(r)
 		}
 	}
 	b.fleet.set(p, state)
-	b.closeTunnels(p)
+	b.tunnels.closeOn(p)
 }
 
 // reject handles a report that a target has banned or rate-limited one exit address of the rotating proxy p. It
 // stops the reuse of the slots whose session reaches the target from that address. After a ban, it also aborts the
 // tunnels from that address to the target.
-func (b *Broker) reject(p *proxy, r reservation.Rejection) {
+func (p *proxy) reject(r reservation.Rejection) {
 	for s := range p.slots {
 		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {
 			s.retired = true
@@ -135,7 +136,7 @@ func (s *Slot) exit(session string) string {
 // markDoubtful stops the reuse of the slots on p, after a feed update suggests that the API may have revoked them.
 // The update is not proof, because the API may have granted a slot after it produced the update. So the next
 // Broker.sweep renews the slots that are in use, to find out whether they are still valid.
-func (b *Broker) markDoubtful(p *proxy) {
+func (p *proxy) markDoubtful() {
 	for s := range p.slots {
 		s.retired, s.doubtful = true, true
 	}

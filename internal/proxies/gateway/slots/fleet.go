@@ -19,8 +19,6 @@ const maxRings = 128
 type fleet struct {
 	proxies map[string]*proxy
 	rules   map[string]reservation.Rules
-	// limits is nil if the API grants no shares.
-	limits map[string]reservation.Limit
 	// paces holds the hosts that are slowed down, by host and namespace.
 	paces  map[string]map[string]reservation.TargetPace
 	wanted []*proxy
@@ -36,6 +34,8 @@ type fleet struct {
 	avoidingUntil time.Time
 	// unroutable holds the hosts that have addresses of only one IP version.
 	unroutable recent.Map[string, missingVersion]
+	// poolTurn rotates the pools that test a refusing target.
+	poolTurn int
 }
 
 type turnKey struct{ selector, host string }
@@ -111,7 +111,7 @@ func (f *fleet) remove(uid string) *proxy {
 // setTargets stores the target policies of snapshot u. It returns the UIDs of the known proxies that are
 // missing from the snapshot.
 func (f *fleet) setTargets(u reservation.Update) (missing []string) {
-	f.rules, f.limits = u.AllRules(), u.Limits
+	f.rules = u.AllRules()
 	absent := maps.Clone(f.proxies)
 	for _, state := range u.Proxies {
 		delete(absent, state.UID)
@@ -127,7 +127,7 @@ func (f *fleet) rulesOf(host string) reservation.Rules {
 // setWanted marks the proxies that requests are waiting for at the API. The parameter waiting counts those
 // requests by proxy UID. One request may be counted for several proxies, so setWanted returns the largest count,
 // which is a lower bound on the number of requests.
-func (f *fleet) setWanted(waiting map[string]int) (requests int) {
+func (f *fleet) setWanted(waiting map[string]int, now time.Time) (requests int) {
 	for _, p := range f.wanted {
 		_, p.wanted = waiting[p.UID]
 	}
@@ -135,7 +135,7 @@ func (f *fleet) setWanted(waiting map[string]int) (requests int) {
 	for uid, n := range waiting {
 		if p := f.proxies[uid]; p != nil {
 			if !p.wanted {
-				p.wantedSince = time.Now()
+				p.wantedSince = now
 			}
 			p.wanted, f.wanted, requests = true, append(f.wanted, p), max(requests, n)
 		}
@@ -205,8 +205,8 @@ func (f *fleet) avoids(p *proxy, host string, now time.Time) bool {
 }
 
 // hasCapacity reports whether the API is likely to grant another slot on p.
-func (p *proxy) hasCapacity() bool {
-	return len(p.slots)+p.ordering < p.MaxLeases && !p.wanted && (p.fullUntil.IsZero() || time.Now().After(p.fullUntil))
+func (p *proxy) hasCapacity(now time.Time) bool {
+	return len(p.slots)+p.ordering < p.MaxLeases && !p.wanted && !now.Before(p.fullUntil)
 }
 
 func byName(a, b *proxy) int { return strings.Compare(a.Name, b.Name) }

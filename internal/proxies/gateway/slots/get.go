@@ -1,7 +1,6 @@
 package slots
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -95,10 +94,10 @@ type waiter struct {
 	refused     *Refusal
 	pausedUntil time.Time
 	evictAfter  time.Time
-	// throttledBy is set once the request has waited for the gateway's share of a site. exceeded names the limit that it
+	// throttle is set once the request has waited for the gateway's share of a site. exceeded names the limit that it
 	// waits for now, if any.
-	throttledBy *allowance
-	exceeded    string
+	throttle *throttle
+	exceeded string
 	// lastResort lets the request use the proxies that recently failed.
 	lastResort bool
 
@@ -119,10 +118,10 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		return Use{}, err
 	}
 	if len(r.Selection.pools) > 0 {
-		r.Selection = b.remainingPools(a, r)
+		r.Selection = b.fleet.remainingPools(a, r)
 	}
 	r.Selection = a.confine(r.Selection)
-	w, now := b.unusedWaiter, b.options.Clock.Now()
+	w, now := b.unusedWaiter, b.clock.Now()
 	if w == nil {
 		w = new(waiter)
 	}
@@ -136,7 +135,9 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		}
 		return w.use, w.err
 	}
-	w.done, w.waitingSince, b.waiters = make(chan struct{}), time.Now(), append(b.waiters, w)
+	w.done = make(chan struct{})
+	w.waitingSince = now
+	b.waiters = append(b.waiters, w)
 	b.mu.Unlock()
 	b.await(ctx, w)
 	return w.use, w.err
@@ -152,41 +153,44 @@ func (b *Broker) Rules(host string) reservation.Rules {
 func (b *Broker) await(ctx context.Context, w *waiter) {
 	b.options.Waiting.Add(1)
 	defer b.options.Waiting.Add(-1)
-	deadline, timer := time.Now().Add(b.options.Wait), time.NewTimer(firstPoll)
-	defer timer.Stop()
-	for first := true; ; first = false {
+	poll, timeout := time.NewTimer(firstPoll), time.NewTimer(b.options.Wait)
+	defer poll.Stop()
+	defer timeout.Stop()
+	for first, expired := true, false; ; first = false {
 		select {
 		case <-w.done:
 			return
 		case <-ctx.Done():
-		case <-timer.C:
+		case <-poll.C:
+		case <-timeout.C:
+			expired = true
 		}
 		gone := ctx.Err() != nil || !first && w.Client != nil && w.Client.Gone()
 		b.mu.Lock()
-		w.polled, w.account.used = true, b.options.Clock.Now()
+		w.polled, w.account.used = true, b.clock.Now()
 		switch {
 		case w.finished:
 		case gone:
 			b.deliver(w, nil, context.Canceled)
-		case time.Now().After(deadline):
+		case expired:
 			b.deliver(w, nil, b.timedOut(w))
 		default:
-			b.advance(w, b.options.Clock.Now())
+			b.advance(w, b.clock.Now())
 		}
 		b.mu.Unlock()
-		timer.Reset(min(retryPause, time.Until(deadline)))
+		poll.Reset(retryPause)
 	}
 }
 
 func (b *Broker) timedOut(w *waiter) *Refusal {
-	switch now := b.options.Clock.Now(); {
-	case b.down:
+	switch now := b.clock.Now(); {
+	case b.link.down:
 		return b.offlineRefusal(w, now)
 	case w.refused != nil && w.refused != errUnavailable:
 		return w.refused
 	case w.exceeded != "":
 		return budgetExceeded(w.Host, w.exceeded)
-	case w.refused != nil || w.order == ordered || b.outage(now):
+	case w.refused != nil || w.order == ordered || b.link.doubtful(now):
 		return errUnavailable
 	}
 	return errBusy
@@ -213,29 +217,13 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 	rules := b.fleet.rulesOf(w.Host)
 	w.use = Use{Slot: s, Bans: rules.Bans, Exit: s.Exit}
 	if w.Session != "" {
-		b.describeSession(w, s)
+		b.sessions.describe(w, s)
 	}
 	if rules.Budgeted || b.fleet.paces[w.Host] != nil {
-		b.spend(w, s, b.options.Clock.Now())
+		b.spend(w, s, b.clock.Now())
 	}
 	s.busy = true
 	s.uses++
-}
-
-// describeSession sets the fields of w.use that concern its session.
-func (b *Broker) describeSession(w *waiter, s *Slot) {
-	key := w.bindingKey()
-	if s.binding == nil || s.binding.key != key {
-		if bound, _ := b.bindings.Get(key); bound != nil {
-			w.use.Exit = bound.exit
-		}
-	} else if s.uses == 0 {
-		w.use.Moved = s.SessionMoved
-	}
-	if reason, _ := b.moves.Get(key.forMoves()); reason != "" {
-		w.use.Moved = cmp.Or(w.use.Moved, reason)
-		b.moves.Set(key.forMoves(), "")
-	}
 }
 
 // advance serves w from an idle slot, or takes the next step toward a slot.
@@ -244,20 +232,20 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		return
 	}
 	w.lastResort, w.exceeded = false, ""
-	if b.down {
+	if b.link.down {
 		b.prepareOffline(w, now)
 	}
 	b.choosePool(w, now)
 	if w.finished || b.fleet.limited(w.Host) && !b.checkLimits(w, now) {
 		return
 	}
-	mayOrder := w.mayOrder() && !b.down
+	mayOrder := w.mayOrder(now) && !b.link.down
 	s, p, usable := b.pick(w, mayOrder && b.canLease(w.account, now), now)
 	switch {
 	case s != nil:
 		b.deliver(w, s, nil)
 	case p != nil:
-		b.freeCapacity(w.account, p, now)
+		w.account.freeCapacity(p, now)
 		b.order(w, p, false, true)
 	default:
 		b.handleNoSlot(w, usable, mayOrder, now)
@@ -266,13 +254,13 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 
 // canLease reports whether the API can grant the account a lease, if need be in place of an idle one.
 func (b *Broker) canLease(a *account, now time.Time) bool {
-	return !b.outage(now) && (!a.atQuota() || a.idleSlot() != nil)
+	return !b.link.doubtful(now) && (!a.atQuota() || a.idleSlot() != nil)
 }
 
 // handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is
 // true if some proxy suits the request, apart from its capacity.
 func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
-	if w.order == notOrdered && (w.Hurry && usable || b.isOutOfProxies(w)) {
+	if w.order == notOrdered && (w.Hurry && usable || b.fleet.isOutOfProxies(w)) {
 		b.deliver(w, nil, ErrNoOther)
 		return
 	}
@@ -283,7 +271,7 @@ func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	// If usable proxies are merely busy, wait for firstPoll before ordering: one of the gateway's own slots
 	// often becomes free before the API could respond.
 	if expects := usable || w.refused != nil; mayOrder && (w.polled || w.refused != nil || !usable) {
-		b.freeCapacity(w.account, nil, now)
+		w.account.freeCapacity(nil, now)
 		b.order(w, nil, expects && len(w.Exclude) == 0, true)
 	}
 }
@@ -294,15 +282,15 @@ func (w *waiter) acceptsAnySlot(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }
 
-func (w *waiter) waited() time.Duration {
+func (w *waiter) waited(now time.Time) time.Duration {
 	if w.waitingSince.IsZero() {
 		return 0
 	}
-	return time.Since(w.waitingSince)
+	return now.Sub(w.waitingSince)
 }
 
-func (w *waiter) mayOrder() bool {
-	return w.order == notOrdered && (w.pausedUntil.IsZero() || time.Now().After(w.pausedUntil))
+func (w *waiter) mayOrder(now time.Time) bool {
+	return w.order == notOrdered && !now.Before(w.pausedUntil)
 }
 
 // needsCapacity reports whether releasing a slot could help w's next order succeed. That is the case if w has no

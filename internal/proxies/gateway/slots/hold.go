@@ -54,12 +54,12 @@ func (h *Hold) Resume(ctx context.Context) (time.Duration, error) {
 	if !h.parked.Load() {
 		return 0, nil
 	}
-	started := time.Now()
+	started := h.broker.clock.Now()
 	use, err := h.broker.Get(ctx, h.request)
 	if err == nil {
 		h.attach(use.Slot)
 	}
-	return time.Since(started), err
+	return h.broker.clock.Since(started), err
 }
 
 // Release ends the claim and frees the tunnel's slot, if any. Call it only after the last Resume has returned.
@@ -69,7 +69,7 @@ func (h *Hold) Release() {
 	defer b.mu.Unlock()
 	h.unpark()
 	if s := h.detach(); s != nil {
-		b.endUse(s, b.options.Clock.Now())
+		b.endUse(s, b.clock.Now())
 	}
 }
 
@@ -78,7 +78,7 @@ func (h *Hold) attach(s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h.unpark()
-	h.slot, s.hold, b.tunnels[s] = s, h, struct{}{}
+	h.slot, s.hold, b.tunnels.held[s] = s, h, struct{}{}
 	// The lease may have ended, or the address may have been banned, while the tunnel was opening.
 	_, held := s.account.slots[s]
 	banned := !s.Trial && s.proxy.Cooldowns[h.request.Host] == reservation.Banned
@@ -97,49 +97,61 @@ func (h *Hold) detach() *Slot {
 	s := h.slot
 	if s != nil {
 		h.slot, s.hold = nil, nil
-		delete(h.broker.tunnels, s)
+		delete(h.broker.tunnels.held, s)
 	}
 	return s
 }
 
 func (h *Hold) park(now time.Time) {
 	b, uid := h.broker, h.request.only
-	if b.parked[uid] == nil {
-		b.parked[uid] = map[*Hold]struct{}{}
+	if b.tunnels.parked[uid] == nil {
+		b.tunnels.parked[uid] = map[*Hold]struct{}{}
 	}
-	b.parked[uid][h] = struct{}{}
+	b.tunnels.parked[uid][h] = struct{}{}
 	h.parked.Store(true)
 	b.endUse(h.detach(), now)
 }
 
 func (h *Hold) unpark() {
 	if b, uid := h.broker, h.request.only; h.parked.Swap(false) {
-		if delete(b.parked[uid], h); len(b.parked[uid]) == 0 {
-			delete(b.parked, uid)
+		if delete(b.tunnels.parked[uid], h); len(b.tunnels.parked[uid]) == 0 {
+			delete(b.tunnels.parked, uid)
 		}
 	}
 }
 
 // close closes or aborts the tunnel, whose owner then calls Release.
 func (h *Hold) close(abort bool) {
-	if delete(h.broker.tunnels, h.slot); abort {
+	if delete(h.broker.tunnels.held, h.slot); abort {
 		h.tunnel.Abort()
 	} else {
 		h.tunnel.Close()
 	}
 }
 
-// closeTunnels aborts the tunnels through p whose target has banned p. It also closes each parked tunnel that
+// closeOn aborts the tunnels through p whose target has banned p. It also closes each parked tunnel that
 // would be unable to resume, because p is unavailable or is cooling down for the tunnel's target.
-func (b *Broker) closeTunnels(p *proxy) {
+func (t *tunnels) closeOn(p *proxy) {
 	for s := range p.slots {
 		if s.hold != nil && p.Cooldowns[s.hold.request.Host] == reservation.Banned {
 			s.hold.close(true)
 		}
 	}
-	for h := range b.parked[p.UID] {
+	for h := range t.parked[p.UID] {
 		if !p.Available || p.Cooldowns[h.request.Host] != "" {
 			h.close(false)
 		}
 	}
+}
+
+// parkedOf returns the account's open tunnels that have no slot.
+func (t *tunnels) parkedOf(a *account) (parked []*Hold) {
+	for _, holds := range t.parked {
+		for h := range holds {
+			if h.request.Token == a.token {
+				parked = append(parked, h)
+			}
+		}
+	}
+	return parked
 }

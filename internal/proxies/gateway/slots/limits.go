@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 // A host is limited if it has a budget or is slowed down. Each request to it is paid from the gateway's share, or else
@@ -12,12 +13,13 @@ import (
 
 func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted || f.paces[host] != nil }
 
-// paced lowers a host's limit per minute to that of its slowdowns, and reports whether it has any.
-func (f *fleet) paced(host string, limit reservation.Limit) (_ reservation.Limit, slowed bool) {
+// slowedTo returns the lowest rate per minute of a host's slowdowns, or shares.Unlimited if it has none.
+func (f *fleet) slowedTo(host string) float64 {
+	perMinute := shares.Unlimited
 	for _, t := range f.paces[host] {
-		limit.PerMinute, slowed = min(limit.PerMinute, t.PerMinute), true
+		perMinute = min(perMinute, t.PerMinute)
 	}
-	return limit, slowed
+	return perMinute
 }
 
 // setPaces applies the paces of an update. A snapshot replaces those of its namespaces.
@@ -52,22 +54,23 @@ func (f *fleet) setPace(t reservation.TargetPace) {
 // checkLimits reports whether the gateway's share allows a request to a limited host now. If not, it makes w wait for
 // the share, or orders the request from the API.
 func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
-	t, local := b.termsFor(w.Host, now)
-	if local {
-		w.exceeded = t.exceeded(now)
-		if w.exceeded == "" && b.exhaustsProxies(w, t) {
-			w.exceeded = "perProxyPerMinute"
+	balance, t := b.balance(w.Host, now)
+	if balance.Usable {
+		w.exceeded = t.exceeded(balance, now)
+		if w.exceeded == "" && b.exhaustsProxies(w, balance) {
+			w.exceeded = shares.LimitPerProxy
 		}
 		if w.exceeded == "" {
 			return true
 		}
-		b.throttle(w, t, now)
+		b.awaitShare(w, balance, t, now)
 	}
-	if b.mayLackConcurrency(w) {
-		b.evictTunnelTo(w.Host, t.allowance, now)
+	// An idle tunnel to any host of the site counts against maxConcurrent, here and at the API.
+	if w.exceeded == shares.LimitConcurrent || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
+		b.tunnels.evict(func(s *Slot) bool { return s.site == balance.Site || s.hold.request.Host == w.Host }, now)
 	}
 	switch {
-	case !b.down && (!local || w.Hurry || time.Since(t.shortSince) > spillAfter):
+	case !b.link.down && (!balance.Usable || w.Hurry || now.Sub(w.throttle.shortSince) > spillAfter):
 		b.awaitTurn(w, now)
 	case w.Hurry:
 		b.deliver(w, nil, ErrNoOther)
@@ -75,48 +78,35 @@ func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
 	return false
 }
 
-// mayLackConcurrency reports whether w may be waiting for its host's maxConcurrent, here or at the API.
-func (b *Broker) mayLackConcurrency(w *waiter) bool {
-	return w.exceeded == "maxConcurrent" || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent
-}
-
 // exhaustsProxies reports whether the share of the limit per proxy is spent on every proxy that w could use.
-func (b *Broker) exhaustsProxies(w *waiter, t terms) bool {
-	if len(t.byProxy) == 0 {
+func (b *Broker) exhaustsProxies(w *waiter, balance shares.Balance) bool {
+	if !balance.LimitsProxies() {
 		return false
 	}
 	if p := b.boundProxy(w); p != nil {
-		return !t.allowsOn(p)
+		return !balance.AllowsOn(p.UID)
 	}
-	return !slices.ContainsFunc(b.fleet.ring(w.pool), func(p *proxy) bool { return w.allows(p) && t.allowsOn(p) })
+	return !slices.ContainsFunc(b.fleet.ring(w.pool), func(p *proxy) bool { return w.allows(p) && balance.AllowsOn(p.UID) })
 }
 
 // awaitTurn takes the next step for a request that the API must grant. The request keeps an order queued at the API
 // until it is granted or its wait ends.
 func (b *Broker) awaitTurn(w *waiter, now time.Time) {
-	if w.order == notOrdered && b.isOutOfProxies(w) {
+	if w.order == notOrdered && b.fleet.isOutOfProxies(w) {
 		b.deliver(w, nil, ErrNoOther)
 		return
 	}
-	if w.mayOrder() {
-		b.freeCapacity(w.account, nil, now)
+	if w.mayOrder(now) {
+		w.account.freeCapacity(nil, now)
 		// Options that match no proxy are refused at once, so the first order for those does not queue.
 		b.order(w, nil, !w.Hurry && (w.refused != nil || len(b.fleet.ring(w.Selection)) > 0), false)
-	}
-}
-
-// evictTunnelTo frees the slot of an idle tunnel to any host of a site, because it counts against the site's limit of
-// concurrent requests.
-func (b *Broker) evictTunnelTo(host string, site *allowance, now time.Time) {
-	if idle := b.evictionCandidate(func(s *Slot) bool { return s.allowance == site || s.hold.request.Host == host }, now); idle != nil {
-		b.evict(idle, now)
 	}
 }
 
 // orderSpare replaces the slot of a request that the API counted, which cannot be reused. A crawl of such requests
 // would otherwise hold no slot when an outage begins.
 func (b *Broker) orderSpare(s *Slot, now time.Time) {
-	if p := s.proxy; s.spare(now) && p.Available && p.ordering == 0 && !p.wanted && !b.down {
+	if p := s.proxy; s.spare(now) && p.Available && p.ordering == 0 && !p.wanted && !b.link.down {
 		request := Request{Selection: &Selection{}, only: p.UID}
 		b.order(&waiter{Request: request, account: s.account, finished: true}, p, false, true)
 	}
@@ -124,15 +114,15 @@ func (b *Broker) orderSpare(s *Slot, now time.Time) {
 
 // excluded returns the UIDs of the proxies that the API must not choose for a request. They are the
 // proxies that were tried, and those that recently failed, unless no other is left.
-func (b *Broker) excluded(w *waiter, now time.Time) []string {
-	if w.Session != "" || now.After(b.fleet.avoidingUntil) {
+func (f *fleet) excluded(w *waiter, now time.Time) []string {
+	if w.Session != "" || now.After(f.avoidingUntil) {
 		return w.Exclude
 	}
 	excluded, others := slices.Clone(w.Exclude), false
-	for _, p := range b.fleet.ring(w.Selection) {
+	for _, p := range f.ring(w.Selection) {
 		switch {
 		case !w.allows(p):
-		case !b.fleet.avoids(p, w.Host, now):
+		case !f.avoids(p, w.Host, now):
 			others = true
 		case len(excluded) < maxExcluded:
 			excluded = append(excluded, p.UID)
@@ -151,7 +141,7 @@ const maxExcluded = 64
 // stand for a turn at a limited host, which would be lost otherwise.
 func (b *Broker) passOn(s *Slot, host string, now time.Time) {
 	for _, w := range b.waiters[:min(len(b.waiters), maxOffers)] {
-		if w.Host == host && s.counted && b.owns(w, s) && w.allows(s.proxy) && w.selects(s.proxy) {
+		if w.Host == host && !s.fromShare && b.owns(w, s) && w.allows(s.proxy) && w.selects(s.proxy) {
 			b.deliver(w, s, nil)
 			return
 		}

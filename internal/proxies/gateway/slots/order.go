@@ -27,11 +27,11 @@ const (
 // tunnel at a time. If p is not nil, it is the preferred proxy. If `wait` is true, the order queues at the API
 // until there is capacity, but it is not sent at all if maxQueued orders are already queued.
 //
-// If the host is limited, useShare says whether the gateway's share pays for the request, or the API must count it.
+// If the host is limited, fromShare says whether the gateway's share pays for the request, or the API must count it.
 //
 // The order continues even if w finishes first. Canceling it could leave a lease that the API has granted and the
 // broker does not know about. If w no longer needs the slot, it is offered to other requests.
-func (b *Broker) order(w *waiter, p *proxy, wait, useShare bool) {
+func (b *Broker) order(w *waiter, p *proxy, wait, fromShare bool) {
 	a := w.account
 	if b.stopping || wait && a.queued[w.Host] >= maxQueued {
 		return
@@ -40,14 +40,14 @@ func (b *Broker) order(w *waiter, p *proxy, wait, useShare bool) {
 		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Only: w.only, Wait: wait,
 		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
 	}
-	sent := b.options.Clock.Now()
-	order.SkipBusy, order.Prepaid = w.skipBusy, useShare && b.fleet.limited(w.Host)
+	sent := b.clock.Now()
+	order.SkipBusy, order.FromShare = w.skipBusy, fromShare && b.fleet.limited(w.Host)
 	if b.fleet.limited(w.Host) {
-		order.WaitedMillis = w.waited().Milliseconds()
+		order.WaitedMillis = w.waited(sent).Milliseconds()
 	}
 	// A proxy that recently failed is a last resort, for when the others stay busy.
-	if b.fleet.limited(w.Host) || w.waited() < b.options.Wait/2 {
-		order.Exclude = b.excluded(w, sent)
+	if b.fleet.limited(w.Host) || w.waited(sent) < b.options.Wait/2 {
+		order.Exclude = b.fleet.excluded(w, sent)
 	}
 	w.order, w.orderedAt = ordered, sent
 	if p != nil {
@@ -56,9 +56,9 @@ func (b *Broker) order(w *waiter, p *proxy, wait, useShare bool) {
 	if wait {
 		w.order = queued
 	} else {
-		b.expectResponse(sent)
+		b.link.called(sent)
 	}
-	b.countOrder(w, p, 1)
+	w.countOrder(p, 1)
 	b.orders.Go(func() { b.awaitOrder(w, p, order, sent) })
 }
 
@@ -68,7 +68,7 @@ func (b *Broker) awaitOrder(w *waiter, p *proxy, order reservation.Order, sent t
 	var settled bool
 	settle := func() (first bool) {
 		if !settled {
-			b.countOrder(w, p, -1)
+			w.countOrder(p, -1)
 			w.order, settled, first = notOrdered, true, true
 		}
 		return first
@@ -86,24 +86,24 @@ func (b *Broker) awaitOrder(w *waiter, p *proxy, order reservation.Order, sent t
 	defer b.mu.Unlock()
 	switch inTime := settle(); {
 	case inTime && err != nil:
-		b.unansweredSince = time.Time{}
+		b.link.returned()
 		b.handleRefusal(w, b.refusal(err), order.Wait)
 	case inTime:
-		b.unansweredSince = time.Time{}
+		b.link.returned()
 		if p != nil && p.UID != grant.Proxy.UID {
-			p.fullUntil = time.Now().Add(retryPause)
+			p.fullUntil = b.clock.Now().Add(retryPause)
 		}
-		b.handleGrant(w, b.adopt(w, grant, order.Prepaid, sent), order.Prepaid)
+		b.handleGrant(w, b.adopt(w, grant, order.FromShare, sent), order.FromShare)
 	case err == nil:
 		w.account.release(grant.ID)
 	}
 }
 
-func (b *Broker) handleGrant(w *waiter, s *Slot, prepaid bool) {
-	switch now := b.options.Clock.Now(); {
+func (b *Broker) handleGrant(w *waiter, s *Slot, fromShare bool) {
+	switch now := b.clock.Now(); {
 	case w.finished:
 		b.passOn(s, w.Host, now)
-	case prepaid && !b.admits(w, s.proxy, now): // other requests have spent the share meanwhile
+	case fromShare && !b.admits(w, s.proxy, now): // other requests have spent the share meanwhile
 		b.offer(s, now)
 		b.advance(w, now)
 	default:
@@ -111,7 +111,7 @@ func (b *Broker) handleGrant(w *waiter, s *Slot, prepaid bool) {
 	}
 }
 
-func (b *Broker) countOrder(w *waiter, p *proxy, n int) {
+func (w *waiter) countOrder(p *proxy, n int) {
 	a := w.account
 	if a.ordering += n; p != nil {
 		p.ordering += n
@@ -133,7 +133,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 		b.deliver(w, nil, r)
 		return
 	}
-	now := time.Now()
+	now := b.clock.Now()
 	w.refused = r
 	switch {
 	case waited && (r.Code == codeBudget || r.Code == codeNoMatch):
@@ -144,7 +144,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	default:
 		b.markFull(w, now.Add(retryPause))
 	}
-	b.advance(w, b.options.Clock.Now())
+	b.advance(w, now)
 }
 
 // markFull records that the API has no capacity on any proxy that w could use.

@@ -37,7 +37,7 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 // boundProxy returns the proxy that w must use, or nil if that proxy is unknown. A request in a session must use
 // the session's proxy. A request that resumes an idle tunnel must use the tunnel's proxy, which is w.only.
 func (b *Broker) boundProxy(w *waiter) *proxy {
-	if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
+	if bound, _ := b.sessions.bindings.Get(w.bindingKey()); bound != nil {
 		return bound.proxy
 	}
 	return b.fleet.proxies[w.only]
@@ -46,7 +46,7 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 // consider is like pick for the single proxy p. A new slot can be requested even on a full proxy if one of its
 // slots is idle, because freeCapacity releases the idle slot first.
 func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*Slot, *proxy, bool) {
-	if !b.suits(w, p, now) {
+	if !b.fleet.suits(w, p, now) {
 		return nil, nil, false
 	}
 	if !b.admits(w, p, now) {
@@ -60,7 +60,7 @@ func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*S
 			}
 		}
 	}
-	if mayOrder && (p.hasCapacity() || p.surplus(now) != nil) {
+	if mayOrder && (p.hasCapacity(now) || p.surplus(now) != nil) {
 		return nil, p, true
 	}
 	return nil, nil, true
@@ -69,15 +69,15 @@ func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*S
 // freeCapacity releases idle slots, so that the API can grant a new slot. If p is full, it releases a surplus slot
 // on p. If the account is at its quota, it releases one of the account's
 // idle slots. p may be nil.
-func (b *Broker) freeCapacity(a *account, p *proxy, now time.Time) {
-	if p != nil && !p.hasCapacity() {
+func (a *account) freeCapacity(p *proxy, now time.Time) {
+	if p != nil && !p.hasCapacity(now) {
 		if s := p.surplus(now); s != nil {
-			b.release(s)
+			s.release()
 		}
 	}
 	if a.atQuota() {
 		if s := a.idleSlot(); s != nil {
-			b.release(s)
+			s.release()
 		}
 	}
 }
@@ -86,17 +86,17 @@ func (b *Broker) freeCapacity(a *account, p *proxy, now time.Time) {
 func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 	// A proxy with an entry in Cooldowns may be due for a trial, which the API must grant.
 	p := s.proxy
-	return b.owns(w, s) && b.suits(w, p, now) && p.Cooldowns[w.Host] == "" && w.selects(p) && w.acceptsAnySlot(now) && b.admits(w, p, now)
+	return b.owns(w, s) && b.fleet.suits(w, p, now) && p.Cooldowns[w.Host] == "" && w.selects(p) && w.acceptsAnySlot(now) && b.admits(w, p, now)
 }
 
 // isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could
 // serve it. A proxy that the gateway merely avoids after a recent failure still counts as able to serve w.
-func (b *Broker) isOutOfProxies(w *waiter) bool {
-	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
+func (f *fleet) isOutOfProxies(w *waiter) bool {
+	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(f.ring(w.Selection), w.allows)
 }
 
-func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
-	return w.allows(p) && (w.lastResort || !b.fleet.avoids(p, w.Host, now))
+func (f *fleet) suits(w *waiter, p *proxy, now time.Time) bool {
+	return w.allows(p) && (w.lastResort || !f.avoids(p, w.Host, now))
 }
 
 func (w *waiter) allows(p *proxy) bool {
@@ -113,11 +113,11 @@ func (w *waiter) selects(p *proxy) bool {
 // In an outage, only the token and the session's proxy matter.
 func (b *Broker) owns(w *waiter, s *Slot) bool {
 	switch {
-	case b.down:
+	case b.link.down:
 		return s.account == w.account && (w.Session == "" || b.boundProxy(w) == s.proxy)
 	case s.binding == nil:
 		return s.account == w.account && w.Session == ""
 	}
-	current, _ := b.bindings.Get(s.binding.key)
+	current, _ := b.sessions.bindings.Get(s.binding.key)
 	return current == s.binding && current.key == w.bindingKey()
 }

@@ -50,7 +50,7 @@ func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.deferReport(s, r, b.options.Clock.Now())
+	b.deferReport(s, r, b.clock.Now())
 }
 
 // sendReport reports whether the API has responded.
@@ -101,7 +101,7 @@ func (b *Broker) deferReport(s *Slot, r client.Report, now time.Time) {
 	// The map may be shared with a slot's Grant, which is read without the lock.
 	p.Cooldowns = with(maps.Clone(p.Cooldowns), r.Target, cooldown)
 	b.deferred = append(b.deferred, deferredReport{s, r, now.Add(cmp.Or(r.RetryAfter, defaultCooldown))})
-	b.closeTunnels(p)
+	b.tunnels.closeOn(p)
 }
 
 func (b *Broker) endOwnCooldowns(now time.Time) {
@@ -116,7 +116,7 @@ func (b *Broker) endOwnCooldowns(now time.Time) {
 
 // sendDeferredReports hands the gateway's own cooldowns to the API, whose feed then replaces them.
 func (b *Broker) sendDeferredReports() {
-	now, deferred := b.options.Clock.Now(), b.deferred
+	now, deferred := b.clock.Now(), b.deferred
 	b.deferred = nil
 	b.tasks.Go(func() {
 		for _, d := range deferred {
@@ -134,7 +134,7 @@ func (b *Broker) sendDeferredReports() {
 func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch now := b.options.Clock.Now(); {
+	switch now := b.clock.Now(); {
 	case r.Result == client.OK:
 	case r.Result == client.Unreachable:
 		s.proxy.avoidUntil = now.Add(unreachableFor)
@@ -153,7 +153,7 @@ func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.proxy.strikes = 0
-	now := b.options.Clock.Now()
+	now := b.clock.Now()
 	if len(suspects) == 0 && now.After(b.fleet.avoidingUntil) {
 		return
 	}
@@ -172,7 +172,7 @@ func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 func (b *Broker) Unanswered(s *Slot, host string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.fleet.avoid(s.proxy, host, b.options.Clock.Now().Add(suspectFor))
+	b.fleet.avoid(s.proxy, host, b.clock.Now().Add(suspectFor))
 	others, _ := b.unanswered.Get(host)
 	b.unanswered.Set(host, append(slices.DeleteFunc(others, func(o *Slot) bool { return o.proxy == s.proxy }), s))
 }
@@ -200,7 +200,7 @@ func (b *Broker) IsLast(r Request, s *Slot) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r.Exclude = []string{s.Proxy.UID}
-	return b.isOutOfProxies(&waiter{Request: r})
+	return b.fleet.isOutOfProxies(&waiter{Request: r})
 }
 
 // MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host. Without the API,
@@ -211,9 +211,9 @@ func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	key := bindingKey{s.account, s.account.confine(r.Selection).key, r.Session, r.Host}
-	b.bindings.Set(key, nil)
+	b.sessions.bindings.Set(key, nil)
 	if err != nil {
-		b.bind(&binding{key: key, proxy: s.proxy, offline: true})
+		b.sessions.bind(&binding{key: key, proxy: s.proxy, offline: true})
 	}
 }
 
@@ -221,7 +221,7 @@ func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 func (b *Broker) AnnounceMove(r Request, s *Slot, reason string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.moves.Set(bindingKey{account: s.account, session: r.Session, host: r.Host}, reason)
+	b.sessions.moves.Set(bindingKey{account: s.account, session: r.Session, host: r.Host}, reason)
 }
 
 // unbind forgets which proxy a session is bound to, so that its next request consults the API. It does nothing if
@@ -230,6 +230,6 @@ func (b *Broker) unbind(bound *binding) {
 	if bound != nil {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.bindings.Set(bound.key, nil)
+		b.sessions.bindings.Set(bound.key, nil)
 	}
 }

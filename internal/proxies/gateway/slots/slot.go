@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -51,87 +52,46 @@ type Slot struct {
 	// binding is set if the slot belongs to a session.
 	binding                     *binding
 	granted, renewed, idleSince time.Time
-	// extended is like renewed, but by the real clock, which is what the API compares it with.
-	extended time.Time
-	uses     int
-	busy     bool
+	// ttl is Options.TTL.
+	ttl  time.Duration
+	uses int
+	busy bool
 	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
 	// next periodic check (Broker.sweep) has it renewed to find out.
 	retired, doubtful bool
-	// counted is true if the API counted the slot's only request against its host's limits. allowance is set while
-	// the slot carries a request to a limited host.
-	counted   bool
-	allowance *allowance
+	// fromShare is false if the API counted the slot's only request against its host's limits. site is set while the
+	// slot carries a request to a limited host.
+	fromShare bool
+	site      *shares.Site
 	// hold is set while the slot carries a tunnel.
 	hold   *Hold
 	bytes  *atomic.Int64
 	cutOff atomic.Pointer[Refusal]
 }
 
-// bindingKey identifies the requests that share session slots. It includes the target host, because a session can
-// move to another proxy for one host and keep its proxy for all other hosts.
-type bindingKey struct {
-	account                 *account
-	selector, session, host string
-}
-
-// binding caches the API's choice of proxy for a bindingKey. For a rotating proxy, `exit` identifies the session's
-// exit address. It increases each time the session moves to a new address.
-type binding struct {
-	key   bindingKey
-	proxy *proxy
-	exit  int
-	// offline is true if the gateway chose the proxy during an outage.
-	offline bool
-}
-
-// primary returns the key of the proxy that the session gets for a new host.
-func (k bindingKey) primary() bindingKey { return bindingKey{account: k.account, session: k.session} }
-
-// forMoves returns the key in Broker.moves.
-func (k bindingKey) forMoves() bindingKey {
-	return bindingKey{account: k.account, session: k.session, host: k.host}
-}
-
 // Put ends the caller's use of s.
 func (b *Broker) Put(s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.endUse(s, b.options.Clock.Now())
+	b.endUse(s, b.clock.Now())
 }
 
 // The methods below require b.mu.
 
 // adopt turns a lease that the API granted for the waiting request w into a busy slot. `ordered` is when the lease
 // was requested; the TTL is counted from then.
-func (b *Broker) adopt(w *waiter, g reservation.Grant, prepaid bool, ordered time.Time) *Slot {
-	a, p, counted := w.account, b.fleet.find(g.Proxy), !prepaid && b.fleet.limited(w.Host)
+func (b *Broker) adopt(w *waiter, g reservation.Grant, fromShare bool, ordered time.Time) *Slot {
+	a, p := w.account, b.fleet.find(g.Proxy)
+	fromShare = fromShare || !b.fleet.limited(w.Host)
 	s := &Slot{
-		Grant: g, Client: a.name, account: a, proxy: p, granted: b.options.Clock.Now(), renewed: ordered,
-		busy: true, retired: g.Trial || counted, counted: counted, bytes: a.bytes.of(p), extended: time.Now().Add(-overdueOrder),
+		Grant: g, Client: a.name, account: a, proxy: p, granted: b.clock.Now(), renewed: ordered,
+		busy: true, retired: g.Trial || !fromShare, fromShare: fromShare, bytes: a.bytes.of(p), ttl: b.options.TTL,
 	}
 	a.slots[s], p.slots[s] = struct{}{}, struct{}{}
-	if w.Session == "" {
-		return s
-	}
-	key := w.bindingKey()
-	s.binding, _ = b.bindings.Get(key)
-	if s.binding != nil && s.binding.offline && s.binding.proxy != p {
-		b.moves.Set(key.forMoves(), movedInOutage)
-	}
-	if s.binding == nil || s.binding.proxy != p || s.binding.exit != g.Exit || s.binding.offline {
-		s.binding = &binding{key: key, proxy: p, exit: g.Exit}
-		b.bind(s.binding)
+	if w.Session != "" {
+		s.binding = b.sessions.confirm(w.bindingKey(), s)
 	}
 	return s
-}
-
-// bind stores a binding. Like the API, it moves the whole session only if its first proxy serves no host any more.
-func (b *Broker) bind(bound *binding) {
-	b.bindings.Set(bound.key, bound)
-	if primary, _ := b.bindings.Get(bound.key.primary()); primary == nil || !primary.proxy.Available || primary.offline && !bound.offline {
-		b.bindings.Set(bound.key.primary(), &binding{key: bound.key.primary(), proxy: bound.proxy, offline: bound.offline})
-	}
 }
 
 // offer passes a free slot to the oldest waiter that can use it. Otherwise the slot becomes idle or is released. One
@@ -145,13 +105,13 @@ func (b *Broker) offer(s *Slot, now time.Time) {
 		}
 	}
 	s.idleSince = now
-	if b.valid(s, now) && (!s.proxy.wanted || b.outage(now) || !s.yields(now)) {
+	if s.valid(now) && (!s.proxy.wanted || b.link.doubtful(now) || !s.yields(now)) {
 		s.busy, s.proxy.idle = false, append(s.proxy.idle, s)
 		if reusable {
 			return
 		}
 	} else {
-		b.release(s)
+		s.release()
 	}
 	if i := slices.IndexFunc(waiters, func(w *waiter) bool { return w.account == s.account && w.needsCapacity() }); i >= 0 {
 		waiters[i].pausedUntil = time.Time{}
@@ -160,12 +120,12 @@ func (b *Broker) offer(s *Slot, now time.Time) {
 }
 
 // valid reports whether the API still reserves s for the gateway. A renewal is due after a third of the TTL.
-func (b *Broker) valid(s *Slot, now time.Time) bool {
-	return !s.retired && s.proxy.Available && now.Sub(s.renewed) <= max(b.options.TTL*9/10, b.options.TTL/3+s.grace())
+func (s *Slot) valid(now time.Time) bool {
+	return !s.retired && s.proxy.Available && now.Sub(s.renewed) <= max(s.ttl*9/10, s.ttl/3+s.grace())
 }
 
 func (b *Broker) reusable(s *Slot, now time.Time) bool {
-	return b.valid(s, now) && (now.Sub(s.granted) <= s.maxAge() || b.outage(now))
+	return s.valid(now) && (now.Sub(s.granted) <= s.maxAge() || b.link.doubtful(now))
 }
 
 func (s *Slot) grace() time.Duration { return time.Duration(s.GraceSeconds) * time.Second }
@@ -199,7 +159,7 @@ func (s *Slot) lastInPool() bool {
 // yields reports whether the idle slot s is released if its capacity is needed.
 func (s *Slot) yields(now time.Time) bool {
 	p := s.proxy
-	return p.MaxLeases < minSpareCapacity || p.wanted && time.Since(p.wantedSince) > yieldSpareAfter || !s.spare(now)
+	return p.MaxLeases < minSpareCapacity || p.wanted && now.Sub(p.wantedSince) > yieldSpareAfter || !s.spare(now)
 }
 
 // surplus returns the longest idle slot on p that yields, or nil.
@@ -237,8 +197,8 @@ func (s *Slot) maxAge() time.Duration {
 // release drops s and releases its lease in the background. Request results can still be reported for the lease
 // afterwards: the API records a release by the gateway as an expiry, and accepts reports on recently expired
 // leases.
-func (b *Broker) release(s *Slot) {
-	if b.drop(s) {
+func (s *Slot) release() {
+	if s.drop() {
 		s.account.release(s.ID)
 	}
 }
@@ -256,14 +216,15 @@ func notify(wake chan<- struct{}) {
 }
 
 // lose drops a slot that the API no longer honors, and aborts its tunnel.
-func (b *Broker) lose(s *Slot) {
-	if b.drop(s); s.hold != nil {
+func (s *Slot) lose() {
+	s.drop()
+	if s.hold != nil {
 		s.hold.close(true)
 	}
 }
 
 // drop removes s from its account and proxy, and reports whether it was still held.
-func (b *Broker) drop(s *Slot) bool {
+func (s *Slot) drop() bool {
 	if _, held := s.account.slots[s]; !held {
 		return false
 	}

@@ -21,7 +21,7 @@ func (b *Broker) setNamespaces(a *account, namespaces team.Namespaces) {
 	a.selections = recent.Map[string, *Selection]{Limit: maxRings}
 	for s := range a.slots {
 		if !namespaces.HasKey(s.Proxy.Name) {
-			b.lose(s)
+			s.lose()
 		}
 	}
 }

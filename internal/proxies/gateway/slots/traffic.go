@@ -74,24 +74,25 @@ func (b *Broker) sendTraffic() {
 			continue
 		}
 		if len(unsent) == 0 {
-			unsent = b.takeBatches()
+			unsent = takeBatches(b.options.Traffic, b.anyToken())
 		}
 		unsent = b.sendBatches(b.ctx, unsent)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.ctx), lastBatchTimeout)
 	defer cancel()
-	b.sendBatches(ctx, append(unsent, b.takeBatches()...))
+	b.sendBatches(ctx, append(unsent, takeBatches(b.options.Traffic, b.anyToken())...))
 }
 
 func (b *Broker) isDown() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.down
+	return b.link.down
 }
 
-func (b *Broker) takeBatches() (batches []batch) {
+// takeBatches empties the meter. Refusals without a valid token of their own are sent with anyToken.
+func takeBatches(meter *traffic.Meter, anyToken string) (batches []batch) {
 	byToken := map[string][]traffic.Sample{}
-	for _, sample := range b.options.Traffic.Take() {
+	for _, sample := range meter.Take() {
 		byToken[sample.Token] = append(byToken[sample.Token], sample)
 	}
 	for token, all := range byToken {
@@ -99,12 +100,12 @@ func (b *Broker) takeBatches() (batches []batch) {
 			batches = append(batches, batch{id: rand.Text(), token: token, samples: samples})
 		}
 	}
-	for token, all := range b.options.Traffic.TakeRefusals(b.anyToken()) {
+	for token, all := range meter.TakeRefusals(anyToken) {
 		for refusals := range slices.Chunk(all, traffic.BatchRefusals) {
 			batches = append(batches, batch{id: rand.Text(), token: token, refusals: refusals})
 		}
 	}
-	for token, all := range b.options.Traffic.TakeFailures() {
+	for token, all := range meter.TakeFailures() {
 		for failures := range slices.Chunk(all, traffic.BatchRefusals) {
 			batches = append(batches, batch{id: rand.Text(), token: token, failures: failures})
 		}
@@ -115,7 +116,7 @@ func (b *Broker) takeBatches() (batches []batch) {
 // sendBatches sends the batches in order, and returns those that must be retried.
 func (b *Broker) sendBatches(ctx context.Context, batches []batch) []batch {
 	for i, next := range batches {
-		body := traffic.Batch{Now: time.Now().UnixNano(), Samples: next.samples, Refusals: next.refusals, Failures: next.failures, Wire: true}
+		body := traffic.Batch{Now: b.clock.Now().UnixNano(), Samples: next.samples, Refusals: next.refusals, Failures: next.failures, Wire: true}
 		_, err := send[struct{}](ctx, b.api, http.MethodPut, next.token, traffic.PathBatch+next.id, body)
 		if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Final {
 			b.options.Log.WarnContext(ctx, "the API rejected traffic statistics", "error", err)

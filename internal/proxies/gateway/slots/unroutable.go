@@ -17,7 +17,7 @@ func (b *Broker) Unroutable(r Request, s *Slot, version string) (uids []string) 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s.proxy.exitVersion = version
-	until := b.options.Clock.Now().Add(unroutableFor)
+	until := b.clock.Now().Add(unroutableFor)
 	b.fleet.unroutable.Set(r.Host, missingVersion{version, until})
 	b.fleet.avoid(s.proxy, r.Host, until)
 	for _, p := range b.fleet.ring(r.Selection) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/recent"
 	"example.com/fairlead/internal/proxies/reservation"
 )
 
@@ -53,6 +54,14 @@ func (o Outcome) Refused() bool {
 // explicit reports whether the target said that it limits its load.
 func (o Outcome) explicit() bool { return o.Status == http.StatusTooManyRequests || o.RetryAfter > 0 }
 
+// evidence holds what the gateway has seen of the targets, to decide on slowdowns. It requires the broker's mutex.
+type evidence struct {
+	fleet    *fleet
+	sites    recent.Map[siteKey, *site]
+	badPages recent.Map[pageKey, bool]
+	servedBy recent.Map[addressKey, bool]
+}
+
 // siteKey has the scope of a slowdown: one host, through the proxies of one namespace.
 type siteKey struct{ host, namespace string }
 
@@ -86,7 +95,7 @@ type site struct {
 // change that pace, Observe waits until the API has applied it.
 func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) reservation.Pace {
 	b.mu.Lock()
-	pace, observation := b.observe(r, s, o, b.options.Clock.Now())
+	pace, observation := b.evidence.observe(r, s, o, b.clock.Now())
 	b.mu.Unlock()
 	if observation == nil {
 		return pace
@@ -98,14 +107,14 @@ func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) res
 	return pace
 }
 
-func (b *Broker) observe(r Request, s *Slot, o Outcome, now time.Time) (reservation.Pace, *reservation.Observation) {
+func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (reservation.Pace, *reservation.Observation) {
 	key, page := siteKey{r.Host, team.NamespaceOf(s.Proxy.Name)}, maphash.String(pageSeed, o.Path)
-	t, pace := b.siteOf(key), b.fleet.paces[key.host][key.namespace].Pace
+	t, pace := e.siteOf(key), e.fleet.paces[key.host][key.namespace].Pace
 	if !o.Refused() && !o.Banned && o.Status < http.StatusInternalServerError {
-		b.countServed(t, page, now)
-		b.servedBy.Set(addressKey{t, s.proxy}, true)
+		e.countServed(t, page, now)
+		e.servedBy.Set(addressKey{t, s.proxy}, true)
 	}
-	slowDown := o.Refused() && pace != reservation.Refusing && b.mustSlowDown(t, r, s, o, pace, now)
+	slowDown := o.Refused() && pace != reservation.Refusing && e.mustSlowDown(t, r, s, o, pace, now)
 	if !slowDown && pace != reservation.Refusing {
 		return pace, nil
 	}
@@ -117,26 +126,26 @@ func (b *Broker) observe(r Request, s *Slot, o Outcome, now time.Time) (reservat
 	}
 }
 
-func (b *Broker) siteOf(key siteKey) *site {
-	t, known := b.sites.Get(key)
+func (e *evidence) siteOf(key siteKey) *site {
+	t, known := e.sites.Get(key)
 	if !known {
 		t = &site{}
-		b.sites.Set(key, t)
+		e.sites.Set(key, t)
 	}
 	return t
 }
 
 // countServed shortens the run of refusals. If that ends it, the target works, so the run's pages are refused for their
 // own sake, unless a retry is served. A crawler that retries such pages must not cause a slowdown.
-func (b *Broker) countServed(t *site, page uint64, now time.Time) {
-	if t.hasBadPages && b.isBad(t, page) {
-		b.badPages.Set(pageKey{t, page}, false)
+func (e *evidence) countServed(t *site, page uint64, now time.Time) {
+	if t.hasBadPages && e.isBad(t, page) {
+		e.badPages.Set(pageKey{t, page}, false)
 	}
 	t.pages = slices.DeleteFunc(t.pages, func(refused uint64) bool { return refused == page })
 	t.length--
 	if t.length <= 0 {
 		for _, refused := range t.pages {
-			b.badPages.Set(pageKey{t, refused}, true)
+			e.badPages.Set(pageKey{t, refused}, true)
 			t.hasBadPages = true
 		}
 		t.endRun()
@@ -153,34 +162,34 @@ func (b *Broker) countServed(t *site, page uint64, now time.Time) {
 
 func (t *site) endRun() { t.addresses, t.pages, t.length = nil, nil, 0 }
 
-func (b *Broker) isBad(t *site, page uint64) bool {
-	bad, _ := b.badPages.Get(pageKey{t, page})
+func (e *evidence) isBad(t *site, page uint64) bool {
+	bad, _ := e.badPages.Get(pageKey{t, page})
 	return bad
 }
 
 // mustSlowDown adds a refusal to the run, and reports whether the run shows that the target limits its load.
-func (b *Broker) mustSlowDown(t *site, r Request, s *Slot, o Outcome, pace reservation.Pace, now time.Time) bool {
-	rules := b.fleet.rulesOf(r.Host)
+func (e *evidence) mustSlowDown(t *site, r Request, s *Slot, o Outcome, pace reservation.Pace, now time.Time) bool {
+	rules := e.fleet.rulesOf(r.Host)
 	if rules.PauseSite && o.RetryAfter > 0 {
 		return true
 	}
 	t.inARow++
-	if rules.NoSlowDown || b.provesNothing(t, r, s, o, now) {
+	if rules.NoSlowDown || e.provesNothing(t, r, s, o, now) {
 		return false
 	}
 	t.addRefusal(s, maphash.String(pageSeed, o.Path), pace, now)
 	worked := pace == reservation.Recovering || now.Sub(t.lastServed) < workedFor
 	certain := o.explicit() && !s.Proxy.Rotating || t.length >= severalPages
-	return (worked || o.RetryAfter > 0) && certain && b.hasSeveralAddresses(t, r, s)
+	return (worked || o.RetryAfter > 0) && certain && e.hasSeveralAddresses(t, r, s)
 }
 
 // provesNothing reports whether a refusal is explained by its page or its address, or is for the next pool to resolve.
-func (b *Broker) provesNothing(t *site, r Request, s *Slot, o Outcome, now time.Time) bool {
-	return !o.explicit() && b.isBad(t, maphash.String(pageSeed, o.Path)) || b.mayBeOldBan(t, s, now) || b.canFallBack(r, s)
+func (e *evidence) provesNothing(t *site, r Request, s *Slot, o Outcome, now time.Time) bool {
+	return !o.explicit() && e.isBad(t, maphash.String(pageSeed, o.Path)) || e.mayBeOldBan(t, s, now) || e.fleet.canFallBack(r, s)
 }
 
-func (b *Broker) mayBeOldBan(t *site, s *Slot, now time.Time) bool {
-	served, _ := b.servedBy.Get(addressKey{t, s.proxy})
+func (e *evidence) mayBeOldBan(t *site, s *Slot, now time.Time) bool {
+	served, _ := e.servedBy.Get(addressKey{t, s.proxy})
 	return (!served || s.Proxy.Rotating) && now.Sub(t.lastServed) < quietFor && t.inARow < manyRefusals
 }
 
@@ -205,16 +214,16 @@ func (t *site) addRefusal(s *Slot, page uint64, pace reservation.Pace, now time.
 
 // hasSeveralAddresses reports whether enough addresses were refused. Fewer are enough if they are the last of several
 // that r may use, because the others are cooling down.
-func (b *Broker) hasSeveralAddresses(t *site, r Request, s *Slot) bool {
+func (e *evidence) hasSeveralAddresses(t *site, r Request, s *Slot) bool {
 	if len(t.addresses) >= severalAddresses {
 		return true
 	}
 	r.Exclude, r.Selection = t.addresses, s.account.confine(r.Selection)
-	if !b.isOutOfProxies(&waiter{Request: r}) {
+	if !e.fleet.isOutOfProxies(&waiter{Request: r}) {
 		return false
 	}
 	cooling := func(p *proxy) bool { return p != s.proxy && p.Cooldowns[r.Host] != "" }
-	return len(t.addresses) > 1 || slices.ContainsFunc(b.fleet.ring(r.Selection), cooling)
+	return len(t.addresses) > 1 || slices.ContainsFunc(e.fleet.ring(r.Selection), cooling)
 }
 
 func seconds(d time.Duration) int64 {
