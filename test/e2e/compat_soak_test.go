@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/temporal"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -28,7 +29,12 @@ func TestSoakCompatUpgrade(t *testing.T) {
 }
 
 func upgradeFrom(t *testing.T, release string) {
-	s := newStack(t)
+	create := newStack
+	// The first release can start only the compiled Temporal server.
+	if release == "34f633d" && temporal.ProgramIn(localtest.Dir(t)) == temporal.CLI {
+		create = newStackOnSharedTemporal
+	}
+	s := create(t)
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
 	s.program = localtest.Program(t, "fairlead-"+release)
 	s.start()
