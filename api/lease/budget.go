@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -22,6 +24,11 @@ const (
 type proxyUsage struct {
 	total   int
 	entries []*usage
+	// lastTurn is the time of the latest grant on proxy, which is nil after a restart. The alarm wakes the site at the
+	// next turn.
+	proxy    *proxy
+	lastTurn instant
+	alarm    alarm
 }
 
 // usage counts the grants on one proxy that stop counting at the same time.
@@ -57,6 +64,39 @@ func (s *site) remaining(p *proxy) int {
 	return n
 }
 
+// spacingOn returns the time until the next turn on p. Turns are evenly spaced while a gateway's request is in
+// progress. That includes leases, which would otherwise take every turn in one burst.
+func (s *site) spacingOn(p *proxy, now instant) time.Duration {
+	if u := s.usage[p.UID]; u != nil && u.proxy != nil && s.fromGateways > 0 {
+		return max(u.nextTurn(s)-now, 0)
+	}
+	return 0
+}
+
+func (u *proxyUsage) nextTurn(s *site) instant {
+	return u.lastTurn + interval(float64(max(s.perProxy(u.proxy), 1)))
+}
+
+func (u *proxyUsage) takeTurn(s *site, p *proxy, now instant) {
+	turn := now
+	if u.proxy != nil && now-u.nextTurn(s) <= shares.CatchUp {
+		turn = min(now, u.nextTurn(s))
+	}
+	u.proxy = p
+	u.lastTurn = turn
+	// The turn comes later than this while the gateways hold some of the limit.
+	s.engine.schedule(&u.alarm, turn+interval(max(s.limits.perProxy, 1)))
+}
+
+func (u *proxyUsage) fire(e *Engine, now instant) {
+	s := u.entries[0].site
+	if next := u.nextTurn(s); next > now {
+		e.schedule(&u.alarm, next)
+	} else if len(s.requests) > 0 {
+		s.wake(now)
+	}
+}
+
 // appendDelays appends the time until each of the next n grants fits the limit on p. It appends fewer if the limit
 // never allows n at once.
 func (s *site) appendDelays(delays []time.Duration, p *proxy, n int, now instant) []time.Duration {
@@ -64,10 +104,10 @@ func (s *site) appendDelays(delays []time.Duration, p *proxy, n int, now instant
 	if u := s.usage[p.UID]; u != nil {
 		entries = u.entries
 	}
-	free, delay := s.remaining(p), time.Duration(0)
+	free, delay := s.remaining(p), s.spacingOn(p, now)
 	for range min(n, s.perProxy(p)) {
 		for ; free <= 0 && len(entries) > 0; entries = entries[1:] {
-			free, delay = free+entries[0].grants, entries[0].alarm.at-now
+			free, delay = free+entries[0].grants, max(delay, entries[0].alarm.at-now)
 		}
 		if free <= 0 {
 			delay = max(delay, time.Second)
@@ -89,6 +129,7 @@ func (s *site) countUsage(p *proxy, now instant) *usage {
 		until = now + interval(s.limits.perProxy)
 	}
 	u := s.addUsage(p.UID, until, 1)
+	s.usage[p.UID].takeTurn(s, p, now)
 	s.engine.stageChange(u.change())
 	return u
 }
@@ -97,6 +138,7 @@ func (s *site) addUsage(uid string, until instant, grants int) *usage {
 	all := s.usage[uid]
 	if all == nil {
 		all = &proxyUsage{}
+		all.alarm.handler = all
 		s.usage[uid] = all
 	}
 	i, found := slices.BinarySearchFunc(all.entries, until, func(u *usage, at instant) int { return int(u.alarm.at - at) })
@@ -133,6 +175,7 @@ func (u *usage) forget() {
 	all.total -= u.grants
 	all.entries = slices.DeleteFunc(all.entries, func(o *usage) bool { return o == u })
 	if len(all.entries) == 0 {
+		s.engine.unschedule(&all.alarm)
 		delete(s.usage, u.uid)
 	}
 	deletion := u.change()

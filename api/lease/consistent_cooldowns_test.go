@@ -64,7 +64,9 @@ func (c *checker) trial(what string, p *proxy, cd *cooldown) {
 	for r := range p.leases {
 		// A trial lease can outlast its proxy's exit address, and that address's ban.
 		trial := r.trial && r.granted > cd.since && (r.id == cd.trial || !c.hasExits())
-		if r.target == cd.target && cd.strikes > 0 && (r.granted >= cd.until || trial) {
+		// A proxy can inherit a ban that has already elapsed, after it was leased at another address.
+		afterBan := r.granted >= cd.until && !cd.inherited
+		if r.target == cd.target && cd.strikes > 0 && (afterBan || trial) {
 			since = append(since, r.id)
 		}
 	}

@@ -158,6 +158,9 @@ func (c *checker) limits() {
 			c.errorf("site %q is unused but not deleted", name)
 		}
 		for uid, all := range s.usage {
+			if all.alarm.index > 0 {
+				c.wantAlarms++
+			}
 			total := 0
 			for _, u := range all.entries {
 				total += u.grants

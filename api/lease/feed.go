@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 

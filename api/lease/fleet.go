@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 )
 

@@ -3,7 +3,7 @@ package lease
 import (
 	"context"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
@@ -20,22 +20,22 @@ type gateways struct {
 }
 
 // Heartbeat records a gateway's heartbeat, and returns what the gateway may spend. The share is durable.
-func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h shares.Heartbeat) (shares.Allowance, error) {
+func (e *Engine) Heartbeat(_ context.Context, who reservation.Caller, h reservation.Heartbeat) (reservation.Allowance, error) {
 	now, err := e.begin()
 	if err != nil {
-		return shares.Allowance{}, err
+		return reservation.Allowance{}, err
 	}
 	e.endRecalls(now)
 	first := e.gateways.Empty()
 	if !e.gateways.Admit(h.Gateway, who.Client) {
-		return shares.Allowance{}, e.finish()
+		return reservation.Allowance{}, e.finish()
 	}
 	if first {
 		e.recallAll(now)
 	}
-	var response shares.Allowance
-	if share, ok := e.gateways.Heartbeat(h, shares.Token(who), now); ok {
-		response = shares.Allowance{Share: share, Recalled: map[shares.SiteID]bool{}}
+	var response reservation.Allowance
+	if share, ok := e.gateways.Heartbeat(shares.Heartbeat(h), shares.Token(who), now); ok {
+		response = reservation.Allowance{Share: share, Recalled: map[shares.SiteID]bool{}}
 		for s := range e.recalled {
 			response.Recalled[s.recall.ID] = e.gateways.Keeps(h.Gateway, &s.recall) && float64(s.active) <= s.available("", nil).concurrent
 		}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
@@ -21,12 +21,12 @@ var (
 type member struct {
 	w    *fixture
 	who  reservation.Caller
-	last shares.Allowance
-	next shares.Heartbeat
+	last reservation.Allowance
+	next reservation.Heartbeat
 }
 
 func (w *fixture) join(id string, who reservation.Caller) *member {
-	m := &member{w: w, who: who, next: shares.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
+	m := &member{w: w, who: who, next: reservation.Heartbeat{Gateway: id, GraceSeconds: 120, OldestRenewal: time.Hour}}
 	m.beat()
 	m.beat()
 	return m
@@ -139,7 +139,7 @@ func TestRecallCountsWhatTheGatewayHasSpent(t *testing.T) {
 		before, after int
 	}{
 		"in progress": {lease.Budget{Target: "shop", MaxConcurrent: 10}, shares.Limit{Concurrent: 3}, 3, 4},
-		"per proxy":   {lease.Budget{Target: "shop", PerProxyPerMinute: 5}, shares.Limit{PerProxy: 1}, 2 * 2, 2 * 2},
+		"per proxy":   {lease.Budget{Target: "shop", PerProxyPerMinute: 5}, shares.Limit{PerProxy: 1}, 2, 2 * 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWithLimits(t, tt.budget)
@@ -150,7 +150,7 @@ func TestRecallCountsWhatTheGatewayHasSpent(t *testing.T) {
 			w.assertEqual("grants before the confirmation", 0, w.fill())
 			g.next.Sites = map[shares.SiteID]shares.SiteUse{shopID: {Limit: tt.use}}
 			g.beat()
-			w.assertEqual("grants after it", tt.after, w.fill())
+			w.assertEqual("grants after it", tt.after, w.fill()+w.grantsWithin(55*time.Second, g))
 		})
 	}
 }
@@ -195,7 +195,11 @@ func TestShareIsWithheldOnlyAsFarAsItsTokenCouldLease(t *testing.T) {
 			w.join("a/1", tt.who)
 			w.join("b/1", tt.who)
 			w.advance(10 * time.Second)
-			w.assertEqual("grants while the gateways are silent", tt.grants, w.fill()+w.fill())
+			grants := w.fill() + w.fill()
+			if tt.budget.PerProxyPerMinute > 0 {
+				grants += w.grantsWithin(59 * time.Second)
+			}
+			w.assertEqual("grants while the gateways are silent", tt.grants, grants)
 		})
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 func TestEachTargetRotatesThroughAllProxies(t *testing.T) {

@@ -110,6 +110,12 @@ func (e *Engine) refuseAll(why error) {
 	for _, w := range e.queued() {
 		e.refuse(w, why)
 	}
+	// Only the requests in tunnels are left.
+	for _, s := range e.sites {
+		for w := range s.requests {
+			e.refuse(w, why)
+		}
+	}
 }
 
 // queued returns every waiting request.

@@ -23,7 +23,9 @@ type site struct {
 	active int
 	usage  map[string]*proxyUsage
 	// requests holds the requests in progress, whether queued or not.
-	requests map[*waiter]struct{}
+	// fromGateways counts those that gateways sent.
+	requests     map[*waiter]struct{}
+	fromGateways int
 	// lastGrant holds the number of each client's latest grant, out of the site's count of grants.
 	lastGrant map[*client]uint64
 	grants    uint64
@@ -189,8 +191,13 @@ func (e *Engine) assignSites(now instant) {
 }
 
 func (w *waiter) joinSite(s *site) {
-	if s != nil {
-		w.site, s.requests[w] = s, struct{}{}
+	if s == nil {
+		return
+	}
+	w.site = s
+	s.requests[w] = struct{}{}
+	if w.req.Reservation {
+		s.fromGateways++
 	}
 }
 
@@ -198,6 +205,9 @@ func (w *waiter) leaveSite() {
 	if s := w.site; s != nil {
 		w.site = nil
 		delete(s.requests, w)
+		if w.req.Reservation {
+			s.fromGateways--
+		}
 		s.dropIfUnused()
 	}
 }
@@ -231,15 +241,20 @@ func (s *site) dropIfUnused() {
 // spend counts the new lease r on p against the limits of s.
 func (s *site) spend(r *record, p *proxy, c *client, now instant) {
 	r.joinSite(s)
+	r.undo.usage = s.takeTurn(r.target, p, c, now)
+}
+
+// takeTurn counts a request to host through p against the rates of s, and returns its entry in the usage, if any.
+func (s *site) takeTurn(host string, p *proxy, c *client, now instant) *usage {
 	s.grants++
 	s.lastGrant[c] = s.grants
 	pause := s.pause()
 	s.turn.take(s.engine, pause, now)
 	s.lastTurn = s.turn.next - pause
-	r.undo.usage = s.countUsage(p, now)
-	if slow := s.engine.slowdownOf(r.target, p); slow != nil {
+	if slow := s.engine.slowdownOf(host, p); slow != nil {
 		slow.spend(s.engine, now)
 	}
+	return s.countUsage(p, now)
 }
 
 func (t *turn) take(e *Engine, interval time.Duration, now instant) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 func newWithLimits(t *testing.T, budgets ...lease.Budget) *fixture {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 // fire grants leases to the queued requests until a limit is reached, or none of them finds a proxy.
 func (s *site) fire(e *Engine, now instant) {
-	for !s.turn.pending() && float64(s.active) < s.limits.concurrent && len(s.requests) > 0 {
+	for !s.turn.pending() && (float64(s.active) < s.limits.concurrent || s.fromGateways > 0) && len(s.requests) > 0 {
 		if !s.serveNext(now) {
 			// The requests may now lack only capacity, which a gateway can release.
 			e.demandChanged()
@@ -26,7 +26,7 @@ func (s *site) open(w *waiter, n int) bool {
 		return false
 	}
 	available := s.available(w.req.Gateway, nil)
-	return available.perMinute > 0 && float64(s.active+n) < available.concurrent
+	return available.perMinute > 0 && (w.tunnel != nil || float64(s.active+n) < available.concurrent)
 }
 
 // serveNext finishes the first request, in fair order, for which there is a proxy.
@@ -38,6 +38,12 @@ func (s *site) serveNext(now instant) (served bool) {
 	}
 	failed := map[kind]bool{}
 	for _, w := range slices.SortedFunc(maps.Keys(s.requests), s.fairOrder) {
+		if w.tunnel != nil {
+			s.engine.tryTurn(w, now)
+		}
+		if w.done {
+			return true
+		}
 		k := kind{w.laneKey(), w.class, w.req.Target, w.req.Gateway}
 		interchangeable := w.req.Session == "" && w.count == 1
 		if w.queue == nil || interchangeable && failed[k] {
@@ -96,7 +102,7 @@ func (w *waiter) limited(p *proxy) bool {
 		return false
 	}
 	slow := s.engine.slowdownOf(w.req.Target, p)
-	return w.paused() || slow != nil && slow.turn.pending() || s.remaining(p) <= 0
+	return w.paused() || slow != nil && slow.turn.pending() || s.remaining(p) <= 0 || s.spacingOn(p, s.engine.now()) > 0
 }
 
 // limitError returns the limit that keeps w from being granted, or nil. If no proxy is usable for the target, it

@@ -35,6 +35,9 @@ type waiter struct {
 	// them. A slot is a proxy's capacity for one lease, so a proxy is listed once per slot.
 	reserved []*proxy
 
+	// tunnel is set for a request that needs only a turn on this lease; see Engine.AwaitTurn. It joins no queue.
+	tunnel *record
+
 	// queue is nil unless the request is queued.
 	queue *waitQueue
 	alarm alarm
@@ -98,7 +101,15 @@ func (e *Engine) refuse(w *waiter, err error) {
 }
 
 // fire is called by w.alarm when w's wait times out. It refuses the request.
-func (w *waiter) fire(e *Engine, now instant) { e.refuse(w, e.refusalFor(w, now)) }
+func (w *waiter) fire(e *Engine, now instant) {
+	switch {
+	case w.done:
+	case w.tunnel != nil:
+		e.refuse(w, &BudgetError{Target: w.req.Target, RetryAfter: time.Second})
+	default:
+		e.refuse(w, e.refusalFor(w, now))
+	}
+}
 
 // serveWaiters assigns the free slots of p to waiting requests.
 func (e *Engine) serveWaiters(p *proxy, now instant) {

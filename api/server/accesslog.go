@@ -5,8 +5,8 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/proxies/accesslog"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // leaseHandler serves a request on the replica that grants leases.

@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/shares"
 )
@@ -29,7 +29,7 @@ const (
 	// short so that the gateway never has to cancel a request. If a request were canceled just as it was granted,
 	// the gateway would never learn of the reservation.
 	orderWait = time.Second
-	// feedWait is how long a gateway's long poll waits for an update. It must be below forwardTimeout, which is
+	// feedWait is how long a gateway's long poll waits for an update or a turn. It must be below forwardTimeout, which is
 	// how long a replica that forwards the poll waits for the leader's response.
 	feedWait = 5 * time.Second
 	// propagationWait is how long a request that changes cooldowns waits for the gateways to apply the change.
@@ -42,6 +42,7 @@ func (s *server) gatewayRoutes(r chi.Router) {
 	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
 	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
 	r.Post(reservation.PathFeed, s.onLeader(s.feed))
+	r.Post(reservation.PathTurn, s.onLeader(s.awaitTurn))
 	r.Put(reservation.PathHeartbeat, s.onLeader(s.heartbeat))
 	r.Post("/v1/sessions/{name}/report", s.onLeader(s.reportSession))
 }
@@ -211,14 +212,30 @@ func readSync(r *http.Request) (sync reservation.Sync, err error) {
 	return sync, err
 }
 
+func (s *server) awaitTurn(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	var turn reservation.Turn
+	err := httpapi.Decode(r, &turn)
+	if err == nil {
+		turn.Target, err = targetOf(turn.Target)
+	}
+	if err == nil {
+		err = e.AwaitTurn(r.Context(), httpapi.CallerOf(r).Client, turn, feedWait)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
 func gatewayCaller(r *http.Request) reservation.Caller {
 	who := httpapi.CallerOf(r)
 	return reservation.Caller{Client: who.Client, Quota: who.Quota.Leases, Namespaces: who.Namespaces(team.ScopeCrawler)}
 }
 
 func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	var h shares.Heartbeat
-	var allowance shares.Allowance
+	var h reservation.Heartbeat
+	var allowance reservation.Allowance
 	err := httpapi.Decode(r, &h)
 	if err = cmp.Or(err, checkHeartbeat(h)); err == nil {
 		allowance, err = e.Heartbeat(r.Context(), gatewayCaller(r), h)
@@ -231,7 +248,7 @@ func (s *server) heartbeat(w http.ResponseWriter, r *http.Request, e *lease.Engi
 	httpapi.Respond(w, http.StatusOK, allowance)
 }
 
-func checkHeartbeat(h shares.Heartbeat) error {
+func checkHeartbeat(h reservation.Heartbeat) error {
 	if longest := int64(shares.MaxGrace / time.Second); h.Gateway == "" || h.GraceSeconds < 0 || h.GraceSeconds > longest {
 		return httpapi.BadRequest("invalid_body", "a heartbeat requires a gateway, and graceSeconds between 0 and %d", longest)
 	}

@@ -5,7 +5,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // watchGrant returns a function that lists the move of req's session, if the grant that it is given has one.

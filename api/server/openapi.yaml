@@ -369,6 +369,14 @@ paths:
       responses:
         "200": {description: The changes since the cursor in the request., content: {application/json: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/turn:
+    post:
+      operationId: gatewayTurn
+      summary: Wait until a further request in a tunnel fits the rates of its site
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "204": {description: The request is counted.}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/gateway/heartbeat:
     put:
       operationId: gatewayHeartbeat

@@ -21,9 +21,9 @@ import (
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/expiry"
-	"example.com/fairlead/internal/proxies/accesslog"
 )
 
 // Defaults for Options.MaxLeaseTTL and Options.DefaultLeaseTTL.

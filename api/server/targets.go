@@ -21,9 +21,9 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reload"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/yamldoc"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"example.com/fairlead/internal/proxies/accesslog"
+	"example.com/fairlead/internal/pkg/accesslog"
 )
 
 func addAccessLogFlag(f *pflag.FlagSet, path *string) {

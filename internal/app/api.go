@@ -15,9 +15,9 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/internal/pkg/timeline"
-	"example.com/fairlead/internal/proxies/accesslog"
 	"example.com/fairlead/starter"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/proxies/accesslog"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/shares"
 )

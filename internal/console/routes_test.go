@@ -65,6 +65,7 @@ var apiRoutes = []route{
 	{"POST /v1/gateway/reserve", `{"target":"x.test","ttlSeconds":60,"only":"uid-a"}`, statuses{401, 201, 403, 201, 201, 409}},
 	{"POST /v1/gateway/sync", `{"release":["{id}"]}`, crawlers(200)},
 	{"POST /v1/gateway/feed", `{"reader":"r"}`, crawlers(200)},
+	{"POST /v1/gateway/turn", `{"id":"{id}","target":"x.test"}`, statuses{401, 404, 403, 404, 204, 404}},
 	{"PUT /v1/gateway/heartbeat", `{"gateway":"g","sequence":1,"leave":true}`, crawlers(200)},
 	{"PUT /v1/gateway/traffic/{batch}", `{"samples":[{"host":"x.test","proxy":"team-a/vendor","banned":1}]}`, statuses{401, 204, 403, 204, 204, 403}},
 	{"GET /v1/traffic", "", readers},

@@ -34,6 +34,8 @@ const (
 	// TLS 1.3, which sends the rest of its handshake as applicationData.
 	maxFinished12 = 80
 	maxTicket     = 2 << 10
+	// alert13 is the size of a TLS 1.3 alert, such as the one that announces a close.
+	alert13 = overhead13 + 2
 	// maxSettings bounds the record with which an HTTP/2 server opens a connection.
 	maxSettings = 96
 )
@@ -61,6 +63,9 @@ type activity struct {
 	// has sent a request.
 	encrypted, requested bool
 	ticketsDone, greeted bool
+	// answered is true once the server has answered a request, and multiplexed once it has opened HTTP/2.
+	answered, multiplexed bool
+	requests
 	// hello is true if the server's latest record of type handshake is large enough to be a ServerHello. If
 	// applicationData follows such a record, the connection uses TLS 1.3 (see maxFinished12).
 	hello bool
@@ -85,25 +90,40 @@ func (a *activity) Quiet(now time.Time) (quiet time.Duration, sure bool) {
 	return now.Sub(a.last) - 3*a.pause, a.phase == phaseAnswered
 }
 
-// Writing implements tunnel.Monitor.
-func (a *activity) Writing(toTarget bool, data []byte) {
+// observe follows the data of a write, which must then be followed by Written. It may cover only the start of the data,
+// so that each request of an HTTP/2 client can wait for its own turn.
+func (a *activity) observe(toTarget bool, data []byte) observation {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.writing++
 	if !a.started {
 		a.started, a.tls = true, toTarget && data[0] == tlsHandshake
 		a.offersH2 = a.tls && bytes.Contains(data, []byte("\x02h2"))
+		a.sent = a.clock.Now()
 	}
+	before, took := a.total, a.took()
 	switch {
 	case a.tls && toTarget:
+		if a.offersH2 && a.encrypted {
+			data = a.up.upToSmallRecord(data)
+		}
 		a.up.scan(data, a.clientRecord)
 	case a.tls:
 		a.down.scan(data, a.serverRecord)
 	case toTarget:
-		a.request()
+		a.request(len(data))
 	default:
 		a.reply(phaseAnswered)
 	}
+	seen := observation{bytes: len(data), total: a.total, answered: a.answered, multiplexed: a.multiplexed}
+	if !toTarget {
+		a.lastReply = a.clock.Now()
+		a.received += len(data)
+	} else if a.total > before {
+		seen.requests = a.total - before
+		seen.previousTook = took
+	}
+	return seen
 }
 
 // Written implements tunnel.Monitor.
@@ -114,16 +134,42 @@ func (a *activity) Written() {
 	a.last = a.clock.Now()
 }
 
-func (a *activity) request() {
-	a.phase, a.requested, a.pause = phaseAwaiting, true, 0
+func (a *activity) request(size int) {
+	if a.beginsRequest(size) {
+		// A record that a client answers with another request was not a session ticket.
+		if a.total > 0 && a.previousSize > 0 && !a.multiplexed {
+			a.ticketsDone = true
+		}
+		a.total++
+		a.requestSize = size
+		a.replied = false
+		a.uploaded = false
+		a.received = 0
+	}
+	a.uploaded = a.uploaded || size >= largeRecord
+	a.lastSize = size
+	a.sent = a.clock.Now()
+	a.phase = phaseAwaiting
+	a.requested = true
+	a.pause = 0
 }
 
 func (a *activity) reply(next phase) {
-	if a.phase == phaseAnswered {
-		a.pause = max(a.pause, a.clock.Since(a.last))
+	silence := a.clock.Since(a.last)
+	if a.requested {
+		a.longestWait = max(a.longestWait, silence)
 	}
-	if a.phase = next; !a.requested {
+	if a.phase == phaseAnswered {
+		a.pause = max(a.pause, silence)
+		a.longestPause = max(a.longestPause, silence)
+	}
+	a.replied = true
+	a.answered = a.answered || !a.tls || a.requested && a.ticketsDone
+	a.phase = next
+	if !a.requested {
 		a.phase = phaseUnsure
+	} else if a.total == 0 && !a.multiplexed { // what could have been the preface of HTTP/2 was a request
+		a.total = 1
 	}
 }
 
@@ -131,12 +177,12 @@ func (a *activity) clientRecord(kind byte, size int) {
 	switch {
 	case kind == tlsHandshake:
 		a.phase = phaseAwaiting
-	case kind != applicationData:
+	case kind != applicationData, a.tls13 && size == alert13:
 	case a.tls13 && !a.encrypted: // the client's first encrypted record is its Finished message
 		a.encrypted, a.previousSize = true, 0
-	case !a.requested || !a.isControl(size):
+	case !a.requested || !a.isControl(size) || a.resemblesRequest(size):
 		a.encrypted = true
-		a.request()
+		a.request(size)
 	}
 }
 
@@ -156,7 +202,7 @@ func (a *activity) serverRecord(kind byte, size int) {
 
 func (a *activity) serverData(size int) {
 	switch {
-	case a.isControl(size), a.isGreeting(size):
+	case a.isControl(size), a.tls13 && size == alert13, a.isGreeting(size):
 	case a.tls13 && !a.ticketsDone && size < maxTicket:
 		a.possibleTicket(size)
 	case size >= fullRecord: // more is likely to follow
@@ -189,6 +235,7 @@ func (a *activity) possibleTicket(size int) {
 		a.reply(phaseAnswered)
 	case a.requested:
 		a.phase = phaseAwaiting
+		a.replied = false
 	}
 }
 
@@ -197,6 +244,7 @@ func (a *activity) possibleTicket(size int) {
 func (a *activity) isGreeting(size int) bool {
 	greeting := a.offersH2 && !a.greeted && size <= maxSettings
 	a.greeted = a.greeted || greeting
+	a.multiplexed = a.multiplexed || greeting
 	return greeting
 }
 
@@ -211,6 +259,12 @@ func (a *activity) isControl(size int) bool {
 		return a.offersH2 && control(size-overhead13)
 	}
 	return a.offersH2 && (control(size-16) || control(size-24))
+}
+
+// resemblesRequest reports whether a record with the size of control frames is more likely a request. The headers of a
+// short URL can be as small as two such frames, and then the requests before had about the same size.
+func (a *activity) resemblesRequest(size int) bool {
+	return a.multiplexed && a.total > 1 && max(size-a.requestSize, a.requestSize-size) <= 1
 }
 
 // recordScanner finds the record headers in one direction of a TLS stream.
@@ -234,4 +288,19 @@ func (r *recordScanner) scan(data []byte, visit func(kind byte, size int)) {
 			visit(r.header[0], r.left)
 		}
 	}
+}
+
+// upToSmallRecord returns data up to the end of the first small record that begins in it, or all of it.
+func (r *recordScanner) upToSmallRecord(data []byte) []byte {
+	if r.filled > 0 {
+		return data
+	}
+	for end := r.left; end+recordHeader <= len(data); {
+		size := int(data[end+3])<<8 | int(data[end+4])
+		end += recordHeader + size
+		if size < smallRecord {
+			return data[:min(end, len(data))]
+		}
+	}
+	return data
 }

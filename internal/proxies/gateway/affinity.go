@@ -41,13 +41,20 @@ func isCredential(f http1.Field) bool {
 	return !strings.HasPrefix(name, "proxy-") && slices.ContainsFunc(credentialNames, func(part string) bool { return strings.Contains(name, part) })
 }
 
-// retryOwnProxy gives a session's proxy a second attempt after it failed with err before the request was sent.
-// Otherwise one dropped connection would move the session, and sign the crawler out.
-func (x *exchange) retryOwnProxy(err error) {
+// retryOwnProxy gives the proxy of r a second attempt after it failed with err before the request was sent, if another
+// proxy would be a loss. A session would move, which signs the crawler out. And a tunnel to a site with a limit per
+// proxy would probably share that limit with another tunnel for as long as it lasts.
+func (x *exchange) retryOwnProxy(r *response, err error) {
 	_, unreachable := errors.AsType[upstream.UnreachableError](err)
 	_, badCertificate := errors.AsType[upstream.CertificateError](err)
-	lasting := unreachable || badCertificate || errors.Is(err, os.ErrDeadlineExceeded)
-	x.sameProxy = x.attempts == 1 && x.login.session != "" && !lasting && x.tiedToAddress()
+	switch {
+	case unreachable || badCertificate || errors.Is(err, os.ErrDeadlineExceeded) || x.attempts > 1:
+	case x.login.session != "":
+		x.sameProxy = x.tiedToAddress()
+	case x.opaque && r.PerProxy:
+		x.sameProxy = true
+		x.preferred = r.Proxy.UID
+	}
 }
 
 // findPin sets x.pinned if the request authenticates its connection, or follows a request that did.

@@ -3,9 +3,13 @@ package gateway
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestBadTargetAffectsNoProxyOrSession(t *testing.T) {
@@ -80,4 +84,79 @@ func TestVendorHeadersAndReasonsPass(t *testing.T) {
 		"502 Bad Gateway (proxy: 402 Traffic limit reached)", "plan used up",
 		"fairlead gateway: proxy ns/a: CONNECT returned HTTP 402 Traffic limit reached: top up your account\n",
 	})
+}
+
+func TestPlain403IsRetriedAndBansItsProxy(t *testing.T) {
+	w := newTestEnv(t)
+	w.add("a", serve(t, func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusForbidden) }).URL, 10)
+	w.stub("b", 10)
+	w.expect(anyProxy, shop, "b", "b")
+	equal(t, "cooldowns", w.cooldowns("a", "b"), []string{"a shop.example banned"})
+}
+
+func TestBanPageCountsAgainstTheProxyThatWasRedirected(t *testing.T) {
+	var banned atomic.Value
+	banned.Store("a")
+	s := newSite(t, "targets: [{target: example.com, bans: [{body: unusual traffic}]}]", func(w http.ResponseWriter, r *http.Request, proxy string) {
+		switch {
+		case r.URL.Path == "/captcha":
+			_, _ = io.WriteString(w, "unusual traffic")
+		case proxy == banned.Load():
+			http.Redirect(w, r, "/captcha?continue="+r.URL.Path, http.StatusFound)
+		}
+	})
+	c := s.client("http", "intercept")
+	fetchPages(c, "page", 6)
+	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a example.com banned"})
+
+	// The ban page is known now, so the next such redirect loses no page.
+	banned.Store("b")
+	equal(t, "pages", fetch(c, http.MethodGet, secureShop, 3), slices.Repeat([]string{"200 ns/c"}, 3))
+	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a example.com banned", "b example.com banned"})
+}
+
+func TestOrdinaryRedirectIsNotBlamedForAnotherProxysBan(t *testing.T) {
+	s := newSite(t, "targets: [{target: example.com, bans: [{body: unusual traffic}]}]", func(w http.ResponseWriter, r *http.Request, proxy string) {
+		switch {
+		case proxy == "b":
+			_, _ = io.WriteString(w, "unusual traffic")
+		case r.URL.Path == "/old":
+			http.Redirect(w, r, "/new", http.StatusMovedPermanently)
+		}
+	})
+	equal(t, "page", fetch(s.client("http", "intercept"), http.MethodGet, secureShop+"old", 1), []string{"200 ns/c"})
+	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"b example.com banned"})
+}
+
+func TestBrokenResponseCountsAgainstItsProxyButAHangUpDoesNot(t *testing.T) {
+	w := newTestEnv(t, func(o *Options) { o.Statistics = true })
+	w.add("a", serveRaw(t, always("HTTP/1.1 200 OK\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\nbroken\r\n")), 10)
+	w.add("b", serve(t, func(rw http.ResponseWriter, r *http.Request) {
+		for _, err := io.WriteString(rw, "b"); err == nil && r.URL.Path == "/endless"; {
+			_, err = rw.Write(make([]byte, 1<<16))
+		}
+	}).URL, 10)
+	w.stub("c", 10)
+	for range 2 {
+		resp, conn := w.send(anyProxy, http.MethodGet, shop+"endless", "\r\n")
+		_, _ = io.CopyN(io.Discard, resp.Body, 1<<16)
+		check(conn.Close())
+		eventually.Until(t, "the request has ended", func() bool { return w.gauge("fairlead_gateway_connections") == 0 })
+	}
+	w.expect(anyProxy, shop, "c", "b", "c", "b")
+	eventually.Until(t, "the statistics have every request", func() bool { return w.site("shop.example").Requests == 6 })
+	equal(t, "failed requests", w.site("shop.example").Failed, 1)
+}
+
+func TestRequestThatWasTooFastIsRepeatedWithoutACooldown(t *testing.T) {
+	var requests atomic.Int32
+	s := newSite(t, "", func(w http.ResponseWriter, _ *http.Request, _ string) {
+		if requests.Add(1) == 2 {
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	})
+	c := s.client("http", "intercept,session=s")
+	first := fetch(c, http.MethodGet, secureShop, 1)
+	equal(t, "the second page", fetch(c, http.MethodGet, secureShop, 1), first)
+	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), nil)
 }

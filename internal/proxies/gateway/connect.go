@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -13,7 +14,7 @@ const established = "HTTP/1.1 200 Connection established\r\n"
 // connect serves a CONNECT request, and reports whether the connection can carry another request.
 func (p *peer) connect(ctx context.Context, t target) bool {
 	p.unread = false // the request is complete: any further bytes are tunnel data, not a request body
-	intercepts, err := p.intercepts(ctx, t.host)
+	intercepts, err := p.intercepts(t.host)
 	if err != nil {
 		return p.refuse(err, &failover{peer: p, target: t})
 	}
@@ -25,8 +26,8 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		return false
 	}
 	t.header = string(appendFields(nil, &p.request, "Host"))
-	x := &exchange{failover: failover{peer: p, target: t}, opaque: true, needsAttempt: true}
-	r, err := x.openTunnel(ctx)
+	x := &exchange{failover: failover{peer: p, target: t, opaque: true}, needsAttempt: true}
+	r, err := x.startTunnel(ctx)
 	if err != nil {
 		p.unread = p.conn.Buffered()
 		return p.refuse(err, &x.failover)
@@ -34,6 +35,19 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 	reply := x.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &r.conn.Established), r.attempt)
 	x.serveTunnel(ctx, r, append(reply, "\r\n"...))
 	return false
+}
+
+// startTunnel is like openTunnel for a new tunnel. If the target keeps hanging up on the proxy of its session, it
+// tries another. The session then moves only once the target has answered there.
+func (x *exchange) startTunnel(ctx context.Context) (*response, error) {
+	if x.login.session != "" {
+		if uid := x.slots.FailingProxy(x.slotRequest()); uid != "" {
+			x.tried = []string{uid}
+			x.cause = client.MovedUnhealthy
+			x.tentative = true
+		}
+	}
+	return x.openTunnel(ctx)
 }
 
 // openTunnel tries proxies until one opens a tunnel to the target. If x.body holds a ClientHello, the target must also
@@ -45,15 +59,11 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 	if r == nil {
 		return nil, cmp.Or(err, context.Canceled)
 	}
-	x.final, x.latest = nil, r.attempt
-	if r.detour {
-		r.detour, x.moved = false, x.cause
-		x.slots.MoveSession(ctx, x.slotRequest(), r.Slot)
-		// After a ClientHello, the client already has its reply, so the session's next response reports the move.
-		if x.body != nil {
-			x.slots.AnnounceMove(x.slotRequest(), r.Slot, x.cause)
-		}
+	if !x.tentative {
+		x.moveIfDetoured(ctx, &r.attempt, x.body != nil)
 	}
+	x.final = nil
+	x.latest = r.attempt
 	return r, nil
 }
 
@@ -63,6 +73,12 @@ func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
 	m := x.newMonitor(ctx, false)
 	_, _ = x.conn.Write(reply) // if this fails, so does the relay
 	x.body = x.awaitHello(r.conn)
+	if x.body == nil && !x.rules.Tunnel && x.carriesPlainHTTP() {
+		r.result = traffic.Tunnel
+		x.finish(r)
+		x.intercept(ctx, x.target, nil)
+		return
+	}
 	if x.body != nil {
 		first := r
 		x.write(ctx, first)
@@ -81,6 +97,6 @@ func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
 		}
 	}
 	x.metrics.of(r.Slot).requests.Inc()
-	x.count(r.attempt, &usage{started: r.started, latency: r.latency, result: traffic.Tunnel})
+	m.opening = r
 	m.relay(r, x.body)
 }

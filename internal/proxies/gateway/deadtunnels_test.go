@@ -19,8 +19,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/accesslog"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

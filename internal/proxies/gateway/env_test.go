@@ -39,7 +39,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 const (
@@ -78,8 +78,10 @@ func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *
 	check(os.WriteFile(tokens, fmt.Appendf(nil, `tokens:
 - {name: crawler, sha256: "%x", scopes: [crawler]}
 - {name: limited, sha256: "%x", scopes: [crawler], quota: {leases: 1}}
+- {name: roomy, sha256: "%x", scopes: [crawler], quota: {leases: 20}}
 - {name: operator, sha256: "%x", scopes: [operator]}
-`, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("operator-token"))), 0o600))
+`, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("roomy-token")),
+		sha256.Sum256([]byte("operator-token"))), 0o600))
 	w.desk = desk.New(desk.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
 	targets := must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())

@@ -8,17 +8,20 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/placeholder"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // maxAttempts limits the attempts for one request. Each attempt uses a different proxy. The exception is a
 // rotating proxy, which has many exit addresses and may be tried again.
 const maxAttempts = 4
+
+// maxTooFast limits the further attempts after an address has exceeded its rate.
+const maxTooFast = 8
 
 // proxyError is a failure of a proxy, or of the proxy's connection to the target.
 type proxyError struct {
@@ -45,10 +48,13 @@ type attempt struct {
 // failover selects one proxy after another for a request, and assigns the blame for failures.
 type failover struct {
 	*peer
-	target   target
-	attempts int
-	latest   attempt
-	tried    []string
+	target target
+	// opaque is true for a tunnel that is not intercepted. Its request is only the ClientHello, if any.
+	opaque bool
+	// attempts does not include those that only had to wait for their turn, which tooFast counts.
+	attempts, tooFast int
+	latest            attempt
+	tried             []string
 	// preferred, if set, is the UID of the proxy for the first attempt.
 	preferred string
 	// sameProxy makes the next attempt reuse the session's proxy, or the same rotating proxy. tryExit also makes
@@ -101,13 +107,13 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 
 // getSlot chooses between the request's own proxy and another one, and gets a slot on it.
 func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err error) {
-	if f.attempts > 0 && !f.sameProxy {
+	if len(f.tried) > 0 && !f.sameProxy {
 		other := r
 		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
 		a.Use, err = f.slots.Get(ctx, other)
 	}
 	// If no other proxy is available, retry a rotating proxy: a new connection to it can get a new exit address.
-	if f.attempts == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
+	if len(f.tried) == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && (f.attempts == 0 || f.latest.Proxy.Rotating) {
 		a = attempt{nextExit: f.tryExit}
 		a.Use, err = f.getPreferred(ctx, r)
 	}
@@ -116,7 +122,7 @@ func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err
 
 // getPreferred gets a slot on f.preferred if that proxy can serve the request, and otherwise on any proxy.
 func (f *failover) getPreferred(ctx context.Context, r slots.Request) (slots.Use, error) {
-	if f.preferred != "" && f.attempts == 0 {
+	if f.preferred != "" && (f.attempts == 0 || f.opaque) {
 		use, err := f.slots.Get(ctx, r.On(f.preferred))
 		if !errors.Is(err, slots.ErrNoOther) {
 			return use, err
@@ -127,7 +133,7 @@ func (f *failover) getPreferred(ctx context.Context, r slots.Request) (slots.Use
 
 func (f *failover) slotRequest() slots.Request {
 	l := f.login
-	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Client: f.peer}
+	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Tunnel: f.opaque, Client: f.peer}
 }
 
 // markTried excludes the attempt's proxy from further attempts, although f.next may still reuse a rotating proxy.
@@ -180,7 +186,7 @@ func (f *failover) finalError(err error) error {
 // target's fault. The proxies in f.suspects become a last resort for this host, and those in f.forbidden are
 // reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
 func (f *failover) recordSuccess(ctx context.Context, a attempt) {
-	f.slots.Served(a.Slot, f.target.host, f.suspects)
+	f.slots.Blame(f.suspects, f.target.host, a.Slot)
 	for _, s := range f.forbidden {
 		f.report(ctx, s, client.Report{Result: f.forbiddenResult()})
 	}
@@ -189,6 +195,20 @@ func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	}
 	if a.detour || a.nextExit {
 		f.moved = f.cause
+	}
+}
+
+// moveIfDetoured moves the session of a tunnel to the proxy of a, if that is not its own. If the client already has the
+// reply to its CONNECT, the session's next response reports the move.
+func (f *failover) moveIfDetoured(ctx context.Context, a *attempt, replied bool) {
+	if !a.detour {
+		return
+	}
+	a.detour = false
+	f.moved = f.cause
+	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
+	if replied {
+		f.slots.AnnounceMove(f.slotRequest(), a.Slot, f.cause)
 	}
 }
 

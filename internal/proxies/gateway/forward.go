@@ -42,8 +42,11 @@ func (e responseError) Unwrap() error { return e.error }
 // exchange is one HTTP request or the opening of a tunnel, with all attempts to obtain its response.
 type exchange struct {
 	failover
-	// opaque is true for a tunnel that is not intercepted. Its request is only the ClientHello in body, if any.
-	opaque bool
+	// tentative is true for a tunnel that avoids its session's proxy; see startTunnel.
+	tentative   bool
+	hedgedEarly bool
+	// afterRedirect is true if the page matched a ban rule, but was the target of a redirect.
+	afterRedirect bool
 	// body is the buffered request body. A body that is chunked or larger than maxReplay is not buffered. It is
 	// read from the stream field, and can be sent only once.
 	body    []byte
@@ -93,6 +96,10 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 		return p.refuse(cmp.Or(err, context.Canceled), &x.failover)
 	}
 	x.finish(x.fallback)
+	if x.afterRedirect && x.final.rule > 0 {
+		x.blameRedirects(ctx)
+	}
+	x.recordRedirect(x.final)
 	if err := withholdProxyPage(x.final); err != nil {
 		x.latest = x.final.attempt
 		return p.refuse(err, &x.failover)
@@ -171,7 +178,7 @@ func (x *exchange) run(ctx context.Context) error {
 }
 
 func (x *exchange) newResponse(a attempt) *response {
-	if x.attempts > 1 {
+	if x.attempts+x.tooFast > 1 {
 		return &response{attempt: a}
 	}
 	x.first.attempt = a
@@ -184,6 +191,8 @@ func (x *exchange) await(ctx context.Context) error {
 	poll := pollSingle
 	if len(x.pending) > 1 {
 		poll = pollHedged
+	} else if x.mayHedgeEarly() {
+		poll = x.options.HedgeAfter / earlyHedge
 	}
 	for started := time.Now(); !x.poll(ctx, poll); {
 		switch waited := time.Since(started); {
@@ -216,7 +225,7 @@ func (x *exchange) silence() time.Duration {
 // suspectHung steers later requests away from the proxy of an overdue request that no other proxy could be given.
 func (x *exchange) suspectHung() {
 	if !x.movable() && x.silence() > x.overdueAfter() {
-		x.slots.Unanswered(x.pending[0].Slot, x.target.host)
+		x.pending[0].outcome.Failed = true
 	}
 }
 
@@ -258,7 +267,8 @@ func (x *exchange) removePending(r *response) {
 }
 
 func (x *exchange) suspectIfOvertaken(r, winner *response) {
-	if r.started.Before(winner.started) {
+	// After an early hedge, the proxy has only been slow.
+	if r.started.Before(winner.started) && (!x.opaque || time.Since(r.started) > x.options.HedgeAfter) {
 		x.suspects, r.result = append(x.suspects, r.Slot), traffic.Failed
 	}
 }
@@ -274,8 +284,9 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 		return
 	default:
 		x.needsAttempt = x.failRequest(ctx, r, responseError{err}) && x.movable()
-		if !x.movable() && !r.reused {
-			x.slots.Unanswered(r.Slot, x.target.host)
+		r.outcome.Failed = !x.movable() && !r.reused
+		if x.opaque {
+			x.retryOwnProxy(r, err)
 		}
 	}
 	x.finish(r)
@@ -303,7 +314,8 @@ func (x *exchange) finish(r *response) {
 		r.conn = nil
 	}
 	x.closeUpstream(r)
-	x.slots.Put(r.Slot)
+	r.outcome.Host = x.target.host
+	x.slots.Put(r.Slot, r.outcome)
 	x.recordRequest(r)
 }
 

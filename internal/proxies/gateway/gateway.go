@@ -19,7 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/proxies/accesslog"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
@@ -66,7 +66,7 @@ type Options struct {
 	Statistics bool
 	// AccessLog, if set, gets a line for each tunnel and for each attempt to send a request through a proxy.
 	AccessLog *accesslog.Log
-	// Clock measures the age of leases and the idle time of tunnels.
+	// Clock measures the age of leases, the idle time of tunnels and the durations that proxies are compared by.
 	Clock   clock.PassiveClock
 	Metrics prometheus.Registerer
 	Log     *slog.Logger
@@ -82,6 +82,7 @@ type Gateway struct {
 	meter      *traffic.Meter
 	goroutines *warm.Pool
 	slow       slowHosts
+	redirects  redirects
 
 	draining atomic.Bool
 	mu       sync.Mutex
@@ -109,6 +110,8 @@ func New(o Options) (*Gateway, error) {
 	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
 	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
 	g.slow.slowest.Limit = maxSlowHosts
+	g.redirects.pending.Limit = maxRedirects
+	g.redirects.banPages.Limit = maxRedirects
 	return g, nil
 }
 

@@ -16,6 +16,10 @@ const (
 	maxHedgeFactor = 5
 	slowFor        = 10 * time.Minute
 	maxSlowHosts   = 1 << 13
+	// A tunnel keeps its proxy for all of its requests, so a slow one is worth avoiding. It hedges after a fraction
+	// 1/earlyHedge of Options.HedgeAfter, if connecting has already taken as long as slowConnect typical requests.
+	earlyHedge  = 12
+	slowConnect = 3
 )
 
 // mustHedge reports whether the latest attempt has been silent for so long that another should start. Connecting is
@@ -24,11 +28,21 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 	switch latest := len(x.pending) - 1; {
 	case x.attempts >= maxAttempts:
 		return false
+	case x.mayHedgeEarly() && waited < x.options.HedgeAfter:
+		typical := x.slots.TypicalDuration(x.pending[0].Slot, x.target.host)
+		x.hedgedEarly = typical > 0 && waited > slowConnect*typical
+		return x.hedgedEarly
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:
 		return x.movable() && waited > x.overdueAfter()<<latest
 	}
+}
+
+// mayHedgeEarly reports whether a tunnel's first attempt is connecting, and any other proxy would do as well.
+func (x *exchange) mayHedgeEarly() bool {
+	return x.opaque && x.attempts == 1 && x.pending[0].dialed != nil && x.login.session == "" &&
+		len(x.login.selection.Pools) == 0 && !x.pending[0].Proxy.Rotating && !x.hedgedEarly
 }
 
 // slowHosts remembers the hosts that took long to respond. It is safe for concurrent use.

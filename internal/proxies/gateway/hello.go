@@ -40,6 +40,25 @@ func (p *peer) awaitHello(target *upstream.Conn) []byte {
 	return nil
 }
 
+// carriesPlainHTTP reports whether the client has sent an HTTP request in the clear, and has asked to send more. Node's
+// fetch opens a tunnel even for an http:// URL. Its requests can then rotate and be retried like any others.
+func (p *peer) carriesPlainHTTP() bool {
+	if !p.conn.Buffered() {
+		return false
+	}
+	head, _, _ := bytes.Cut(p.conn.Peek(1, time.Time{}), []byte("\r\n\r\n"))
+	line, fields, _ := bytes.Cut(head, []byte("\r\n"))
+	if !bytes.HasSuffix(line, []byte(" HTTP/1.1")) || bytes.HasPrefix(line, []byte("CONNECT ")) {
+		return false
+	}
+	for field := range bytes.SplitSeq(fields, []byte("\r\n")) {
+		if bytes.EqualFold(field, []byte("Connection: keep-alive")) {
+			return true
+		}
+	}
+	return false
+}
+
 func (p *peer) takeHello(deadline time.Time) []byte {
 	sent := p.conn.Peek(recordHeader, deadline)
 	if len(sent) >= recordHeader {

@@ -18,17 +18,13 @@ import (
 
 const codeInterceptRequired = "intercept_required"
 
-// intercepts reports whether to intercept a tunnel to host. It first verifies the client's token, because a client
-// cannot be asked for credentials inside a tunnel.
-func (p *peer) intercepts(ctx context.Context, host string) (bool, error) {
-	if err := p.slots.Login(ctx, p.login.token); err != nil {
-		return false, err
-	}
-	switch rules := p.slots.Rules(host); {
+// intercepts reports whether to intercept a tunnel to host. It requires applyTarget, which has verified the token.
+func (p *peer) intercepts(host string) (bool, error) {
+	switch rules := &p.rules; {
 	case rules.RequireIntercept && !p.login.intercept:
 		return false, &slots.Refusal{
 			Status: http.StatusForbidden, Code: codeInterceptRequired,
-			Message: host + " has requireIntercept in the targets file, because limits cannot count the requests in an opaque tunnel; " +
+			Message: host + " has requireIntercept in the targets file; " +
 				"add the option intercept to the user name, and trust the gateway's CA",
 		}
 	case rules.Tunnel || !p.login.intercept:

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -42,18 +42,21 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 		return
 	}
 	var retryAfter time.Duration
+	var tooFast bool
 	fromTarget := r.tunneled || !fromProxy(&r.head)
 	if fromTarget {
-		retryAfter = x.observe(ctx, r)
+		retryAfter, tooFast = x.observe(ctx, r)
 	}
 	switch {
 	case r.rule > 0:
-		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
-		x.handleRejection(ctx, r, client.Report{Result: client.Banned}, true)
+		x.handleBanRule(ctx, r)
+	case tooFast:
+		x.handleTooFast(ctx, r, retryAfter)
 	case status == http.StatusTooManyRequests || retryAfter > 0:
 		r.result = traffic.RateLimited
 		x.handleRateLimit(ctx, r, retryAfter)
-	case status == http.StatusForbidden && x.login.intercept:
+	case status == http.StatusForbidden && (fromTarget || x.login.intercept), x.leadsToBanPage(r):
+		r.result = traffic.Banned
 		x.handleForbidden(r)
 	case !fromTarget:
 		x.setAside(r, x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)))
@@ -87,16 +90,30 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 	}
 }
 
+func (x *exchange) handleBanRule(ctx context.Context, r *response) {
+	x.options.Log.WarnContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
+	follows, knownBanPage := x.followsRedirect()
+	x.afterRedirect = follows
+	switch {
+	case knownBanPage:
+		x.setAside(r, false)
+	case follows:
+		x.handleForbidden(r)
+	default:
+		x.handleRejection(ctx, r, client.Report{Result: client.Banned})
+	}
+}
+
 // handleRejection reports a ban or a rate limit to the API, and then calls setAside, which may schedule a retry.
-func (x *exchange) handleRejection(ctx context.Context, r *response, report client.Report, retry bool) {
+func (x *exchange) handleRejection(ctx context.Context, r *response, report client.Report) {
 	x.report(ctx, r.Slot, report)
 	x.markTried(r.attempt, client.MovedCooldown)
 	x.sameProxy, r.poolable = r.Proxy.Rotating, r.poolable && !r.Proxy.Rotating
-	x.setAside(r, retry)
+	x.setAside(r, true)
 }
 
-// handleForbidden handles a 403 for a client that uses the intercept option. The 403 is reported as a ban only
-// if the request then succeeds from another exit address.
+// handleForbidden handles a refusal that may concern the page, such as a 403. It is reported as a ban only if the
+// request then succeeds from another exit address.
 func (x *exchange) handleForbidden(r *response) {
 	x.markTried(r.attempt, client.MovedCooldown)
 	x.sameProxy = r.Proxy.Rotating
@@ -110,9 +127,14 @@ func (x *exchange) handleForbidden(r *response) {
 }
 
 // setAside schedules another attempt if retry is true, the request is movable and the target does not refuse every
-// address. It stores r as the fallback response, unless there already is a fallback that came from the target.
+// address. It then calls storeFallback.
 func (x *exchange) setAside(r *response, retry bool) {
 	x.needsAttempt = retry && x.movable() && x.pace != reservation.Refusing
+	x.storeFallback(r)
+}
+
+// storeFallback makes r the fallback response, unless there already is a fallback that came from the target.
+func (x *exchange) storeFallback(r *response) {
 	if x.fallback != nil && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
 		x.finish(r)
 		return

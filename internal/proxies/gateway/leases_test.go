@@ -21,7 +21,7 @@ import (
 	engine "example.com/fairlead/api/lease"
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 func ignoreNotice(context.Context, engine.Notice) error { return nil }
@@ -74,7 +74,7 @@ func TestRateLimitStartsCooldown(t *testing.T) {
 		rw.WriteHeader(http.StatusTooManyRequests)
 	}).URL, 10)
 	w.stub("b", 10)
-	w.expect(anyProxy, shop, "429", "b", "b")
+	w.expect(anyProxy, shop, "b", "b", "b")
 	cooldowns := must(w.api.ProxyDetails(t.Context(), "ns", "a")).Cooldowns
 	if len(cooldowns) != 1 || cooldowns[0].Target != "shop.example" || time.Until(cooldowns[0].Until).Round(time.Hour) != 2*time.Hour {
 		t.Errorf("cooldowns = %+v, want two hours for shop.example", cooldowns)
@@ -117,14 +117,12 @@ func TestTunnelEndsWithItsLease(t *testing.T) {
 }
 
 func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: shop.example, perProxyPerMinute: 20}]")
+	w := newTestEnvWith(t, "targets: [{target: shop.example, perProxyPerMinute: 0.1}]")
 	w.stub("a", 100)
-	w.expect(anyProxy, "http://other.example/", "a") // leaves an idle lease
-	second := w.replica(func(*Options) {})
-	for range 10 {
-		w.expect(anyProxy, shop, "a")
-		second.expect(anyProxy, shop, "a")
-	}
+	w.stub("b", 100)
+	w.expect("name=a:crawler-token", "http://other.example/", "a") // leaves an idle lease
+	w.expect("name=a:crawler-token", shop, "a")
+	w.replica(func(*Options) {}).expect(anyProxy, shop, "b")
 	w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
 }
 

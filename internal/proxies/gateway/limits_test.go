@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
@@ -48,22 +47,6 @@ func TestPerMinuteHoldsAcrossGatewaysAndTheLeaseAPI(t *testing.T) {
 	w.send(anyProxy, http.MethodConnect, "other.example:443", "\r\n")
 	eventually.Until(t, "the site's page mentions the tunnel", func() bool { return len(w.site("other.example").Notes()) == 2 })
 	equal(t, "limit", w.site("other.example").Notes()[0], "Limits of *: 0.1 requests per minute.")
-}
-
-func TestOpaqueTunnelCountsOnce(t *testing.T) {
-	var requests atomic.Int32
-	s := newSite(t, "targets: [{target: example.com, perMinute: 0.1}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
-		// Two small responses of one size would pass for session tickets.
-		w.Header().Set("Padding", strings.Repeat("x", int(requests.Add(1))))
-	})
-	_, conn := s.send(anyProxy, http.MethodConnect, "example.com:443", "\r\n")
-	tunnel := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
-	for range 3 {
-		must(io.WriteString(tunnel, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n"))
-		must(http.ReadResponse(bufio.NewReader(tunnel), nil))
-	}
-	equal(t, "requests at the site", requests.Load(), 3)
-	s.expectAfterWait(anyProxy, "http://example.com/", "503 budget_exceeded")
 }
 
 func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {
@@ -115,6 +98,7 @@ func TestSiteThatRefusesSeveralAddressesIsSlowedDown(t *testing.T) {
 			})
 			c := s.client("http", "intercept")
 			fetchPages(c, "before", 3)
+			s.clock.Step(11 * time.Second) // no address was busy, so its own rate does not explain a 429
 			refusing.Store(true)
 			fetchPages(c, "during", tt.pages)
 			equal(t, "refusals until the slowdown", int(refused.Load()), tt.requests)
@@ -191,6 +175,7 @@ func TestRateLimitDoesNotMoveASignedInSession(t *testing.T) {
 	for _, page := range []string{"", "limited", ""} {
 		body, _ := w.do("session=s,intercept:crawler-token", http.MethodGet, shop+page, "Cookie: login=1\r\n\r\n")
 		got = append(got, body)
+		w.clock.Step(11 * time.Second) // or the gateway would first try again at a lower rate
 	}
 	equal(t, "responses", got, []string{"a", "429", "a"})
 }

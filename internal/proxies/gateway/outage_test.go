@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // linked is a gateway whose calls to the API a test can count and cut off.
@@ -131,7 +131,11 @@ func TestCutOffGatewaySpendsOnlyItsShare(t *testing.T) {
 	g.expect(anyProxy, "http://second.example/", "a")
 	g.cutOff()
 	w.clock.Step(3 * time.Second)
-	g.expect(anyProxy, shop, "a", "a", "a")
+	for range 3 {
+		g.expect(anyProxy, shop, "a")
+		w.clock.Step(21 * time.Second)
+	}
+	g.expect(anyProxy, shop, "a")
 	g.expectRefusal(anyProxy, shop,
 		"budget_exceeded: fairlead gateway: target shop.example is at this gateway's share of its perProxyPerMinute limit while the lease API is unavailable")
 	g.expectRefusal(anyProxy, "http://rare.example/",
@@ -234,4 +238,23 @@ func TestByteLimitHoldsDuringAnOutage(t *testing.T) {
 		t.Errorf("the tunnel ended with %v, want a reset", err)
 	}
 	w.expect("any:capped", shop, "503 byte_limit")
+}
+
+func TestTokenWellBelowItsQuotaKeepsItsSessionsInAnOutage(t *testing.T) {
+	w := newTestEnv(t)
+	for _, name := range []string{"a", "b", "c"} {
+		w.stub(name, 10)
+	}
+	g := w.link(false)
+	sessions := map[string]string{}
+	for _, session := range []string{"1", "2", "3"} {
+		login := "session=" + session + ":roomy-token"
+		sessions[login], _ = g.do(login, http.MethodGet, shop, "\r\n")
+	}
+	g.settle(1)
+	w.clock.Step(10 * time.Second)
+	g.cutOff()
+	for login, proxy := range sessions {
+		g.expect(login, shop, proxy)
+	}
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/socks"
 )
@@ -41,6 +42,8 @@ type peer struct {
 	routing       routing
 	// intercepted is the target of all requests inside an intercepted tunnel.
 	intercepted *target
+	// rules are those of the current request's target.
+	rules reservation.Rules
 	// pins holds, by host, the upstream connections that are authenticated for this client connection.
 	pins map[string]pin
 

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/accesslog"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/selector"
@@ -117,7 +117,7 @@ func (f *failover) recordFailure(a attempt, status int, reason, message string) 
 	}
 	failed := traffic.FailedRequest{
 		Refused: traffic.Refused{Token: f.login.token, Host: f.target.host, Status: status, Reason: reason, Message: message},
-		At:      time.Now().UnixNano(), Attempts: f.attempts,
+		At:      time.Now().UnixNano(), Attempts: f.attempts + f.tooFast,
 	}
 	if a.Slot != nil {
 		failed.Proxy, failed.ExitIP = a.Proxy.Name, a.ExitIP
@@ -129,10 +129,11 @@ func (f *failover) recordFailure(a attempt, status int, reason, message string) 
 
 // recordIfFailed lists a response that the client got, if it is not a success or if sending its body returned err.
 func (f *failover) recordIfFailed(r *response, err error) {
-	if r.result != traffic.OK {
-		f.recordFailure(r.attempt, r.head.Status, string(r.result), "")
-	} else if err != nil {
+	switch {
+	case r.outcome.Failed || err != nil && r.result == traffic.OK:
 		f.recordFailure(r.attempt, r.head.Status, "incomplete", "a connection closed before the end of the response's body")
+	case r.result != traffic.OK:
+		f.recordFailure(r.attempt, r.head.Status, string(r.result), "")
 	}
 }
 

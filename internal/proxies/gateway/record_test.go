@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/proxies/accesslog"
+	"example.com/fairlead/internal/pkg/accesslog"
 )
 
 func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
@@ -49,7 +49,7 @@ func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 	must(io.Copy(io.Discard, tunnel))
 	check(tunnel.Close())
 	w.expect("name=dead:crawler-token", shop, "502 upstream_failed")
-	second.expect(throughA, shop+"limited", "429")
+	second.do(throughA, http.MethodPost, shop+"limited", "\r\n") // a GET would be repeated
 	w.stop() // sends the last batch
 	second.stop()
 	log.Close()

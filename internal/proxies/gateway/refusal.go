@@ -19,6 +19,8 @@ const (
 	maxCountedMessage = 500
 	// statusClientGone is what nginx logs for a client that disconnected before its response. It is never sent.
 	statusClientGone = 499
+	// statusNoAnswer is listed for a tunnel whose request got no response. It is never sent either.
+	statusNoAnswer = http.StatusBadGateway
 )
 
 var (

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
@@ -11,27 +12,41 @@ import (
 	"example.com/fairlead/internal/proxies/tunnel"
 )
 
-// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. It is forwarded
-// at once, even if the tunnel gave up its slot (a lease on the proxy) while idle; see slots.Hold.
-const maxAlert = 39
+const (
+	// A write of at most maxAlert bytes in a TLS tunnel is assumed to be a close alert or a ping. It is forwarded
+	// at once, even if the tunnel gave up its slot (a lease on the proxy) while idle; see slots.Hold.
+	maxAlert = 39
+	// firstTurnFor is how long the turn that opened a tunnel is valid for its first request. Browsers open tunnels in
+	// advance, and could otherwise send many first requests at once.
+	firstTurnFor = 5 * time.Second
+)
 
-// monitor reports a tunnel's activity to the broker and lets the broker close the tunnel. It closes the TCP
-// connections directly, because closing a TLS connection can block.
+// monitor paces and judges the requests in a tunnel, and lets the broker end it. It closes the TCP connections
+// directly, because closing a TLS connection can block.
 type monitor struct {
 	activity
+	ending
 	failover *failover
 	upstream *net.TCPConn
+	target   peekConn
 	ctx      context.Context
 	hold     *slots.Hold
 	usage    tunnelUsage
-	// answered is true once the target has sent a byte. Only the direction from the target may access it.
-	answered bool
+	// opening is the attempt that opened the tunnel, until the statistics have its result.
+	opening *response
+	// reached is true once the target has sent a byte, and served once it has answered a request. Only the direction
+	// from the target may access these and opening.
+	reached, served bool
+	// checked is the number of the latest request for whose response the backlog was checked.
+	checked int
+	closed  atomic.Bool
 }
 
 // newMonitor returns the monitor of a tunnel that opens now. While the tunnel is idle, the broker may take its slot for
 // another request (see slots.Hold), unless the tunnel is an upgraded HTTP connection.
 func (f *failover) newMonitor(ctx context.Context, upgraded bool) *monitor {
-	m := &monitor{ctx: ctx, failover: f, answered: upgraded, activity: activity{clock: f.options.Clock, last: f.options.Clock.Now(), pinned: upgraded}}
+	m := &monitor{ctx: ctx, failover: f, reached: upgraded, served: upgraded}
+	m.activity = activity{clock: f.options.Clock, last: f.options.Clock.Now(), pinned: upgraded}
 	m.usage = tunnelUsage{usage: usage{started: time.Now(), result: traffic.Tunnel}, failover: f}
 	return m
 }
@@ -40,7 +55,9 @@ func (f *failover) newMonitor(ctx context.Context, upgraded bool) *monitor {
 // the client has already sent through r, or nil.
 func (m *monitor) relay(r *response, hello []byte) {
 	f := m.failover
-	m.upstream, m.usage.slot = r.conn.TCP, r.Slot
+	m.upstream = r.conn.TCP
+	m.usage.slot = r.Slot
+	m.target.Conn = r.conn.Conn.Conn
 	m.hold = f.slots.Attach(f.slotRequest(), r.Slot, m)
 	if hello != nil {
 		m.Writing(true, hello)
@@ -51,36 +68,116 @@ func (m *monitor) relay(r *response, hello []byte) {
 	defer m.hold.Release()
 	defer f.pool.Discard(r.conn)
 	early := r.conn.Detach()
-	t := tunnel.New(f.conn.Conn, r.conn.Conn.Conn, f.conn.Detach(), f.options.IdleTimeout)
+	t := tunnel.New(f.conn.Conn, &m.target, f.conn.Detach(), f.options.IdleTimeout)
 	t.Sent, t.Received, t.Monitor, t.Greeting = counters.sent, counters.received, m, early
 	t.Goroutines = f.goroutines
 	t.Run()
+	m.conclude(t.TargetEnded() && !m.finishing.Load())
+}
 
-	// A client that sent nothing, or left at once, proves nothing about the proxy.
-	if !m.answered && (t.TargetEnded() || m.usage.sent.Load() > 0 && time.Since(m.usage.started) > f.overdueAfter()) {
-		f.slots.Unanswered(r.Slot, f.target.host)
+// conclude judges the last request of a tunnel that has ended.
+func (m *monitor) conclude(targetEnded bool) {
+	f := m.failover
+	// Targets close a connection that they have served when it has been idle, and that can cross a request. And a
+	// client that sent nothing, or left at once, proves nothing about the proxy.
+	waited, unanswered := m.unanswered()
+	hungUp := targetEnded && !m.served && (unanswered || !m.reached)
+	switch {
+	case m.pinned:
+	case hungUp || unanswered && waited > f.overdueAfter():
+		m.usage.result = traffic.TunnelFailed
+		m.hold.Conclude(slots.Result{Host: f.target.host, Failed: true})
+		f.recordFailure(f.latest, statusNoAnswer, "upstream_failed", "the tunnel ended without a response to its request")
+	case m.served:
+		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: m.responseTook()})
+	}
+	m.countOpening(m.usage.result)
+}
+
+// countOpening adds the tunnel to the statistics, unless that has been done.
+func (m *monitor) countOpening(result traffic.Result) {
+	if r := m.opening; r != nil {
+		m.opening = nil
+		m.failover.count(r.attempt, &usage{started: r.started, latency: r.latency, result: result})
 	}
 }
 
-// Writing implements tunnel.Monitor. If the tunnel gave up its slot while idle (see slots.Hold), Writing blocks
-// until the tunnel has a slot again.
-func (m *monitor) Writing(toTarget bool, data []byte) {
-	f := m.failover
-	m.activity.Writing(toTarget, data)
-	m.usage.transfer(toTarget, len(data))
-	if !toTarget && !m.answered {
-		m.answered = true
-		f.slots.Served(m.usage.slot, f.target.host, f.suspects)
+// Writing implements tunnel.Monitor. It blocks while a request waits for its turn, or the tunnel for a slot.
+func (m *monitor) Writing(toTarget bool, data []byte) int {
+	if toTarget && m.finishing.Load() {
+		// The client will repeat this request, so the target must not get it.
+		_ = m.upstream.Close()
+		return len(data)
 	}
-	if len(data) > maxAlert || !m.tls {
-		m.awaitSlot()
+	seen := m.observe(toTarget, data)
+	m.usage.transfer(toTarget, seen.bytes)
+	turns := seen.requests
+	if (seen.bytes > maxAlert || !m.tls || turns > 0) && m.awaitSlot() {
+		turns--
+	}
+	switch {
+	case m.pinned:
+	case !toTarget:
+		m.beforeResponse(seen)
+	case seen.requests > 0:
+		m.beforeRequest(seen, turns)
+	}
+	return seen.bytes
+}
+
+func (m *monitor) beforeRequest(seen observation, turns int) {
+	f := m.failover
+	if seen.previousTook > 0 {
+		m.hold.Conclude(slots.Result{Host: f.target.host, Answered: true, Took: seen.previousTook})
+	}
+	if m.refusesStream(seen) {
+		return
+	}
+	if seen.total == seen.requests && time.Since(m.usage.started) < firstTurnFor {
+		turns--
+	}
+	for range turns {
+		waited, err := m.hold.AwaitTurn(m.ctx)
+		if m.afterWait(waited, err); err != nil {
+			return
+		}
+	}
+	m.forwarded()
+	if f.rules.RequestsPerTunnel > 0 && seen.total >= f.rules.RequestsPerTunnel {
+		m.endAfterResponse(minEndQuiet)
 	}
 }
 
-// awaitSlot aborts the tunnel if it cannot continue within Options.Wait.
-func (m *monitor) awaitSlot() {
+func (m *monitor) beforeResponse(seen observation) {
 	f := m.failover
-	waited, err := m.hold.Resume(m.ctx)
+	if !m.reached {
+		m.reached = true
+		f.slots.Blame(f.suspects, f.target.host, m.usage.slot)
+	}
+	if seen.answered && !m.served {
+		m.served = true
+		m.countOpening(traffic.Tunnel)
+		f.moveIfDetoured(m.ctx, &f.latest, true)
+	}
+	if f.rules.Budgeted && !seen.multiplexed && seen.total > m.checked {
+		m.checked = seen.total
+		if m.hold.Backlog() > maxBacklog {
+			m.endAfterResponse(maxBacklog / 2)
+		}
+	}
+	m.finishIfComplete()
+}
+
+// awaitSlot reports whether the tunnel had to get a slot again.
+func (m *monitor) awaitSlot() bool {
+	resumed, waited, err := m.hold.Resume(m.ctx)
+	m.afterWait(waited, err)
+	return resumed
+}
+
+// afterWait counts a wait for a slot or a turn, and aborts the tunnel if the wait failed.
+func (m *monitor) afterWait(waited time.Duration, err error) {
+	f := m.failover
 	if waited > 0 {
 		f.addTraffic(m.usage.slot, &traffic.Event{Wait: waited})
 	}
@@ -92,11 +189,17 @@ func (m *monitor) awaitSlot() {
 	}
 }
 
+// Gone implements slots.Tunnel.
+func (m *monitor) Gone() bool { return m.closed.Load() || m.target.ended.Load() }
+
 // Close implements slots.Tunnel.
-func (m *monitor) Close() { _, _ = m.failover.tcp.Close(), m.upstream.Close() }
+func (m *monitor) Close() {
+	m.closed.Store(true)
+	_, _ = m.failover.tcp.Close(), m.upstream.Close()
+}
 
 // Abort implements slots.Tunnel and tunnel.Monitor.
 func (m *monitor) Abort() {
-	m.failover.abort()
-	_ = m.upstream.Close()
+	_ = m.failover.tcp.SetLinger(0)
+	m.Close()
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // respond streams r to the client, and reports whether the connection can carry another request.
@@ -32,13 +33,29 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		r.received.Add(int64(n))
 		r.stopIfCutOff()
 	})
-	x.recordIfFailed(r, err)
+	x.concludeResponse(r, err)
 	if err != nil && length == http1.UntilClose {
 		// This body ends when the connection closes, so reset the connection to show that it is truncated. With
 		// Content-Length or chunks, the client detects the truncation itself.
 		x.abort()
 	}
 	return err == nil && !closing
+}
+
+// concludeResponse decides the outcome of a response, after sending its body to the client has returned err.
+func (x *exchange) concludeResponse(r *response, err error) {
+	switch {
+	case r.result == traffic.Failed:
+	case r.body.Broken() && r.CutOff() == nil && x.badBody.Load() == nil:
+		r.result = traffic.Failed
+		r.outcome.Failed = true
+	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:
+		r.outcome.Answered = true
+		if r.result == traffic.OK && x.stream == nil {
+			r.outcome.Took = x.options.Clock.Since(r.began)
+		}
+	}
+	x.recordIfFailed(r, err)
 }
 
 // stopIfCutOff ends an unfinished download once its slot has been cut off, for example by a byte limit.

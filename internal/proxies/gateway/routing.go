@@ -7,9 +7,9 @@ import (
 	"path"
 	"slices"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 )
 
@@ -30,7 +30,8 @@ func (p *peer) applyTarget(ctx context.Context, host string) error {
 	if err := p.slots.Login(ctx, p.login.token); err != nil {
 		return err
 	}
-	rules := p.slots.Rules(host)
+	p.rules = p.slots.Rules(host)
+	rules := &p.rules
 	switch {
 	case rules.Block:
 		p.options.Log.DebugContext(ctx, "blocked a request", "target", host)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 )
 
@@ -25,8 +26,12 @@ const uploadGrace = 100 * time.Millisecond
 type response struct {
 	attempt
 	usage
-	route upstream.Route
-	conn  *upstream.Conn
+	// began is when the request was sent, or else when the attempt started, by Options.Clock.
+	began time.Time
+	// outcome is for the broker. It is set when the attempt ends.
+	outcome slots.Result
+	route   upstream.Route
+	conn    *upstream.Conn
 	// While a goroutine connects, it owns the route and the connection. dialed receives its result, and is nil
 	// otherwise. cancelDial interrupts it.
 	dialed     chan error
@@ -50,6 +55,7 @@ type response struct {
 // send writes the request to an idle connection, or starts to connect to r's proxy. It adds r to x.pending.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
+	r.began = x.options.Clock.Now()
 	r.redial = !mayReuse
 	x.plan(r)
 	if x.reuse(r) {
@@ -76,7 +82,7 @@ func (x *exchange) pollDial(ctx context.Context, r *response, timeout time.Durat
 	x.removePending(r)
 	if err != nil {
 		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
-		x.retryOwnProxy(err)
+		x.retryOwnProxy(r, err)
 		x.finish(r)
 		return true
 	}
@@ -102,6 +108,9 @@ func (x *exchange) write(ctx context.Context, r *response) {
 	}
 	if x.pinned {
 		x.storePin(r)
+	}
+	if !r.reused {
+		r.began = x.options.Clock.Now()
 	}
 	x.lastProgress.CompareAndSwap(0, time.Now().UnixNano())
 	x.scratch = x.scratch[:0]
@@ -154,8 +163,8 @@ func (x *exchange) reuse(r *response) bool {
 		r.conn = x.pool.Reuse(r.Proxy.UID, &r.route, !x.repeatable(), x.wireMeter(r.Slot))
 	}
 	r.reused = r.conn != nil
-	// A verified connection suits any request, so most requests need not look up the target's rules.
-	if !r.reused && x.target.secure && !r.route.SkipVerify && x.slots.Rules(x.target.host).SkipVerify {
+	// A verified connection suits any request.
+	if !r.reused && x.target.secure && !r.route.SkipVerify && x.rules.SkipVerify {
 		r.route.SkipVerify = true
 		return x.reuse(r)
 	}

@@ -26,7 +26,7 @@ func (p *peer) serveSOCKS(ctx context.Context) {
 		_, _ = p.conn.Write(socksReply(socks.CommandNotSupported))
 		return
 	}
-	x := &exchange{failover: failover{peer: p}, opaque: true, needsAttempt: true}
+	x := &exchange{failover: failover{peer: p, opaque: true}, needsAttempt: true}
 	err = p.socksConnect(ctx, x, address)
 	if errors.Is(err, errBlocked) {
 		_, _ = p.conn.Write(socksReply(socks.NotAllowed))
@@ -46,7 +46,7 @@ func (p *peer) socksConnect(ctx context.Context, x *exchange, address string) er
 	if err := p.applyTarget(ctx, t.host); err != nil {
 		return err
 	}
-	intercepts, err := p.intercepts(ctx, t.host)
+	intercepts, err := p.intercepts(t.host)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (p *peer) socksConnect(ctx context.Context, x *exchange, address string) er
 		p.intercept(ctx, t, socksReply(socks.Succeeded))
 		return nil
 	}
-	r, err := x.openTunnel(ctx)
+	r, err := x.startTunnel(ctx)
 	if err == nil {
 		x.serveTunnel(ctx, r, socksReply(socks.Succeeded))
 	}

@@ -127,15 +127,16 @@ type observed struct {
 func (o observed) Read(p []byte) (int, error) {
 	n, err := o.Conn.Read(p)
 	if n > 0 {
-		o.Writing(false, p[:n])
+		o.observe(false, p[:n])
 		o.Written()
 	}
 	return n, err
 }
 
 func (o observed) Write(p []byte) (int, error) {
-	o.Writing(true, p)
-	defer o.Written()
+	for rest := p; len(rest) > 0; o.Written() {
+		rest = rest[o.observe(true, rest).bytes:]
+	}
 	return o.Conn.Write(p)
 }
 
@@ -173,7 +174,7 @@ func TestSessionTicketsAreNotAResponse(t *testing.T) {
 	a := &activity{clock: clocktesting.NewFakeClock(time.Now())}
 	send := func(toTarget bool, kind byte, sizes ...int) phase {
 		for _, size := range sizes {
-			a.Writing(toTarget, append([]byte{kind, 3, 3, byte(size >> 8), byte(size)}, make([]byte, size)...))
+			a.observe(toTarget, append([]byte{kind, 3, 3, byte(size >> 8), byte(size)}, make([]byte, size)...))
 			a.Written()
 		}
 		return a.phase

@@ -75,7 +75,7 @@ file. Invalid lines are reported and skipped.`,
 	f.StringVar(&i.Format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
 	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
-	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy (default 10)")
+	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy; set it if the vendor limits connections (default 100)")
 	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country}")
 	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list; do not contact the cluster")
 	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")

@@ -183,11 +183,15 @@ func (i *Import) annotate(ctx context.Context, c client.Client, value *string) e
 	return c.Patch(ctx, &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}, client.RawPatch(types.MergePatchType, patch))
 }
 
+// DefaultMaxLeases is the maxLeases of a new pool. A browser with a session opens dozens of tunnels through one proxy.
+const DefaultMaxLeases = 100
+
 func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPool, controllerutil.OperationResult, error) {
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}
 	result, err := controllerutil.CreateOrPatch(ctx, c, pool, func() error {
 		if pool.ResourceVersion == "" {
 			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: "list"}}
+			pool.Spec.Template.Spec.MaxLeases = DefaultMaxLeases
 		} else if pool.ListSecretName() == "" {
 			return errNoListSecret
 		}

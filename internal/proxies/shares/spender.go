@@ -3,6 +3,7 @@ package shares
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -37,7 +38,7 @@ type Spender struct {
 // Site is a gateway's use of one site's limits.
 type Site struct {
 	ID    SiteID
-	limit Limit
+	Limit Limit
 	// next is the earliest time of the share's next request, at the given rate. used is the time of the latest
 	// request of any kind.
 	next, used time.Time
@@ -63,7 +64,7 @@ type Balance struct {
 // slowdown, or Unlimited. cutOff is true while the API is unavailable.
 func (s *Spender) Balance(host string, slowedTo float64, cutOff bool, now time.Time) Balance {
 	site := s.siteOf(host)
-	limit := site.limit
+	limit := site.Limit
 	limit.PerMinute = min(limit.PerMinute, slowedTo)
 	b := Balance{Site: site, Next: site.next, own: s.granted.Share.Of(limit)}
 	if b.own.PerMinute == 0 || now.After(s.until) {
@@ -72,7 +73,7 @@ func (s *Spender) Balance(host string, slowedTo float64, cutOff bool, now time.T
 	b.own.Concurrent -= float64(site.fromShare)
 	kept, recalled := s.granted.Recalled[site.ID]
 	slowed := slowedTo < Unlimited
-	if !recalled && !slowed && limit.PerMinute >= MinLocalRate {
+	if !recalled && !slowed && min(limit.PerMinute, limit.PerProxy) >= MinLocalRate {
 		b.Usable = true
 		return b
 	}
@@ -110,16 +111,22 @@ func (s *Spender) siteOf(host string) *Site {
 		site = &Site{ID: IDOf(name)}
 		s.sites[name] = site
 	}
-	site.limit = limit
+	site.Limit = limit
 	return site
 }
 
 // Exceeded names the limit that keeps a request from being sent now, on any proxy, or returns "".
 func (b Balance) Exceeded(now time.Time) string {
-	switch {
-	case b.own.Concurrent < 1:
+	if b.own.Concurrent < 1 {
 		return LimitConcurrent
-	case b.Site.limit.PerProxy < Unlimited && b.Next.Sub(now) > Interval(b.own.PerMinute):
+	}
+	return b.ExceededRate(now)
+}
+
+// ExceededRate is like Exceeded for a further request in a tunnel, which already counts as in progress.
+func (b Balance) ExceededRate(now time.Time) string {
+	switch {
+	case b.Site.Limit.PerProxy < Unlimited && b.Next.Sub(now) > Interval(b.own.PerMinute):
 		return LimitPerProxy
 	case now.Before(b.Next):
 		return LimitPerMinute
@@ -127,11 +134,20 @@ func (b Balance) Exceeded(now time.Time) string {
 	return ""
 }
 
-// LimitsProxies reports whether AllowsOn can be false for any proxy.
-func (b Balance) LimitsProxies() bool { return len(b.Site.byProxy) > 0 }
-
-// AllowsOn reports whether the limit per proxy allows another request through the proxy with this UID.
-func (b Balance) AllowsOn(uid string) bool { return float64(len(b.Site.byProxy[uid])) < b.own.PerProxy }
+// NextOn returns the earliest time of the next request through the proxy with this UID. The spacing divides a whole
+// UsageWindow, so that no minute has more requests than the share allows.
+func (b Balance) NextOn(uid string) time.Time {
+	turns := b.Site.byProxy[uid]
+	if len(turns) == 0 || b.own.PerProxy == 0 {
+		return time.Time{}
+	}
+	next := turns[len(turns)-1].Add(time.Duration(float64(UsageWindow) / b.own.PerProxy))
+	// The share may have shrunk since the earlier requests.
+	if excess := len(turns) - int(min(b.own.PerProxy, math.MaxInt32)); excess >= 0 && turns[excess].Add(UsageWindow).After(next) {
+		return turns[excess].Add(UsageWindow)
+	}
+	return next
+}
 
 // Spend pays for one request through a proxy from the share.
 func (b Balance) Spend(uid string, now time.Time) {
@@ -141,11 +157,15 @@ func (b Balance) Spend(uid string, now time.Time) {
 	}
 	site.next = site.next.Add(Interval(b.own.PerMinute))
 	site.rate = b.own.PerMinute
-	if site.limit.PerProxy < Unlimited {
+	if site.Limit.PerProxy < Unlimited {
 		if site.byProxy == nil {
 			site.byProxy = map[string][]time.Time{}
 		}
-		site.byProxy[uid] = append(site.byProxy[uid], now)
+		turn := b.NextOn(uid)
+		if now.Sub(turn) > CatchUp {
+			turn = now
+		}
+		site.byProxy[uid] = append(site.byProxy[uid], turn)
 	}
 }
 
@@ -194,9 +214,9 @@ func (s *Spender) NewHeartbeat(leave, cutOff bool, now time.Time) Heartbeat {
 	}
 	fits := true
 	for name, site := range s.sites {
-		own := s.granted.Share.Of(site.limit)
+		own := s.granted.Share.Of(site.Limit)
 		use := SiteUse{Limit: site.occupied(now)}
-		use.Keep = site.limit.Concurrent < Unlimited && now.Sub(site.used) < keepFor && own.Concurrent > 0
+		use.Keep = site.Limit.Concurrent < Unlimited && now.Sub(site.used) < keepFor && own.Concurrent > 0
 		fits = fits && own.covers(use.Limit)
 		kept, recalled := s.granted.Recalled[site.ID]
 		if recalled {
@@ -244,5 +264,5 @@ func (s *Site) occupied(now time.Time) Limit {
 
 // isIdle reports whether no request has needed the site for longer than its limit could delay one.
 func (s *Site) isIdle(now time.Time) bool {
-	return s.open == 0 && now.Sub(s.used) > StandbyAfter+Interval(s.limit.PerMinute)
+	return s.open == 0 && now.Sub(s.used) > StandbyAfter+Interval(s.Limit.PerMinute)
 }

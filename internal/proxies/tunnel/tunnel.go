@@ -56,8 +56,9 @@ type Counter interface{ Add(float64) }
 
 // Monitor is called from the goroutines of both directions.
 type Monitor interface {
-	// Writing is called before each write, and Written after it.
-	Writing(toTarget bool, data []byte)
+	// Writing is called before each write, and Written after it. Writing returns how many bytes to write, which is at
+	// least one. It is then called again for the rest.
+	Writing(toTarget bool, data []byte) int
 	Written()
 	// Abort is called when a direction fails or times out, before that direction closes the tunnel. It is not
 	// called for EOF, or for a read that fails because the tunnel is already closed.
@@ -165,20 +166,26 @@ func (t *Tunnel) copyOnce(dst, src net.Conn, buffer []byte, deadline time.Time, 
 }
 
 func (t *Tunnel) write(dst net.Conn, data []byte, count Counter) error {
-	if len(data) == 0 {
-		return nil
-	}
-	if count != nil {
+	if count != nil && len(data) > 0 {
 		count.Add(float64(len(data)))
 	}
-	if t.Monitor != nil {
-		t.Monitor.Writing(dst == t.target, data)
-		defer t.Monitor.Written()
+	for len(data) > 0 {
+		n := len(data)
+		if t.Monitor != nil {
+			n = t.Monitor.Writing(dst == t.target, data)
+		}
+		t.active.Store(time.Now().UnixNano())
+		_ = dst.SetWriteDeadline(t.deadline())
+		_, err := dst.Write(data[:n])
+		if t.Monitor != nil {
+			t.Monitor.Written()
+		}
+		if err != nil {
+			return err
+		}
+		data = data[n:]
 	}
-	t.active.Store(time.Now().UnixNano())
-	_ = dst.SetWriteDeadline(t.deadline())
-	_, err := dst.Write(data)
-	return err
+	return nil
 }
 
 func (t *Tunnel) deadline() time.Time { return time.Unix(0, t.active.Load()+t.idle.Load()) }

@@ -13,9 +13,9 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/ledger"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // The values of apiclient.ByteLimit.Period.

@@ -9,9 +9,9 @@ import (
 	"unicode"
 
 	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

@@ -10,8 +10,8 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

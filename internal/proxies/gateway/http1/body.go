@@ -57,6 +57,9 @@ func (c *Conn) Body(h *Head) Body {
 // Complete reports whether the whole body has been read from the connection.
 func (b *Body) Complete() bool { return errors.Is(b.err, io.EOF) }
 
+// Broken reports whether reading the body has failed.
+func (b *Body) Broken() bool { return b.err != nil && !errors.Is(b.err, io.EOF) }
+
 // CheckBuffered returns the error in the chunks that arrived together with the head, if there is one. It consumes
 // nothing.
 func (b *Body) CheckBuffered() error {

@@ -80,3 +80,12 @@ func (t *transfer) try(fd uintptr) (done bool) {
 	t.n, t.errno = int(n), errno                                                                                                          // #nosec G115 -- at most len(t.data)
 	return errno != syscall.EAGAIN
 }
+
+// Cork makes the kernel send the last bytes that are written to c in one segment with a following CloseWrite, so that
+// the peer cannot see those bytes without the close.
+func Cork(c *net.TCPConn) {
+	if raw, err := c.SyscallConn(); err == nil {
+		// Without the option, the close merely follows a moment later.
+		_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, 1) }) // #nosec G115 -- a descriptor
+	}
+}

@@ -6,3 +6,6 @@ import "net"
 
 // Direct returns c. On Linux, it returns a faster connection.
 func Direct(c *net.TCPConn) net.Conn { return c }
+
+// Cork does nothing on this platform.
+func Cork(*net.TCPConn) {}

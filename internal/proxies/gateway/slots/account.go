@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/recent"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (
@@ -27,7 +27,9 @@ const (
 type account struct {
 	token, name string
 	quota       int
-	slots       map[*Slot]struct{}
+	// maxSpares applies if there is a quota. The gateways together retain at most half of it.
+	maxSpares int
+	slots     map[*Slot]struct{}
 	// feed follows the proxies that the token may lease. selections caches the results of confine.
 	feed       *feed
 	selections recent.Map[string, *Selection]
@@ -128,6 +130,17 @@ func (a *account) idleSlot() *Slot {
 	return nil
 }
 
+// idleInSessions counts the proxies on which the account's sessions have an idle slot.
+func (a *account) idleInSessions() int {
+	proxies := map[*proxy]struct{}{}
+	for s := range a.slots {
+		if s.binding != nil && !s.busy {
+			proxies[s.proxy] = struct{}{}
+		}
+	}
+	return len(proxies)
+}
+
 func (a *account) pendingReleases() []string {
 	return slices.Clone(a.released[:min(len(a.released), reservation.MaxIDs)])
 }
@@ -171,7 +184,11 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 			delete(b.accounts, a.token)
 		}
 	}
+	a.maxSpares = int(float64(a.quota) * b.share.Portion() / 2)
 	for s := range a.slots {
+		if s.hold != nil {
+			s.hold.endIfUnwanted()
+		}
 		if b.sweepSlot(s, now) && len(renew) < reservation.MaxIDs {
 			renew = append(renew, s)
 		}

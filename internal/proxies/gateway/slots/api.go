@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/expiry"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 

@@ -82,10 +82,8 @@ type Broker struct {
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	sessions sessions
-	// unanswered holds, by host, the failures that await proof; see Unanswered.
-	unanswered recent.Map[string, []*Slot]
-	evidence   evidence
-	waiters    []*waiter
+	evidence evidence
+	waiters  []*waiter
 	// unusedWaiter saves an allocation for each request that need not wait.
 	unusedWaiter *waiter
 	tunnels      tunnels
@@ -109,10 +107,9 @@ func New(o Options) (*Broker, error) {
 	b.evidence.fleet = &b.fleet
 	b.evidence.sites.Limit = maxRemembered
 	b.evidence.badPages.Limit = maxBadPages
-	b.evidence.servedBy.Limit = maxRemembered
+	b.evidence.addresses.Limit = maxRemembered
 	b.sessions.bindings.Limit = maxRemembered
 	b.sessions.moves.Limit = maxRemembered
-	b.unanswered.Limit = maxRemembered
 	b.throttles.Limit = maxRemembered
 	return b, err
 }

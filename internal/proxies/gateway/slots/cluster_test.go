@@ -30,8 +30,8 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 const (

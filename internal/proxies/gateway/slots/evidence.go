@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/proxies/recent"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // A target is slowed down when it refuses severalAddresses in one run of refusals. Each served request takes one
@@ -44,6 +44,16 @@ type Outcome struct {
 	// RetryAfter is the delay that the target asked for, or 0. Banned means that a ban rule matches.
 	RetryAfter time.Duration
 	Banned     bool
+	// Took is the time since the attempt began.
+	Took time.Duration
+}
+
+// Verdict is what the broker concludes from an Outcome.
+type Verdict struct {
+	// Pace is the target's pace afterwards.
+	Pace reservation.Pace
+	// TooFast means that the address exceeded its rate, which the broker now observes. The proxy needs no cooldown.
+	TooFast bool
 }
 
 // Refused reports whether o has one of the statuses with which targets shed load.
@@ -54,12 +64,14 @@ func (o Outcome) Refused() bool {
 // explicit reports whether the target said that it limits its load.
 func (o Outcome) explicit() bool { return o.Status == http.StatusTooManyRequests || o.RetryAfter > 0 }
 
-// evidence holds what the gateway has seen of the targets, to decide on slowdowns. It requires the broker's mutex.
+// evidence holds what the gateway has seen of the targets, to pace the requests to them. It requires the broker's mutex.
 type evidence struct {
-	fleet    *fleet
-	sites    recent.Map[siteKey, *site]
-	badPages recent.Map[pageKey, bool]
-	servedBy recent.Map[addressKey, bool]
+	fleet     *fleet
+	sites     recent.Map[siteKey, *site]
+	badPages  recent.Map[pageKey, bool]
+	addresses recent.Map[addressKey, address]
+	// After learnedUntil, no site has a learned rate.
+	learnedUntil time.Time
 }
 
 // siteKey has the scope of a slowdown: one host, through the proxies of one namespace.
@@ -89,44 +101,63 @@ type site struct {
 	// inARow counts all refusals since the latest served request.
 	inARow      int
 	hasBadPages bool
+	typical     typical
+	rate        rate
 }
 
-// Observe records a target's response on the slot s, and returns the target's pace afterwards. If the response may
-// change that pace, Observe waits until the API has applied it.
-func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) reservation.Pace {
+// Observe records a target's response on the slot s, and returns what follows from it. If the response may
+// change the target's pace, Observe waits until the API has applied it.
+func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) Verdict {
 	b.mu.Lock()
-	pace, observation := b.evidence.observe(r, s, o, b.clock.Now())
+	verdict, observation := b.evidence.observe(r, s, o, b.clock.Now())
 	b.mu.Unlock()
 	if observation == nil {
-		return pace
+		return verdict
 	}
 	err := report(ctx, b, s, "report a target's response", reservation.PathSync, reservation.Sync{Observation: observation})
 	if err == nil && observation.SlowDown {
 		b.options.Log.InfoContext(ctx, "slowing down for a target that refuses requests", "target", r.Host, "status", o.Status)
 	}
-	return pace
+	return verdict
 }
 
-func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (reservation.Pace, *reservation.Observation) {
-	key, page := siteKey{r.Host, team.NamespaceOf(s.Proxy.Name)}, maphash.String(pageSeed, o.Path)
-	t, pace := e.siteOf(key), e.fleet.paces[key.host][key.namespace].Pace
+func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (Verdict, *reservation.Observation) {
+	t, pace := e.siteOf(r.Host, s.proxy), e.fleet.paces[r.Host][team.NamespaceOf(s.Proxy.Name)].Pace
 	if !o.Refused() && !o.Banned && o.Status < http.StatusInternalServerError {
-		e.countServed(t, page, now)
-		e.servedBy.Set(addressKey{t, s.proxy}, true)
+		e.countServed(t, maphash.String(pageSeed, o.Path), now)
+		a, _ := e.addresses.Get(addressKey{t, s.proxy})
+		a.lastServed = now
+		if !now.Add(-o.Took).Before(a.noticedAt) {
+			a.served++
+		}
+		e.addresses.Set(addressKey{t, s.proxy}, a)
+	}
+	if pace != reservation.Refusing && e.mayLearn(r.Host, s, o) && e.learn(t, s.proxy, o, now) && o.RetryAfter <= maxPause {
+		return Verdict{Pace: pace, TooFast: true}, nil
 	}
 	slowDown := o.Refused() && pace != reservation.Refusing && e.mustSlowDown(t, r, s, o, pace, now)
 	if !slowDown && pace != reservation.Refusing {
-		return pace, nil
+		return Verdict{Pace: pace}, nil
 	}
 	t.endRun()
-	return reservation.Refusing, &reservation.Observation{
+	return Verdict{Pace: reservation.Refusing}, &reservation.Observation{
 		ID: s.ID, Target: r.Host, Refused: o.Refused(), RetryAfterSeconds: seconds(o.RetryAfter),
 		SlowDown: slowDown, Served: t.served, ServedSeconds: min(now.Sub(t.countedFrom), workedFor).Seconds(),
 		Forbidden: o.Status == http.StatusForbidden && !o.Banned,
 	}
 }
 
-func (e *evidence) siteOf(key siteKey) *site {
+// mayLearn reports whether o can be the answer to the rate of one address.
+func (e *evidence) mayLearn(host string, s *Slot, o Outcome) bool {
+	if !o.explicit() || o.Banned || s.Proxy.Rotating {
+		return false
+	}
+	rules := e.fleet.rulesOf(host)
+	return !rules.NoSlowDown && (!rules.PauseSite || o.RetryAfter == 0)
+}
+
+func (e *evidence) siteOf(host string, p *proxy) *site {
+	key := siteKey{host, team.NamespaceOf(p.Name)}
 	t, known := e.sites.Get(key)
 	if !known {
 		t = &site{}
@@ -189,8 +220,8 @@ func (e *evidence) provesNothing(t *site, r Request, s *Slot, o Outcome, now tim
 }
 
 func (e *evidence) mayBeOldBan(t *site, s *Slot, now time.Time) bool {
-	served, _ := e.servedBy.Get(addressKey{t, s.proxy})
-	return (!served || s.Proxy.Rotating) && now.Sub(t.lastServed) < quietFor && t.inARow < manyRefusals
+	a, _ := e.addresses.Get(addressKey{t, s.proxy})
+	return (a.lastServed.IsZero() || s.Proxy.Rotating) && now.Sub(t.lastServed) < quietFor && t.inARow < manyRefusals
 }
 
 func (t *site) addRefusal(s *Slot, page uint64, pace reservation.Pace, now time.Time) {

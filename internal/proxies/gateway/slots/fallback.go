@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // triedBeforeFallback is the number of failed attempts after which a request moves on to its next pool. A large pool

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // minPoll is the minimum interval between feed requests, which limits their rate when the state changes
@@ -116,8 +116,8 @@ func (b *Broker) update(state reservation.Proxy) {
 }
 
 // reject handles a report that a target has banned or rate-limited one exit address of the rotating proxy p. It
-// stops the reuse of the slots whose session reaches the target from that address. After a ban, it also aborts the
-// tunnels from that address to the target.
+// stops the reuse of the slots whose session reaches the target from that address. It also ends the tunnels
+// from that address to the target.
 func (p *proxy) reject(r reservation.Rejection) {
 	for s := range p.slots {
 		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {
@@ -125,6 +125,8 @@ func (p *proxy) reject(r reservation.Rejection) {
 		}
 		if s.hold != nil && s.hold.bannedBy(r) {
 			s.hold.close(true)
+		} else if s.hold != nil && s.hold.rejectedBy(r) {
+			s.hold.rejected = true
 		}
 	}
 }

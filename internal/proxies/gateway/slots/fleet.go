@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/recent"
-	"example.com/fairlead/internal/proxies/reservation"
 )
 
 // maxRings limits the number of selectors whose matching proxies (see fleet.ring) are cached.
@@ -29,9 +29,11 @@ type fleet struct {
 	// has no entry yet uses the selector's shared entry, whose host is "".
 	turns recent.Map[turnKey, *proxy]
 	// avoided holds, for a proxy and a host, the time until which the proxy is used only as a last resort.
-	avoided recent.Map[avoidKey, time.Time]
-	// After avoidingUntil, no proxy is avoided.
-	avoidingUntil time.Time
+	avoided recent.Map[avoidKey, avoidance]
+	// unanswered holds, by host, the proxies whose failure awaits proof; see fleet.fail.
+	unanswered recent.Map[string, []*proxy]
+	// After avoidingUntil, no proxy is avoided. After slowUntil, none is slow.
+	avoidingUntil, slowUntil time.Time
 	// unroutable holds the hosts that have addresses of only one IP version.
 	unroutable recent.Map[string, missingVersion]
 	// poolTurn rotates the pools that test a refusing target.
@@ -43,6 +45,12 @@ type turnKey struct{ selector, host string }
 type avoidKey struct {
 	proxy *proxy
 	host  string
+}
+
+// avoidance ends at `until`. failures counts the requests in a row that got no answer.
+type avoidance struct {
+	until    time.Time
+	failures int
 }
 
 type proxy struct {
@@ -65,6 +73,9 @@ type proxy struct {
 	avoidUntil, avoidHostsUntil time.Time
 	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
 	strikes int
+	// failing is set once fleet.avoided has counted a failure of this proxy, which saves the others a lookup.
+	failing  bool
+	delivery delivery
 	// exitVersion is set once the proxy has said that it reaches only one IP version (see Broker.Unroutable).
 	exitVersion string
 }
@@ -72,7 +83,8 @@ type proxy struct {
 func newFleet() fleet {
 	return fleet{
 		proxies: map[string]*proxy{}, paces: map[string]map[string]reservation.TargetPace{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
-		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, time.Time]{Limit: maxRemembered},
+		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, avoidance]{Limit: maxRemembered},
+		unanswered: recent.Map[string, []*proxy]{Limit: maxRemembered},
 		unroutable: recent.Map[string, missingVersion]{Limit: maxRemembered},
 	}
 }
@@ -186,7 +198,9 @@ func (f *fleet) takeTurn(p *proxy, key turnKey, isNew bool) {
 }
 
 func (f *fleet) avoid(p *proxy, host string, until time.Time) {
-	f.avoided.Set(avoidKey{p, host}, until)
+	a, _ := f.avoided.Get(avoidKey{p, host})
+	a.until = until
+	f.avoided.Set(avoidKey{p, host}, a)
 	if until.After(f.avoidingUntil) {
 		f.avoidingUntil = until
 	}
@@ -197,7 +211,7 @@ func (f *fleet) avoid(p *proxy, host string, until time.Time) {
 
 func (f *fleet) avoids(p *proxy, host string, now time.Time) bool {
 	if now.Before(p.avoidHostsUntil) {
-		if until, _ := f.avoided.Get(avoidKey{p, host}); now.Before(until) {
+		if a, _ := f.avoided.Get(avoidKey{p, host}); now.Before(a.until) {
 			return true
 		}
 	}

@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/selector"
+	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (
@@ -58,6 +59,8 @@ type Request struct {
 	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if the
 	// broker requested a new slot from the API.
 	Hurry bool
+	// Tunnel means that the slot is for an opaque tunnel, which may carry many requests.
+	Tunnel bool
 	// Client, if set, is polled for a disconnect while the request waits.
 	Client interface{ Gone() bool }
 
@@ -74,11 +77,17 @@ type Use struct {
 	Bans []reservation.BanRule
 	// Exit identifies the session's exit address on a rotating proxy. In an outage, it can differ from the slot's.
 	Exit int
+	// PerProxy is true if the target has a limit per proxy.
+	PerProxy bool
 }
 
 type waiter struct {
 	Request
 	account *account
+	// tunnel is set for a further request in the tunnel that has this slot. It waits only for a turn, and is not among
+	// Broker.waiters. uncounted is set if the API is too old to count it.
+	tunnel    *Slot
+	uncounted bool
 	// pool is the part of Selection that the request may use now (see Broker.choosePool). skipBusy is for its orders.
 	pool     *Selection
 	skipBusy int
@@ -94,12 +103,17 @@ type waiter struct {
 	refused     *Refusal
 	pausedUntil time.Time
 	evictAfter  time.Time
-	// throttle is set once the request has waited for the gateway's share of a site. exceeded names the limit that it
+	// throttle is set once the request has waited for a turn at its site. exceeded names the limit that it
 	// waits for now, if any.
 	throttle *throttle
 	exceeded string
 	// lastResort lets the request use the proxies that recently failed.
 	lastResort bool
+	// fastest is the lowest slowness among the proxies that the latest pick saw, or 0. halfWait is half of Options.Wait.
+	fastest  float64
+	halfWait time.Duration
+	// delay is the time from the delivery of the slot to the request's turn on its proxy.
+	delay time.Duration
 
 	// done is closed once the result (w.use or w.err) is set. It is nil until the request has to wait.
 	done     chan struct{}
@@ -125,12 +139,12 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	if w == nil {
 		w = new(waiter)
 	}
-	*w = waiter{Request: r, account: a}
+	*w = waiter{Request: r, account: a, halfWait: b.options.Wait / 2}
 	a.used, b.unusedWaiter = now, nil
 	b.advance(w, now)
 	if w.finished {
 		defer b.mu.Unlock()
-		if w.order == notOrdered {
+		if w.order == notOrdered && w.throttle == nil {
 			b.unusedWaiter = w
 		}
 		return w.use, w.err
@@ -139,7 +153,11 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	w.waitingSince = now
 	b.waiters = append(b.waiters, w)
 	b.mu.Unlock()
-	b.await(ctx, w)
+	b.await(ctx, w, b.options.Wait)
+	// The API chooses a proxy without knowing the rate that this gateway has learned.
+	if w.delay > 0 {
+		sleep(ctx, min(w.delay, b.options.Wait))
+	}
 	return w.use, w.err
 }
 
@@ -150,10 +168,10 @@ func (b *Broker) Rules(host string) reservation.Rules {
 	return b.fleet.rulesOf(host)
 }
 
-func (b *Broker) await(ctx context.Context, w *waiter) {
+func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
 	b.options.Waiting.Add(1)
 	defer b.options.Waiting.Add(-1)
-	poll, timeout := time.NewTimer(firstPoll), time.NewTimer(b.options.Wait)
+	poll, timeout := time.NewTimer(firstPoll), time.NewTimer(limit)
 	defer poll.Stop()
 	defer timeout.Stop()
 	for first, expired := true, false; ; first = false {
@@ -184,7 +202,7 @@ func (b *Broker) await(ctx context.Context, w *waiter) {
 
 func (b *Broker) timedOut(w *waiter) *Refusal {
 	switch now := b.clock.Now(); {
-	case b.link.down:
+	case b.link.down && w.tunnel == nil:
 		return b.offlineRefusal(w, now)
 	case w.refused != nil && w.refused != errUnavailable:
 		return w.refused
@@ -207,21 +225,28 @@ func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 	}
 	if i := slices.Index(b.waiters, w); i == 0 {
 		b.waiters[0], b.waiters = nil, b.waiters[1:]
-	} else {
+	} else if i > 0 {
 		b.waiters = slices.Delete(b.waiters, i, i+1)
 	}
 	close(w.done)
 }
 
 func (b *Broker) beginUse(w *waiter, s *Slot) {
-	rules := b.fleet.rulesOf(w.Host)
+	rules, now := b.fleet.rulesOf(w.Host), b.clock.Now()
 	w.use = Use{Slot: s, Bans: rules.Bans, Exit: s.Exit}
 	if w.Session != "" {
 		b.sessions.describe(w, s)
 	}
 	if rules.Budgeted || b.fleet.paces[w.Host] != nil {
-		b.spend(w, s, b.clock.Now())
+		g := b.gateOf(w.Host, now)
+		s.site = g.balance.Site
+		w.use.PerProxy = s.site.Limit.PerProxy > 0 && s.site.Limit.PerProxy < shares.Unlimited
+		s.site.Begin(s.fromShare, now)
+		if s.fromShare {
+			g.spend(w, s.proxy, now)
+		}
 	}
+	w.delay = b.evidence.takeTurn(w.Host, s.proxy, now)
 	s.busy = true
 	s.uses++
 }
@@ -231,30 +256,38 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 	if w.finished || !w.acceptsAnySlot(now) {
 		return
 	}
+	if w.tunnel != nil {
+		b.advanceTunnel(w, now)
+		return
+	}
 	w.lastResort, w.exceeded = false, ""
 	if b.link.down {
 		b.prepareOffline(w, now)
 	}
 	b.choosePool(w, now)
-	if w.finished || b.fleet.limited(w.Host) && !b.checkLimits(w, now) {
+	g := b.gateOf(w.Host, now)
+	if w.finished || g.limited && !b.checkLimits(w, &g, now) {
 		return
 	}
 	mayOrder := w.mayOrder(now) && !b.link.down
-	s, p, usable := b.pick(w, mayOrder && b.canLease(w.account, now), now)
-	switch {
-	case s != nil:
-		b.deliver(w, s, nil)
-	case p != nil:
-		w.account.freeCapacity(p, now)
-		b.order(w, p, false, true)
+	// An account at its quota can get a lease in place of an idle one.
+	canLease := mayOrder && !b.link.doubtful(now) && (!w.account.atQuota() || w.account.idleSlot() != nil)
+	switch c := b.pick(w, &g, canLease, now); {
+	case c.slot != nil:
+		c.slot.leaveIdle()
+		b.deliver(w, c.slot, nil)
+	case c.proxy != nil:
+		w.account.freeCapacity(c.proxy, now)
+		b.order(w, c.proxy, false, true)
+	case c.due.IsZero():
+		b.handleNoSlot(w, c.busy, mayOrder, now)
+	case c.busy:
+		b.throttleUntil(w, &g, c.due, now)
+		b.handleNoSlot(w, true, mayOrder, now)
 	default:
-		b.handleNoSlot(w, usable, mayOrder, now)
+		w.exceeded = shares.LimitPerProxy
+		b.awaitLimits(w, &g, c.due, now)
 	}
-}
-
-// canLease reports whether the API can grant the account a lease, if need be in place of an idle one.
-func (b *Broker) canLease(a *account, now time.Time) bool {
-	return !b.link.doubtful(now) && (!a.atQuota() || a.idleSlot() != nil)
 }
 
 // handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 

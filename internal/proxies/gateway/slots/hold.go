@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // Tunnel is a connection that the broker may close. Its methods must not block.
@@ -19,6 +19,10 @@ type Tunnel interface {
 	// Close closes an idle tunnel normally. Abort resets a tunnel that may be in use.
 	Close()
 	Abort()
+	// End ends the tunnel between two requests, once it has been silent for at least the given time.
+	End(quiet time.Duration)
+	// Gone reports whether the tunnel has ended.
+	Gone() bool
 }
 
 // Hold is a tunnel's claim on a proxy. To carry data, the tunnel needs a slot, which is a lease that serves one
@@ -34,7 +38,13 @@ type Hold struct {
 	parked   atomic.Bool
 	// slot is nil while the tunnel is parked.
 	slot *Slot
+	// rejected is set once a client has reported a rate limit for the tunnel's exit on a rotating proxy.
+	rejected bool
 }
+
+// drainQuiet is the silence after which a tunnel leaves a draining proxy. It is longer than for a cooldown, because
+// the proxy still works.
+const drainQuiet = 2 * time.Second
 
 // Attach gives slot s to a tunnel. r is the request that obtained the slot. To free the slot afterwards, the
 // caller must call Hold.Release instead of Broker.Put.
@@ -44,22 +54,33 @@ func (b *Broker) Attach(r Request, s *Slot, t Tunnel) *Hold {
 	return h
 }
 
-// Resume waits for a slot if the tunnel is parked, and returns how long that took. It may be called concurrently.
-func (h *Hold) Resume(ctx context.Context) (time.Duration, error) {
+// Resume waits for a slot if the tunnel is parked, and returns how long that took. A new slot includes a turn for one
+// request. Resume may be called concurrently.
+func (h *Hold) Resume(ctx context.Context) (resumed bool, waited time.Duration, err error) {
 	if !h.parked.Load() {
-		return 0, nil
+		return false, 0, nil
 	}
 	h.resuming.Lock()
 	defer h.resuming.Unlock()
 	if !h.parked.Load() {
-		return 0, nil
+		return false, 0, nil
 	}
 	started := h.broker.clock.Now()
 	use, err := h.broker.Get(ctx, h.request)
 	if err == nil {
 		h.attach(use.Slot)
 	}
-	return h.broker.clock.Since(started), err
+	return true, h.broker.clock.Since(started), err
+}
+
+// Conclude records the result of one request in the tunnel.
+func (h *Hold) Conclude(r Result) {
+	b := h.broker
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p := b.fleet.proxies[h.request.only]; p != nil {
+		b.evidence.conclude(p, r, b.clock.Now())
+	}
 }
 
 // Release ends the claim and frees the tunnel's slot, if any. Call it only after the last Resume has returned.
@@ -90,7 +111,21 @@ func (h *Hold) attach(s *Slot) {
 // The methods below require the broker's mutex.
 
 func (h *Hold) bannedBy(r reservation.Rejection) bool {
-	return r.Banned && r.Target == h.request.Host && r.Exit == h.slot.exit(h.session)
+	return r.Banned && h.rejectedBy(r)
+}
+
+func (h *Hold) rejectedBy(r reservation.Rejection) bool {
+	return r.Target == h.request.Host && r.Exit == h.slot.exit(h.session)
+}
+
+// endIfUnwanted ends a tunnel whose proxy would get no new one for its host. A trial is the exception to its cooldown.
+func (h *Hold) endIfUnwanted() {
+	switch s := h.slot; {
+	case h.rejected || s.proxy.Cooldowns[h.request.Host] == reservation.Cooling && !s.Trial:
+		h.tunnel.End(0)
+	case !s.proxy.Available:
+		h.tunnel.End(drainQuiet)
+	}
 }
 
 func (h *Hold) detach() *Slot {
@@ -129,12 +164,14 @@ func (h *Hold) close(abort bool) {
 	}
 }
 
-// closeOn aborts the tunnels through p whose target has banned p. It also closes each parked tunnel that
-// would be unable to resume, because p is unavailable or is cooling down for the tunnel's target.
+// closeOn aborts the tunnels through p whose target has banned p. It ends the others between two requests if p is
+// unavailable, or is cooling down for their target.
 func (t *tunnels) closeOn(p *proxy) {
 	for s := range p.slots {
 		if s.hold != nil && p.Cooldowns[s.hold.request.Host] == reservation.Banned {
 			s.hold.close(true)
+		} else if s.hold != nil {
+			s.hold.endIfUnwanted()
 		}
 	}
 	for h := range t.parked[p.UID] {

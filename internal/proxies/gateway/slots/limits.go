@@ -4,12 +4,15 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
 // A host is limited if it has a budget or is slowed down. Each request to it is paid from the gateway's share, or else
 // granted by the API, which then also chooses the proxy. The methods in this file require b.mu.
+
+// busyTunnelRate, per minute, is about the most requests that one tunnel carries.
+const busyTunnelRate = 1200
 
 func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted || f.paces[host] != nil }
 
@@ -51,56 +54,68 @@ func (f *fleet) setPace(t reservation.TargetPace) {
 	}
 }
 
-// checkLimits reports whether the gateway's share allows a request to a limited host now. If not, it makes w wait for
-// the share, or orders the request from the API.
-func (b *Broker) checkLimits(w *waiter, now time.Time) bool {
-	balance, t := b.balance(w.Host, now)
-	if balance.Usable {
-		w.exceeded = t.exceeded(balance, now)
-		if w.exceeded == "" && b.exhaustsProxies(w, balance) {
-			w.exceeded = shares.LimitPerProxy
-		}
+// checkLimits reports whether the gateway's share allows a request to a limited host now, on some proxy. If not, it
+// makes w wait.
+func (b *Broker) checkLimits(w *waiter, g *gate, now time.Time) bool {
+	if b.placedByAPI(w, g) {
+		g.balance.Usable = false
+	}
+	if g.balance.Usable {
+		w.exceeded = g.exceeded(w, now)
 		if w.exceeded == "" {
 			return true
 		}
-		b.awaitShare(w, balance, t, now)
 	}
 	// An idle tunnel to any host of the site counts against maxConcurrent, here and at the API.
 	if w.exceeded == shares.LimitConcurrent || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
-		b.tunnels.evict(func(s *Slot) bool { return s.site == balance.Site || s.hold.request.Host == w.Host }, now)
+		b.tunnels.evict(func(s *Slot) bool { return s.site == g.balance.Site || s.hold.request.Host == w.Host }, now)
 	}
-	switch {
-	case !b.link.down && (!balance.Usable || w.Hurry || now.Sub(w.throttle.shortSince) > spillAfter):
-		b.awaitTurn(w, now)
-	case w.Hurry:
-		b.deliver(w, nil, ErrNoOther)
-	}
+	b.awaitLimits(w, g, time.Time{}, now)
 	return false
 }
 
-// exhaustsProxies reports whether the share of the limit per proxy is spent on every proxy that w could use.
-func (b *Broker) exhaustsProxies(w *waiter, balance shares.Balance) bool {
-	if !balance.LimitsProxies() {
-		return false
-	}
-	if p := b.boundProxy(w); p != nil {
-		return !balance.AllowsOn(p.UID)
-	}
-	return !slices.ContainsFunc(b.fleet.ring(w.pool), func(p *proxy) bool { return w.allows(p) && balance.AllowsOn(p.UID) })
+// placedByAPI reports whether w is a tunnel whose proxy the API must choose. Tunnels on one proxy divide its limit
+// between them, and only the API sees those of all gateways.
+func (b *Broker) placedByAPI(w *waiter, g *gate) bool {
+	return w.Tunnel && g.limited && !b.link.down && g.balance.Site.Limit.PerProxy < busyTunnelRate
 }
 
-// awaitTurn takes the next step for a request that the API must grant. The request keeps an order queued at the API
-// until it is granted or its wait ends.
-func (b *Broker) awaitTurn(w *waiter, now time.Time) {
-	if w.order == notOrdered && b.fleet.isOutOfProxies(w) {
-		b.deliver(w, nil, ErrNoOther)
+// awaitLimits makes w wait for its turn, and also orders it from the API if the share is not enough. due is the
+// earliest turn on a proxy, if w waits for that.
+func (b *Broker) awaitLimits(w *waiter, g *gate, due, now time.Time) {
+	if w.finished {
 		return
 	}
-	if w.mayOrder(now) {
+	t := b.awaitShare(w, g, due, now)
+	switch spills := g.limited && (b.spills(g, t, now) || w.Hurry && !b.link.down); {
+	case !spills && w.Hurry, spills && w.order == notOrdered && b.fleet.isOutOfProxies(w):
+		b.deliver(w, nil, ErrNoOther)
+	case spills && w.mayOrder(now):
 		w.account.freeCapacity(nil, now)
 		// Options that match no proxy are refused at once, so the first order for those does not queue.
 		b.order(w, nil, !w.Hurry && (w.refused != nil || len(b.fleet.ring(w.Selection)) > 0), false)
 	}
+}
+
+// awaitShare queues w until the site's next turn or, if that has come, until due.
+func (b *Broker) awaitShare(w *waiter, g *gate, due, now time.Time) *throttle {
+	if !g.limited {
+		return b.throttleUntil(w, g, due, now)
+	}
+	if !g.balance.Usable {
+		return b.throttleUntil(w, g, time.Time{}, now)
+	}
+	if !now.Before(g.balance.Next) {
+		return b.throttleUntil(w, g, due, now)
+	}
+	t := b.throttleUntil(w, g, g.balance.Next, now)
+	t.closed = true
+	return t
+}
+
+// spills reports whether the requests to a limited host must also be sent to the API.
+func (b *Broker) spills(g *gate, t *throttle, now time.Time) bool {
+	return !b.link.down && (!g.balance.Usable || now.Sub(t.shortSince) > spillAfter)
 }
 
 // orderSpare replaces the slot of a request that the API counted, which cannot be reused. A crawl of such requests
@@ -112,24 +127,27 @@ func (b *Broker) orderSpare(s *Slot, now time.Time) {
 	}
 }
 
-// excluded returns the UIDs of the proxies that the API must not choose for a request. They are the
-// proxies that were tried, and those that recently failed, unless no other is left.
+// excluded returns the UIDs of the proxies that the API must not choose for a request. They are the proxies that were
+// tried. Unless no other is left, they are also those that recently failed, and the slow ones that are busy.
 func (f *fleet) excluded(w *waiter, now time.Time) []string {
-	if w.Session != "" || now.After(f.avoidingUntil) {
+	if w.Session != "" || w.only != "" || now.After(f.avoidingUntil) && now.After(f.slowUntil) {
 		return w.Exclude
 	}
-	excluded, others := slices.Clone(w.Exclude), false
-	for _, p := range f.ring(w.Selection) {
-		switch {
-		case !w.allows(p):
-		case !f.avoids(p, w.Host, now):
-			others = true
-		case len(excluded) < maxExcluded:
-			excluded = append(excluded, p.UID)
+	ring := f.ring(w.Selection)
+	w.fastest = 0
+	for _, p := range ring {
+		if f.suits(w, p, now) && (w.fastest == 0 || p.slowness(now) < w.fastest) {
+			w.fastest = p.slowness(now)
 		}
 	}
-	if !others {
+	if w.fastest == 0 {
 		return w.Exclude
+	}
+	excluded := slices.Clone(w.Exclude)
+	for _, p := range ring {
+		if len(excluded) < maxExcluded && w.allows(p) && (f.avoids(p, w.Host, now) || w.prefersWaiting(p, p.load(), now)) {
+			excluded = append(excluded, p.UID)
+		}
 	}
 	return excluded
 }

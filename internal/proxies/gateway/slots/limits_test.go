@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/reservation"
 	"example.com/fairlead/internal/proxies/selector"
 	"example.com/fairlead/internal/proxies/shares"
 )
@@ -80,15 +80,38 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 func (s *simulation) startCrawledGateway(port int) *crawledGateway {
 	g := s.startGateway(port)
 	return &crawledGateway{g, s.crawl(func(ctx context.Context, host string) bool {
-		use, err := g.Get(ctx, slots.Request{Token: token, Selection: anyProxy, Host: host})
+		// A tunnel can outlast the grace period, and with it the share of maxConcurrent.
+		r := slots.Request{Token: token, Selection: anyProxy, Host: host, Tunnel: host != "narrow.example" && s.intN(2) == 0}
+		use, err := g.Get(ctx, r)
 		if err != nil {
 			return false
 		}
-		s.fetch(fmt.Sprint("gateway ", port), host, use.Proxy.UID, fault(g.fault.Load()))
-		g.Put(use.Slot)
+		fetch := func() { s.fetch(fmt.Sprint("gateway ", port), host, use.Proxy.UID, fault(g.fault.Load())) }
+		fetch()
+		if !r.Tunnel {
+			g.Put(use.Slot, slots.Result{})
+			return true
+		}
+		hold := g.Attach(r, use.Slot, busyTunnel{})
+		defer hold.Release()
+		for range 2 {
+			if _, err := hold.AwaitTurn(ctx); err != nil {
+				break
+			}
+			fetch()
+		}
 		return true
 	})}
 }
+
+// busyTunnel is a tunnel that is never idle.
+type busyTunnel struct{}
+
+func (busyTunnel) Quiet(time.Time) (time.Duration, bool) { return -1, false }
+func (busyTunnel) Close()                                {}
+func (busyTunnel) Abort()                                {}
+func (busyTunnel) End(time.Duration)                     {}
+func (busyTunnel) Gone() bool                            { return false }
 
 func (s *simulation) leaseDirectly(ctx context.Context, host string) bool {
 	e := s.engine()

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // maxQueued limits how many orders (API calls that acquire a slot) may wait at the API for one token and host.
@@ -93,17 +93,18 @@ func (b *Broker) awaitOrder(w *waiter, p *proxy, order reservation.Order, sent t
 		if p != nil && p.UID != grant.Proxy.UID {
 			p.fullUntil = b.clock.Now().Add(retryPause)
 		}
-		b.handleGrant(w, b.adopt(w, grant, order.FromShare, sent), order.FromShare)
+		b.handleGrant(w, b.adopt(w, grant, order.FromShare, sent))
 	case err == nil:
 		w.account.release(grant.ID)
 	}
 }
 
-func (b *Broker) handleGrant(w *waiter, s *Slot, fromShare bool) {
-	switch now := b.clock.Now(); {
+func (b *Broker) handleGrant(w *waiter, s *Slot) {
+	now := b.clock.Now()
+	switch g := b.gateOf(w.Host, now); {
 	case w.finished:
 		b.passOn(s, w.Host, now)
-	case fromShare && !b.admits(w, s.proxy, now): // other requests have spent the share meanwhile
+	case s.fromShare && !g.admits(w, s.proxy, now): // another request has taken the turn meanwhile
 		b.offer(s, now)
 		b.advance(w, now)
 	default:
@@ -135,6 +136,10 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	}
 	now := b.clock.Now()
 	w.refused = r
+	// Other holders of the token use its quota too, so the account can be at it with few slots of its own.
+	if s := w.account.idleSlot(); r.Code == codeQuota && s != nil {
+		s.release()
+	}
 	switch {
 	case waited && (r.Code == codeBudget || r.Code == codeNoMatch):
 		// Queue again at once. The request waits even if its turn is too far away: a crawler that was refused

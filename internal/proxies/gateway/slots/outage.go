@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // While its link is down, the broker sends no orders or reports, and serves requests with the slots that it holds.
@@ -60,7 +60,7 @@ func (w *waiter) heldProxies() (held []*proxy) {
 func (b *Broker) offlineRefusal(w *waiter, now time.Time) *Refusal {
 	refusal := *errUnavailable
 	ring := b.fleet.ring(w.Selection)
-	balance, _ := b.balance(w.Host, now)
+	g := b.gateOf(w.Host, now)
 	cooling := func(p *proxy) bool { return p.Cooldowns[w.Host] != "" }
 	switch {
 	case b.options.Grace > 0 && b.share.Expired(now):
@@ -73,7 +73,7 @@ func (b *Broker) offlineRefusal(w *waiter, now time.Time) *Refusal {
 	case w.exceeded != "":
 		refusal.Code = codeBudget
 		refusal.Message = "target " + w.Host + " is at this gateway's share of its " + w.exceeded + " limit while the lease API is unavailable"
-	case b.fleet.limited(w.Host) && !balance.Usable:
+	case g.limited && !g.balance.Usable:
 		refusal.Message += ", and this gateway has no share of the limits of target " + w.Host
 	default:
 		refusal.Message += ", and this gateway has no free lease for the request"

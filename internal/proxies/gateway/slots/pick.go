@@ -4,34 +4,66 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// pick chooses a proxy for request w. It goes through the proxies that match w's selector in round-robin order,
-// and returns the first one that has an idle slot (a lease that w can reuse), with that slot.
+const (
+	// A pick compares at most maxCompared proxies that are not slow, and maxVisited in all, once it has found one.
+	maxCompared = 4
+	maxVisited  = 64
+)
+
+// choice is the result of Broker.pick.
+type choice struct {
+	// proxy is nil if no proxy can take the request now. slot is an idle slot on it, or nil if one must be ordered.
+	proxy *proxy
+	slot  *Slot
+	cost  float64
+	// busy is true if some proxy could serve the request when it has capacity.
+	busy bool
+	// due is the earliest turn among the proxies that have to wait for one, or zero.
+	due time.Time
+}
+
+// pick chooses a proxy for request w. It goes through the proxies that match w's selector in round-robin order, and
+// takes the first that has capacity, unless a later one would finish the request much sooner.
 //
-// mayOrder is true if the caller may order a new slot from the API. In that case, pick also stops at a proxy on
-// which the API is likely to grant one, and returns that proxy with a nil slot.
-//
-// The result `usable` is true if any proxy could serve w, whether or not it has free capacity.
-func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *proxy, usable bool) {
+// mayOrder is true if the caller may order a new slot from the API. Otherwise only an idle slot counts as capacity.
+func (b *Broker) pick(w *waiter, g *gate, mayOrder bool, now time.Time) (c choice) {
 	if w.Session != "" || w.only != "" {
-		if p = b.boundProxy(w); p == nil {
-			return nil, nil, false
+		if p := b.boundProxy(w); p != nil && b.fleet.suits(w, p, now) {
+			b.consider(&c, w, p, g, mayOrder, now)
 		}
-		return b.consider(w, p, mayOrder, now)
+		return c
 	}
 	ring, key := b.fleet.ring(w.pool), turnKey{w.pool.key, w.Host}
 	start, isNew := b.fleet.turn(ring, key)
-	for i := range ring {
-		s, p, ok := b.consider(w, ring[(start+i)%len(ring)], mayOrder, now)
-		if p != nil {
-			b.fleet.takeTurn(p, key, isNew)
-			return s, p, true
+	w.fastest = 0
+	for i, compared := 0, 0; i < len(ring); i++ {
+		// No cost is below 1, so a choice within the tolerance of that is final.
+		if c.proxy != nil && (c.cost <= tolerance || compared >= maxCompared || i >= maxVisited) {
+			break
 		}
-		usable = usable || ok
+		p := ring[(start+i)%len(ring)]
+		if !b.fleet.suits(w, p, now) {
+			continue
+		}
+		slowness := p.slowness(now)
+		if w.fastest == 0 || slowness < w.fastest {
+			w.fastest = slowness
+		}
+		if slowness <= tolerance && c.proxy != nil {
+			compared++
+		}
+		b.consider(&c, w, p, g, mayOrder, now)
 	}
-	return nil, nil, usable
+	if c.proxy != nil && w.prefersWaiting(c.proxy, c.proxy.load(), now) {
+		return choice{busy: c.busy || c.due.IsZero(), due: c.due}
+	}
+	if c.proxy != nil {
+		b.fleet.takeTurn(c.proxy, key, isNew)
+	}
+	return c
 }
 
 // boundProxy returns the proxy that w must use, or nil if that proxy is unknown. A request in a session must use
@@ -43,27 +75,33 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 	return b.fleet.proxies[w.only]
 }
 
-// consider is like pick for the single proxy p. A new slot can be requested even on a full proxy if one of its
-// slots is idle, because freeCapacity releases the idle slot first.
-func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*Slot, *proxy, bool) {
-	if !b.fleet.suits(w, p, now) {
-		return nil, nil, false
+// consider makes p the choice if it can take w now, and is much better than the choice so far. A new slot can be
+// ordered even on a full proxy if one of its slots is idle, because freeCapacity releases the idle slot first.
+func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool, now time.Time) {
+	cost := float64(p.load()+1) * p.slowness(now)
+	if c.proxy != nil && c.cost <= tolerance*cost {
+		return
 	}
-	if !b.admits(w, p, now) {
-		return nil, nil, true
+	if next := g.nextOn(p, now); now.Before(next) {
+		if c.due.IsZero() || next.Before(c.due) {
+			c.due = next
+		}
+		return
 	}
-	if p.Cooldowns[w.Host] == "" {
-		for i, s := range slices.Backward(p.idle) {
-			if b.owns(w, s) && b.reusable(s, now) {
-				p.idle = slices.Delete(p.idle, i, i+1)
-				return s, p, true
-			}
+	var idle *Slot
+	for _, s := range slices.Backward(p.idle) {
+		if p.Cooldowns[w.Host] == "" && b.owns(w, s) && b.reusable(s, now) {
+			idle = s
+			break
 		}
 	}
-	if mayOrder && (p.hasCapacity(now) || p.surplus(now) != nil) {
-		return nil, p, true
+	if idle == nil && (!mayOrder || !p.hasCapacity(now) && p.surplus(now) == nil) {
+		c.busy = true
+		return
 	}
-	return nil, nil, true
+	c.proxy = p
+	c.slot = idle
+	c.cost = cost
 }
 
 // freeCapacity releases idle slots, so that the API can grant a new slot. If p is full, it releases a surplus slot
@@ -86,7 +124,11 @@ func (a *account) freeCapacity(p *proxy, now time.Time) {
 func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 	// A proxy with an entry in Cooldowns may be due for a trial, which the API must grant.
 	p := s.proxy
-	return b.owns(w, s) && b.fleet.suits(w, p, now) && p.Cooldowns[w.Host] == "" && w.selects(p) && w.acceptsAnySlot(now) && b.admits(w, p, now)
+	if !b.owns(w, s) || !b.fleet.suits(w, p, now) || p.Cooldowns[w.Host] != "" || !w.selects(p) || !w.acceptsAnySlot(now) {
+		return false
+	}
+	g := b.gateOf(w.Host, now)
+	return g.admits(w, p, now) && !w.prefersWaiting(p, p.load()-1, now) && !b.placedByAPI(w, &g)
 }
 
 // isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could

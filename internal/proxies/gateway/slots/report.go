@@ -10,18 +10,13 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 const (
 	// feedLag is how long this gateway avoids a proxy after reporting a ban or rate limit on it. The API puts the
 	// proxy in cooldown, but the gateway learns of that only a little later, from the API's feed of updates.
 	feedLag = 500 * time.Millisecond
-	// suspectFor is how long a proxy is a last resort for a host: the gateway prefers any other proxy for that
-	// host. The period starts when a request to the host has failed on this proxy and then succeeded on another.
-	suspectFor = 30 * time.Second
-	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
-	maxStrikes = 3
 	// unreachableFor is how long a proxy is a last resort after it was reported as unreachable. The API
 	// withholds the proxy from the reporting client for the same time.
 	unreachableFor = 15 * time.Second
@@ -144,55 +139,6 @@ func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 		b.fleet.avoid(s.proxy, r.Target, now.Add(feedLag))
 	}
 	return true
-}
-
-// Served records that a request to host succeeded on slot s. The parameter suspects lists the slots on which the
-// same request failed earlier. Their proxies become a last resort for that host. They are not reported to the API:
-// withdrawing a proxy is left to the prober.
-func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s.proxy.strikes = 0
-	now := b.clock.Now()
-	if len(suspects) == 0 && now.After(b.fleet.avoidingUntil) {
-		return
-	}
-	for _, suspect := range append(b.takeUnanswered(s.proxy, host, now), suspects...) {
-		if p := suspect.proxy; p != s.proxy {
-			b.fleet.avoid(p, host, now.Add(suspectFor))
-			if p.strikes++; p.strikes >= maxStrikes {
-				p.avoidUntil = now.Add(suspectFor)
-			}
-		}
-	}
-}
-
-// Unanswered records that a request or tunnel to host got no byte on slot s, and could not be repeated. The host's
-// next requests prefer other proxies. The failure counts against the proxy only once one of those succeeds.
-func (b *Broker) Unanswered(s *Slot, host string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.fleet.avoid(s.proxy, host, b.clock.Now().Add(suspectFor))
-	others, _ := b.unanswered.Get(host)
-	b.unanswered.Set(host, append(slices.DeleteFunc(others, func(o *Slot) bool { return o.proxy == s.proxy }), s))
-}
-
-// takeUnanswered returns the slots on which host recently did not answer, now that it has answered through p. If p
-// is among them, the target was at fault, so it clears them all and returns none. It requires b.mu.
-func (b *Broker) takeUnanswered(p *proxy, host string, now time.Time) []*Slot {
-	unanswered, _ := b.unanswered.Get(host)
-	if len(unanswered) == 0 {
-		return nil
-	}
-	b.unanswered.Set(host, nil)
-	unanswered = slices.DeleteFunc(unanswered, func(s *Slot) bool { return !b.fleet.avoids(s.proxy, host, now) })
-	if !slices.ContainsFunc(unanswered, func(s *Slot) bool { return s.proxy == p }) {
-		return unanswered
-	}
-	for _, s := range unanswered {
-		b.fleet.avoid(s.proxy, host, now)
-	}
-	return nil
 }
 
 // IsLast reports whether the proxy of s is the only one that could serve r.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/proxies/reservation"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
@@ -69,11 +69,13 @@ type Slot struct {
 	cutOff atomic.Pointer[Refusal]
 }
 
-// Put ends the caller's use of s.
-func (b *Broker) Put(s *Slot) {
+// Put ends the caller's use of s, which had the given result.
+func (b *Broker) Put(s *Slot, r Result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.endUse(s, b.clock.Now())
+	now := b.clock.Now()
+	b.evidence.conclude(s.proxy, r, now)
+	b.endUse(s, now)
 }
 
 // The methods below require b.mu.
@@ -130,13 +132,16 @@ func (b *Broker) reusable(s *Slot, now time.Time) bool {
 
 func (s *Slot) grace() time.Duration { return time.Duration(s.GraceSeconds) * time.Second }
 
-// spare reports whether the idle slot s is worth holding for an outage. A token with a quota may need it elsewhere.
+// spare reports whether the idle slot s is worth holding for an outage. A token with a quota may need it elsewhere,
+// so it retains only its sessions' slots, and only while it is well below that quota.
 // Spares take at most half of a proxy, because they stay reserved for the grace period if the gateway crashes.
 func (s *Slot) spare(now time.Time) bool {
 	a, p := s.account, s.proxy
 	switch {
-	case s.GraceSeconds == 0 || a.quota > 0 || p.slotOf(a, s) || slices.Index(p.idle, s) >= max(p.MaxLeases/2, 1):
+	case s.GraceSeconds == 0 || p.slotOf(a, s) || slices.Index(p.idle, s) >= max(p.MaxLeases/2, 1):
 		return false
+	case a.quota > 0:
+		return s.binding != nil && now.Sub(s.idleSince) < keepSpare && a.idleInSessions() <= a.maxSpares
 	case !s.lastInPool():
 		return now.Sub(s.idleSince) < keepSpare && len(a.slots) <= maxSpares && p.MaxLeases >= minSpareCapacity
 	case s.Autoscaled:
@@ -223,6 +228,11 @@ func (s *Slot) lose() {
 	}
 }
 
+func (s *Slot) leaveIdle() {
+	i := slices.Index(s.proxy.idle, s)
+	s.proxy.idle = slices.Delete(s.proxy.idle, i, i+1)
+}
+
 // drop removes s from its account and proxy, and reports whether it was still held.
 func (s *Slot) drop() bool {
 	if _, held := s.account.slots[s]; !held {
@@ -231,8 +241,7 @@ func (s *Slot) drop() bool {
 	delete(s.account.slots, s)
 	delete(s.proxy.slots, s)
 	if !s.busy {
-		i := slices.Index(s.proxy.idle, s)
-		s.proxy.idle = slices.Delete(s.proxy.idle, i, i+1)
+		s.leaveIdle()
 	}
 	s.retired = true
 	return true

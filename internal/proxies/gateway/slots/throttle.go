@@ -11,58 +11,79 @@ import (
 // spillAfter is how long the share of a site must have been too small before requests are ordered from the API.
 const spillAfter = time.Second
 
-// throttle orders the requests that wait for the gateway's share of one site. The methods in this file require b.mu.
+// throttle is the queue of the requests that wait for a turn at one site. The methods in this file require b.mu.
 type throttle struct {
-	// scheduled is true while a timer will serve the waiting requests. A new request must not overtake them.
-	scheduled bool
-	// shortSince is when requests began to wait for the share. It is zero once one did not have to.
+	// waiting may include requests that have finished.
+	waiting []*waiter
+	// timer serves the queue at wakeAt, unless that is zero. If closed is true, the whole site waits until then, and a
+	// new request must not overtake the queue.
+	timer  *time.Timer
+	wakeAt time.Time
+	closed bool
+	// shortSince is when requests began to wait for the share. It is zero once none had to.
 	shortSince time.Time
 	// lastServed holds, for the accounts that had to wait, the number of their latest turn.
 	lastServed map[*account]int
 	turns      int
 }
 
-// balance returns what the gateway may spend of a limited host, and the host's throttle if it has one.
-func (b *Broker) balance(host string, now time.Time) (shares.Balance, *throttle) {
-	balance := b.share.Balance(host, b.fleet.slowedTo(host), b.link.down, now)
-	t, _ := b.throttles.Get(balance.Site.ID)
-	return balance, t
+// gate holds what limits the requests to a host at one moment.
+type gate struct {
+	host string
+	// balance and throttle are set only if the host is limited. throttle may be nil even then.
+	limited  bool
+	balance  shares.Balance
+	throttle *throttle
+	evidence *evidence
 }
 
-// exceeded is like Balance.Exceeded, but also considers the requests that are already waiting. t may be nil.
-func (t *throttle) exceeded(balance shares.Balance, now time.Time) string {
-	limit := balance.Exceeded(now)
-	if limit == "" && t != nil && t.scheduled {
+func (b *Broker) gateOf(host string, now time.Time) gate {
+	g := gate{host: host, limited: b.fleet.limited(host), evidence: &b.evidence}
+	if g.limited {
+		g.balance = b.share.Balance(host, b.fleet.slowedTo(host), b.link.down, now)
+		g.throttle, _ = b.throttles.Get(g.balance.Site.ID)
+	}
+	return g
+}
+
+// exceeded names the limit that keeps w from spending the share now, on any proxy, or returns "".
+func (g *gate) exceeded(w *waiter, now time.Time) string {
+	limit := g.balance.Exceeded(now)
+	if w.tunnel != nil {
+		limit = g.balance.ExceededRate(now)
+	}
+	if limit == "" && g.throttle != nil && g.throttle.closed {
 		return shares.LimitPerMinute
 	}
 	return limit
 }
 
-// admits reports whether the limits of w's host allow the gateway to send it through p now.
-func (b *Broker) admits(w *waiter, p *proxy, now time.Time) bool {
-	if !b.fleet.limited(w.Host) {
-		return true
+// nextOn returns the time of the next turn on p, by the share and by the rate that the gateway has learned.
+func (g *gate) nextOn(p *proxy, now time.Time) time.Time {
+	next := g.evidence.nextTurn(g.host, p, now)
+	if g.limited {
+		if turn := g.balance.NextOn(p.UID); turn.After(next) {
+			return turn
+		}
 	}
-	balance, t := b.balance(w.Host, now)
-	return balance.Usable && t.exceeded(balance, now) == "" && balance.AllowsOn(p.UID)
+	return next
 }
 
-// spend counts w's use of s against the limits of its host. endUse ends it.
-func (b *Broker) spend(w *waiter, s *Slot, now time.Time) {
-	balance, t := b.balance(w.Host, now)
-	s.site = balance.Site
-	s.site.Begin(s.fromShare, now)
-	if !s.fromShare {
-		return
-	}
-	balance.Spend(s.Proxy.UID, now)
-	switch {
+// admits reports whether the gateway may send w through p now.
+func (g *gate) admits(w *waiter, p *proxy, now time.Time) bool {
+	return (!g.limited || g.balance.Usable && g.exceeded(w, now) == "") && !now.Before(g.nextOn(p, now))
+}
+
+// spend pays for w's request through p from the share.
+func (g *gate) spend(w *waiter, p *proxy, now time.Time) {
+	g.balance.Spend(p.UID, now)
+	switch t := g.throttle; {
 	case t == nil:
-	case w.throttle == nil:
-		t.shortSince = time.Time{}
-	default:
+	case w.throttle != nil:
 		t.turns++
 		t.lastServed = with(t.lastServed, w.account, t.turns)
+	case !slices.ContainsFunc(t.waiting, func(w *waiter) bool { return !w.finished }):
+		t.shortSince = time.Time{}
 	}
 }
 
@@ -78,49 +99,58 @@ func (b *Broker) endUse(s *Slot, now time.Time) {
 		return
 	}
 	site.End(s.fromShare)
-	if t, _ := b.throttles.Get(site.ID); t != nil && !t.shortSince.IsZero() && !t.scheduled {
+	if t, _ := b.throttles.Get(site.ID); t != nil && !t.closed && site.Limit.Concurrent < shares.Unlimited {
 		b.serveThrottled(t, now)
 	}
 }
 
-// awaitShare makes w wait for the gateway's share of its site.
-func (b *Broker) awaitShare(w *waiter, balance shares.Balance, t *throttle, now time.Time) {
+// throttleUntil queues w for a turn, and makes sure that the queue is served at the given time, unless that has passed.
+func (b *Broker) throttleUntil(w *waiter, g *gate, until, now time.Time) *throttle {
+	id := shares.IDOf(g.host)
+	if g.limited {
+		id = g.balance.Site.ID
+	}
+	t, _ := b.throttles.Get(id)
 	if t == nil {
 		t = &throttle{}
-		b.throttles.Set(balance.Site.ID, t)
+		b.throttles.Set(id, t)
 	}
-	w.throttle = t
+	if w.throttle != t {
+		w.throttle = t
+		t.waiting = append(slices.DeleteFunc(t.waiting, func(w *waiter) bool { return w.finished }), w)
+	}
 	if t.shortSince.IsZero() {
 		t.shortSince = now
 	}
-	if t.scheduled || !now.Before(balance.Next) {
-		return
+	if !now.Before(until) || !t.wakeAt.IsZero() && !until.Before(t.wakeAt) {
+		return t
 	}
-	t.scheduled = true
-	time.AfterFunc(min(balance.Next.Sub(now), retryPause), func() {
+	// The share can grow meanwhile, which brings the turn forward.
+	pause := min(until.Sub(now), retryPause)
+	t.wakeAt = now.Add(pause)
+	if t.timer != nil {
+		t.timer.Stop()
+	}
+	t.timer = time.AfterFunc(pause, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		t.scheduled = false
+		t.wakeAt = time.Time{}
+		t.closed = false
 		b.serveThrottled(t, b.clock.Now())
 	})
+	return t
 }
 
 // serveThrottled advances the requests that wait for a site. The tokens take turns, so that none gains from more
 // connections.
 func (b *Broker) serveThrottled(t *throttle, now time.Time) {
-	var waiting []*waiter
-	for _, w := range b.waiters {
-		if w.throttle == t {
-			waiting = append(waiting, w)
+	waiting := slices.Clone(t.waiting)
+	for turns := -1; len(waiting) > 0 && !t.closed; waiting = waiting[1:] {
+		if turns != t.turns {
+			turns = t.turns
+			slices.SortStableFunc(waiting, func(v, w *waiter) int { return cmp.Compare(t.lastServed[v.account], t.lastServed[w.account]) })
 		}
-	}
-	for len(waiting) > 0 && !t.scheduled {
-		next := slices.MinFunc(waiting, func(v, w *waiter) int { return cmp.Compare(t.lastServed[v.account], t.lastServed[w.account]) })
-		waiting = slices.DeleteFunc(waiting, func(w *waiter) bool { return w == next })
-		b.advance(next, now)
-		if balance, _ := b.balance(next.Host, now); !balance.Usable || balance.Exceeded(now) == shares.LimitConcurrent {
-			return
-		}
+		b.advance(waiting[0], now)
 	}
 }
 

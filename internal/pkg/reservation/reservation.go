@@ -21,14 +21,16 @@ const (
 	PathReserve = "/v1/gateway/reserve"
 	PathSync    = "/v1/gateway/sync"
 	PathFeed    = "/v1/gateway/feed"
+	// An API of release 0.5.0 lacks PathTurn.
+	PathTurn = "/v1/gateway/turn"
 )
 
-// PathHeartbeat takes a shares.Heartbeat by PUT. An API of release 0.4.0 lacks it.
+// PathHeartbeat takes a Heartbeat by PUT. An API of release 0.4.0 lacks it.
 const PathHeartbeat = "/v1/gateway/heartbeat"
 
 // These headers extend orders and renewals. They are not fields, because an older API rejects unknown fields.
 const (
-	// HeaderGateway holds shares.Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
+	// HeaderGateway holds Heartbeat.Gateway, and HeaderGrace the seconds to add to a lease's TTL.
 	HeaderGateway = "Fairlead-Gateway"
 	HeaderGrace   = "Fairlead-Grace"
 	// HeaderFromShare marks an order whose requests the gateway counts against its own share of the target's limits.
@@ -62,6 +64,21 @@ type Order struct {
 	// FromShare is sent as HeaderFromShare.
 	FromShare bool `json:"-"`
 }
+
+// Turn asks the API to count a further request in the tunnel that has the reservation ID. The response is 204 when
+// the request may be sent, or budget_exceeded after a few seconds.
+type Turn struct {
+	ID     string `json:"id"`
+	Target string `json:"target"`
+	// WaitedMillis is how long the request has waited so far.
+	WaitedMillis int64 `json:"waitedMillis,omitempty"`
+}
+
+// Heartbeat and Allowance are the messages of package shares, under the names that lease.Engine.Heartbeat was released with.
+type (
+	Heartbeat shares.Heartbeat
+	Allowance shares.Allowance
+)
 
 // Grant is a reservation.
 type Grant struct {

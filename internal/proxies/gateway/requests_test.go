@@ -1,0 +1,223 @@
+package gateway
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/eventually"
+)
+
+// opaqueTunnel is a keep-alive HTTPS connection that, like httpx's, never repeats a request.
+type opaqueTunnel struct {
+	*tls.Conn
+	reader  *bufio.Reader
+	connect http.Header
+}
+
+func (w *testEnv) openOpaque(login string) *opaqueTunnel {
+	resp, conn := w.send(login, http.MethodConnect, "example.com:443", "\r\n")
+	secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+	return &opaqueTunnel{secure, bufio.NewReader(secure), resp.Header}
+}
+
+// get returns the first word of the page, or "closed".
+func (o *opaqueTunnel) get() string {
+	_, _ = io.WriteString(o, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n")
+	resp, err := http.ReadResponse(o.reader, nil)
+	if err != nil {
+		return "closed"
+	}
+	word, _, _ := strings.Cut(string(must(io.ReadAll(resp.Body))), " ")
+	return word
+}
+
+func (o *opaqueTunnel) expectEnd(t *testing.T) {
+	t.Helper()
+	if _, err := o.reader.ReadByte(); !errors.Is(err, io.EOF) {
+		t.Errorf("the tunnel ended with %v, want EOF", err)
+	}
+}
+
+func nameProxy(w http.ResponseWriter, _ *http.Request, proxy string) {
+	_, _ = io.WriteString(w, proxy+strings.Repeat(" ", maxHeadOnly))
+}
+
+func TestRequestsInATunnelSpendTheBudget(t *testing.T) {
+	for _, limit := range []string{"perMinute", "perProxyPerMinute"} {
+		t.Run(limit, func(t *testing.T) {
+			arrivals := make(chan time.Time, 3)
+			s := newSite(t, "targets: [{target: example.com, "+limit+": 50}]", func(w http.ResponseWriter, r *http.Request, proxy string) {
+				arrivals <- time.Now()
+				nameProxy(w, r, proxy)
+			})
+			// The API grants such a rate by its own clock. A stall can only make the requests later.
+			opened := time.Now()
+			tunnel := s.openOpaque(anyProxy)
+			for turn := range time.Duration(3) {
+				equal(t, "page", tunnel.get(), "a")
+				if after := (<-arrivals).Sub(opened); after < turn*time.Minute/50 {
+					t.Errorf("request %d arrived after %s, before its turn", turn+1, after)
+				}
+			}
+		})
+	}
+}
+
+func TestTunnelEndsIfItsNextTurnIsFarAway(t *testing.T) {
+	tunnel := newSite(t, "targets: [{target: example.com, perMinute: 1}]", nameProxy).openOpaque(anyProxy)
+	equal(t, "page", tunnel.get(), "a")
+	tunnel.expectEnd(t)
+}
+
+func TestRequestsPerTunnel(t *testing.T) {
+	s := newSite(t, "targets: [{target: example.com, requestsPerTunnel: 2}]", nameProxy)
+	for _, proxy := range []string{"a", "b"} {
+		tunnel := s.openOpaque(anyProxy)
+		equal(t, "pages", []string{tunnel.get(), tunnel.get()}, []string{proxy, proxy})
+		tunnel.expectEnd(t)
+	}
+}
+
+func TestReportEndsAnIdleTunnel(t *testing.T) {
+	s := newSite(t, "", nameProxy)
+	const login = "session=s:crawler-token"
+	tunnel := s.openOpaque(login)
+	first := tunnel.get()
+	check(s.api.Report(t.Context(), tunnel.connect.Get(headerLease), client.Report{Result: client.RateLimited}))
+	tunnel.expectEnd(t)
+	if next := s.openOpaque(login).get(); next == first || next == "closed" {
+		t.Errorf("the session's next page is %q, want another proxy than %s", next, first)
+	}
+}
+
+func TestDrainEndsABusyTunnelAfterAWholeResponse(t *testing.T) {
+	arrived, drained := make(chan struct{}), make(chan struct{})
+	s := newSite(t, "", func(w http.ResponseWriter, r *http.Request, proxy string) {
+		close(arrived)
+		<-drained
+		nameProxy(w, r, proxy)
+	})
+	p := s.add("d", tunnelTo(t, s.server.Listener.Addr().String(), "127.0.0.2", &s.tunnels), 10)
+	tunnel, page := s.openOpaque("name=d:crawler-token"), make(chan string)
+	go func() { page <- tunnel.get() }()
+	<-arrived
+	draining := p.DeepCopy()
+	draining.ResourceVersion = "2"
+	draining.Status.Phase = crawl.PhaseDraining
+	s.proxies.handler.OnUpdate(p, draining)
+	must(s.desk.Engine()).AwaitGateways(t.Context())
+	close(drained)
+	equal(t, "the page in progress", <-page, "a")
+	tunnel.expectEnd(t)
+}
+
+func TestProxyThatASiteHangsUpOnIsAvoided(t *testing.T) {
+	newHangingUp := func(t *testing.T, on string) *site {
+		return newSite(t, "", func(w http.ResponseWriter, r *http.Request, proxy string) {
+			if strings.Contains(on, proxy) {
+				panic(http.ErrAbortHandler)
+			}
+			nameProxy(w, r, proxy)
+		})
+	}
+	pages := func(s *site, login string, n int) (got []string) {
+		for range n {
+			tunnel := s.openOpaque(login)
+			got = append(got, tunnel.get())
+			_ = tunnel.Close()
+			eventually.Until(s.t, "the tunnel is judged", func() bool { return s.gauge("fairlead_gateway_connections") == 0 })
+		}
+		return got
+	}
+	t.Run("without a session", func(t *testing.T) {
+		equal(t, "pages", pages(newHangingUp(t, "a"), anyProxy, 5), []string{"closed", "b", "c", "b", "c"})
+	})
+	t.Run("a session moves", func(t *testing.T) {
+		got := pages(newHangingUp(t, "a"), "session=s:crawler-token", 5)
+		equal(t, "pages", got, []string{"closed", "closed", got[2], got[2], got[2]})
+		equal(t, "served", got[2] != "closed", true)
+	})
+	t.Run("a session stays if the site hangs up on all", func(t *testing.T) {
+		s := newHangingUp(t, "abc")
+		pages(s, "session=s:crawler-token", 4)
+		equal(t, "moves", s.site("example.com").Moves, nil)
+	})
+}
+
+func TestPlainHTTPInATunnelRotates(t *testing.T) {
+	w := newTestEnv(t)
+	for _, name := range []string{"a", "b"} {
+		site := serve(t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) })
+		w.add(name, tunnelTo(t, site.Listener.Addr().String(), "127.0.0.1", new(atomic.Int32)), 10)
+	}
+	_, conn := w.send(anyProxy, http.MethodConnect, "shop.example:80", "\r\n")
+	reader, pages := bufio.NewReader(conn), ""
+	for range 4 {
+		must(io.WriteString(conn, "GET / HTTP/1.1\r\nhost: shop.example\r\nconnection: keep-alive\r\n\r\n"))
+		pages += string(must(io.ReadAll(must(http.ReadResponse(reader, nil)).Body)))
+	}
+	equal(t, "pages", pages, "baba")
+}
+
+func TestRequestsAreCountedFromTLSRecords(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		for _, h2 := range []bool{false, true} {
+			t.Run(fmt.Sprint(tls.VersionName(version), " h2=", h2), func(t *testing.T) {
+				t.Parallel()
+				a := &activity{clock: clocktesting.NewFakeClock(time.Now())}
+				site := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					must(io.Copy(io.Discard, r.Body))
+					size := 30_000
+					if r.URL.Path == "/download" {
+						size = 8 << 20
+					}
+					_, _ = w.Write(make([]byte, size))
+				}))
+				site.EnableHTTP2 = h2
+				site.StartTLS()
+				defer site.Close()
+				transport := site.Client().Transport.(*http.Transport)
+				transport.TLSClientConfig.MaxVersion = version
+				transport.DialContext = func(_ context.Context, network, address string) (net.Conn, error) {
+					return observed{must(net.Dial(network, address)), a}, nil
+				}
+				// The count is exact for HTTP/1.1. For HTTP/2, it may be too high by the given excess.
+				before := 0
+				expect := func(what string, requests, excess int) {
+					t.Helper()
+					a.mu.Lock()
+					defer a.mu.Unlock()
+					if n := a.total - before; n < requests || n > requests && (!h2 || n > requests+excess) {
+						t.Errorf("%s counted as %d requests, want %d", what, n, requests)
+					}
+					before = a.total
+				}
+				for i := range 20 {
+					fetch(site.Client(), http.MethodGet, fmt.Sprint(site.URL, "/products/category/item-", i), 1)
+				}
+				expect("20 pages", 20, 2)
+				fetch(site.Client(), http.MethodGet, site.URL+"/download?name=a-large-archive", 1)
+				expect("a download", 1, 2)
+				resp := must(site.Client().Post(site.URL+"/upload", "application/octet-stream", bytes.NewReader(make([]byte, 8<<20))))
+				check(resp.Body.Close())
+				expect("an upload", 1, 8)
+			})
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package slots
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// slowFor is how long a proxy counts as slow without a further request. One request then tests it again.
+	slowFor = 15 * time.Second
+	// tolerance is how many times the best proxy's cost another may have, and still get its turn.
+	tolerance = 2
+	// negligible is added to durations before they are compared, so that the jitter of a fast site makes no proxy slow.
+	negligible = 25 * time.Millisecond
+	// minSamples is how many requests a host must have served before its typical duration is known.
+	minSamples = 5
+)
+
+// delivery is how long a proxy's latest requests took, from their start to the end of the response.
+type delivery struct {
+	// ratios compares each of them with what is typical for its host. One slow page does not make a proxy slow, so
+	// the best ratio counts.
+	ratios [3]float64
+	took   time.Duration
+	at     time.Time
+}
+
+// typical is a moving average of the durations of a host's requests, which outliers barely move.
+type typical struct {
+	duration time.Duration
+	samples  int
+}
+
+// record adds a request that p has served.
+func (p *proxy) record(host *typical, took time.Duration, now time.Time) {
+	if host.samples >= minSamples {
+		d := &p.delivery
+		copy(d.ratios[1:], d.ratios[:])
+		d.ratios[0] = float64(took+negligible) / float64(host.duration+negligible)
+		d.took = took
+		d.at = now
+	}
+	if host.samples > 0 {
+		took = min(took, tolerance*(host.duration+negligible))
+	}
+	host.samples = min(host.samples+1, 16)
+	host.duration += (took - host.duration) / time.Duration(host.samples)
+}
+
+// slowness returns how many times as long as is typical p takes for a request. It is at least 1.
+func (p *proxy) slowness(now time.Time) float64 {
+	ratio := slices.Min(p.delivery.ratios[:])
+	if ratio <= 1 || now.Sub(p.delivery.at) > slowFor {
+		return 1
+	}
+	return ratio
+}
+
+// load counts this gateway's requests and tunnels on p.
+func (p *proxy) load() int { return len(p.slots) - len(p.idle) + p.ordering }
+
+// prefersWaiting reports whether w is better off waiting for a faster proxy than joining the load of the slow proxy p.
+// It waits at most as long as p takes, so a crawl that needs the slow proxies too still gets them.
+func (w *waiter) prefersWaiting(p *proxy, load int, now time.Time) bool {
+	return load > 0 && w.fastest > 0 && p.slowness(now) > tolerance*w.fastest && w.waited(now) < min(p.delivery.took, w.halfWait)
+}
+
+// TypicalDuration returns how long a request to host takes through proxies like that of s. It returns 0 if that is
+// unknown, or if the host's rate is limited, which makes even a slow proxy worth using.
+func (b *Broker) TypicalDuration(s *Slot, host string) time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	t := b.evidence.siteOf(host, s.proxy)
+	if t.typical.samples < minSamples || b.fleet.limited(host) || t.rate.perSecond(b.clock.Now()) > 0 {
+		return 0
+	}
+	return t.typical.duration
+}

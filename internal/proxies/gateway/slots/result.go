@@ -1,0 +1,128 @@
+package slots
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// suspectFor is how long a proxy is a last resort for a host: the gateway prefers any other proxy for that
+	// host. The period starts when a request to the host has failed on this proxy and then succeeded on another.
+	suspectFor = 30 * time.Second
+	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
+	maxStrikes = 3
+	// sessionFailures is how many requests in a row a session's proxy must fail before another is tried. One dropped
+	// connection must not sign a crawler out.
+	sessionFailures = 2
+)
+
+// Result is how a request ended. The zero value says nothing about the proxy, as when the client has hung up.
+type Result struct {
+	Host string
+	// Answered means that the target's whole response arrived. Took is then the request's duration, or 0 if that
+	// cannot be compared with others.
+	Answered bool
+	Took     time.Duration
+	// Failed means that the response did not arrive, or broke off, and that no other proxy could be tried.
+	Failed bool
+}
+
+// Blame records that host has responded on the slot s, after the same request failed on the suspects. Their proxies
+// become a last resort for that host. They are not reported to the API: withdrawing a proxy is left to the prober.
+func (b *Broker) Blame(suspects []*Slot, host string, s *Slot) {
+	if len(suspects) == 0 {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, suspect := range suspects {
+		if suspect.proxy != s.proxy {
+			b.fleet.strike(suspect.proxy, host, b.clock.Now())
+		}
+	}
+}
+
+// FailingProxy returns the UID of the proxy of r's session if that keeps failing for r.Host, and "" otherwise.
+func (b *Broker) FailingProxy(r Request) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.accounts[r.Token]
+	if a == nil {
+		return ""
+	}
+	bound, _ := b.sessions.bindings.Get(bindingKey{a, a.confine(r.Selection).key, r.Session, r.Host})
+	if bound == nil {
+		return ""
+	}
+	if avoided, _ := b.fleet.avoided.Get(avoidKey{bound.proxy, r.Host}); avoided.failures < sessionFailures {
+		return ""
+	}
+	return bound.proxy.UID
+}
+
+// The methods below require the broker's mutex.
+
+// conclude applies the result of a request through p.
+func (e *evidence) conclude(p *proxy, r Result, now time.Time) {
+	if r.Failed {
+		e.fleet.fail(p, r.Host, now)
+	}
+	if !r.Answered {
+		return
+	}
+	e.fleet.succeed(p, r.Host, now)
+	if r.Took > 0 {
+		p.record(&e.siteOf(r.Host, p).typical, r.Took, now)
+	}
+	if p.slowness(now) > tolerance {
+		e.fleet.slowUntil = now.Add(slowFor)
+	}
+}
+
+// fail makes host's next requests prefer other proxies than p. The failure counts against p only once one of those
+// succeeds.
+func (f *fleet) fail(p *proxy, host string, now time.Time) {
+	before, _ := f.avoided.Get(avoidKey{p, host})
+	f.avoided.Set(avoidKey{p, host}, avoidance{failures: before.failures + 1})
+	f.avoid(p, host, now.Add(suspectFor))
+	p.failing = true
+	if others, _ := f.unanswered.Get(host); !slices.Contains(others, p) {
+		f.unanswered.Set(host, append(others, p))
+	}
+}
+
+// succeed settles the failures of host that await proof, now that it has answered through p. If p had failed too, the
+// target was at fault.
+func (f *fleet) succeed(p *proxy, host string, now time.Time) {
+	p.strikes = 0
+	if p.failing {
+		if a, _ := f.avoided.Get(avoidKey{p, host}); a.failures > 0 {
+			f.avoided.Set(avoidKey{p, host}, avoidance{until: a.until})
+		}
+	}
+	if now.After(f.avoidingUntil) {
+		return
+	}
+	unanswered, _ := f.unanswered.Get(host)
+	if len(unanswered) == 0 {
+		return
+	}
+	f.unanswered.Set(host, nil)
+	unanswered = slices.DeleteFunc(unanswered, func(q *proxy) bool { return !f.avoids(q, host, now) })
+	targetFailed := slices.Contains(unanswered, p)
+	for _, q := range unanswered {
+		if targetFailed {
+			f.avoided.Set(avoidKey{q, host}, avoidance{})
+		} else {
+			f.strike(q, host, now)
+		}
+	}
+}
+
+func (f *fleet) strike(p *proxy, host string, now time.Time) {
+	f.avoid(p, host, now.Add(suspectFor))
+	p.strikes++
+	if p.strikes >= maxStrikes {
+		p.avoidUntil = now.Add(suspectFor)
+	}
+}
