@@ -79,7 +79,7 @@ type Queue struct {
 func serve(ctx context.Context, o Options) error {
 	recorder := events.NewRecorder(o.Kubernetes, o.Log)
 	defer closeEvents(recorder)
-	q := queues{options: o, running: map[string]queue{}}
+	q := queues{options: o, events: recorder, running: map[string]queue{}}
 	defer q.stopAll(stopAllTimeout) // stops the workers concurrently, to fit in the pod's termination grace period
 	if o.Addons != nil {
 		watching, stop := context.WithCancel(ctx)
@@ -167,6 +167,7 @@ func register(w sdkworker.Worker, name string, fn any) {
 // queues runs the task queue workers, including one per provider in the providers file.
 type queues struct {
 	options Options
+	events  *events.Recorder
 	running map[string]queue
 	// others are the workers that do not depend on the providers file.
 	others []sdkworker.Worker
@@ -224,7 +225,7 @@ func (q *queues) reconcile() {
 		}
 		w := newWorker(q.options, wire.ProviderQueue(name))
 		observed := &instrumented{Provider: p, name: name, metrics: q.options.ProviderMetrics}
-		acts := &instance.Activities{Client: q.options.Kubernetes, Provider: observed, ClusterID: cluster}
+		acts := &instance.Activities{Client: q.options.Kubernetes, Provider: observed, ClusterID: cluster, Events: q.events}
 		register(w, wire.ActivityPrepare, acts.Prepare)
 		register(w, wire.ActivityCreate, acts.Create)
 		register(w, wire.ActivityGet, acts.Get)

@@ -13,10 +13,12 @@ import (
 
 	"go.temporal.io/sdk/activity"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/desired"
+	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
@@ -39,6 +41,8 @@ type Activities struct {
 	Provider provider.Provider
 	// ClusterID is the cluster that Provider was built for, if known.
 	ClusterID string
+	// Events records what the provider reports during Create. It may be nil.
+	Events *events.Recorder
 }
 
 // Prepare runs the slow work that the provider needs before Create, such as uploading a base image. Its progress
@@ -80,6 +84,10 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 	if in.Settled && attempt(ctx) == 1 {
 		call = provider.WithSettled(call)
 	}
+	call = provider.WithProgress(call, func(message string) {
+		p := metav1.ObjectMeta{Namespace: in.Proxy.Namespace, Name: in.Proxy.Name, UID: types.UID(in.Proxy.UID)}
+		a.Events.Tell(&crawl.Proxy{ObjectMeta: p}, events.Normal("CreateProgress", message))
+	})
 	inst, err := a.Provider.Create(call, req)
 	if err != nil {
 		return wire.Instance{}, fmt.Errorf("create instance %s: %w", in.Entry.Name, err)

@@ -100,7 +100,8 @@ func WithProgress(ctx context.Context, report func(message string)) context.Cont
 }
 
 // ReportProgress describes the progress of Prepare, for example "uploading
-// debian-12: 512 of 2048 MiB". The message must not contain secrets.
+// debian-12: 512 of 2048 MiB". During Create, each message becomes an Event of the Proxy.
+// The message must not contain secrets.
 func ReportProgress(ctx context.Context, message string) {
 	if report, ok := ctx.Value(progressKey{}).(func(string)); ok {
 		report(message)

@@ -60,10 +60,19 @@ func (f *Front) track(c Call, r reply) {
 	}
 }
 
+// run launches an instance. A refusal, such as for lack of capacity, also binds the client token to its parameters.
 func (f *Front) run(c Call, fault Fault) reply {
+	f.advance()
 	token := c.Form.Get("ClientToken")
 	if at := slices.IndexFunc(f.instances, func(i *Instance) bool { return token != "" && i.Launch.Get("ClientToken") == token }); at >= 0 {
 		return f.instances[at].replay(c)
+	}
+	if first, ok := f.refused[token]; ok && token != "" && !maps.EqualFunc(c.Form, first, slices.Equal) {
+		return mismatch()
+	}
+	if fault.Code != "" {
+		f.refused[token] = c.Form
+		return failure(fault.Code, "This error was injected.")
 	}
 	if refusal := f.validate(c); refusal.status != 0 {
 		return refusal
@@ -109,13 +118,17 @@ func (f *Front) validate(c Call) reply {
 func (i *Instance) replay(c Call) reply {
 	switch {
 	case !maps.EqualFunc(c.Form, i.Launch, slices.Equal):
-		return failure("IdempotentParameterMismatch", "Arguments on this idempotent request are inconsistent with arguments used in previous request(s).")
+		return mismatch()
 	case i.State == Terminated:
 		return failure("IdempotentInstanceTerminated", "The client token you have provided is associated with a terminated instance. Please use a different client token.")
 	}
 	root := parse(i.reservation)
 	i.overlay(root.at("instancesSet", "item"))
 	return reply{http.StatusOK, root.render()}
+}
+
+func mismatch() reply {
+	return failure("IdempotentParameterMismatch", "Arguments on this idempotent request are inconsistent with arguments used in previous request(s).")
 }
 
 func (f *Front) describe(c Call) reply {

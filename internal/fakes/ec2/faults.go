@@ -16,6 +16,9 @@ var statuses = map[string]int{
 	"RequestLimitExceeded": http.StatusServiceUnavailable, "Unavailable": http.StatusServiceUnavailable,
 }
 
+// earlyCodes refuse a launch before its client token is read.
+var earlyCodes = []string{"AuthFailure", "UnauthorizedOperation", "RequestLimitExceeded", "InternalError", "Unavailable"}
+
 // Fault changes the outcome of one request. The zero value changes nothing.
 type Fault struct {
 	// Code refuses the request with this error code.

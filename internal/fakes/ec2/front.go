@@ -18,6 +18,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -63,10 +64,12 @@ type Front struct {
 	mu        sync.Mutex
 	instances []*Instance
 	groups    map[string]string
-	faults    func(Call) Fault
-	rules     []Rule
-	buckets   map[string]*rate.Limiter
-	counts    map[string]int
+	// refused has the parameters of each refused launch, by client token.
+	refused map[string]url.Values
+	faults  func(Call) Fault
+	rules   []Rule
+	buckets map[string]*rate.Limiter
+	counts  map[string]int
 	// replies caches moto's answers to Describe actions, because moto is slow.
 	replies map[string]reply
 }
@@ -91,6 +94,7 @@ func (m *Moto) Start(dir string, o Options) (*Front, error) {
 		Account: fmt.Sprint(first), CredentialsFile: filepath.Join(dir, "credentials"), moto: m, options: o,
 		accounts: map[string]string{KeyID: fmt.Sprint(first), OtherKeyID: fmt.Sprint(first + 1)},
 		groups:   map[string]string{}, buckets: map[string]*rate.Limiter{}, counts: map[string]int{}, replies: map[string]reply{},
+		refused: map[string]url.Values{},
 	}
 	if err := f.WriteCredentials(KeyID, SecretKey); err != nil {
 		return nil, err
@@ -200,7 +204,11 @@ func (f *Front) serve(c Call) (answer reply, lost bool) {
 		f.counts["throttled"]++
 		return failure("RequestLimitExceeded", "Request limit exceeded."), false
 	}
-	switch fault := f.fault(c); fault.Code {
+	fault := f.fault(c)
+	if c.Action == "RunInstances" && !c.DryRun() && !slices.Contains(earlyCodes, fault.Code) {
+		return f.run(c, fault), fault.LoseReply
+	}
+	switch fault.Code {
 	case "":
 		return f.handle(c, fault), fault.LoseReply
 	case "UnauthorizedOperation":

@@ -122,8 +122,8 @@ func providerFindings(h *crawl.ProviderHealth) []Finding {
 	for _, t := range h.Status.Targets {
 		if !t.Ready {
 			f.Message += "; " + text.Joined(t.Name, cmp.Or(t.Message, t.Reason))
-			// A provider that is merely full still runs its proxies. A pool that needs more has its own finding.
-			f.Warning = f.Warning && (t.Reason == "InstancesExhausted" || t.Reason == "NoFreeAddress")
+			// A provider that is merely full or outdated still runs its proxies. A pool that needs more has its own finding.
+			f.Warning = f.Warning && slices.Contains([]string{"InstancesExhausted", "NoFreeAddress", "SoldOut", "ReplacementNeeded"}, t.Reason)
 			f.Since = cmp.Or(f.Since, timeOf(t.LastTransitionTime))
 		}
 	}

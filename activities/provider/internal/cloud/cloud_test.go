@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/provider"
 )
@@ -60,6 +64,26 @@ func TestClientsAreMaskedAndDefaultToTheRouteToTheAPI(t *testing.T) {
 	for want, allowed := range map[string][]string{"[127.0.0.1/32]": nil, "[203.0.113.0/24]": {"203.0.113.7/24", "203.0.113.0/24"}} {
 		if got, err := (Settings{AllowedClients: allowed}).Clients(t.Context(), "http://127.0.0.1:1/v1"); fmt.Sprint(got) != want {
 			t.Errorf("Clients(%q) = %v, %v, want %s", allowed, got, err, want)
+		}
+	}
+}
+
+func TestDeniedDestinationsDefaultToThoseOfTheChart(t *testing.T) {
+	values, err := os.ReadFile("../../../../deploy/charts/fairlead/values.yaml")
+	var chart Settings
+	if err := errors.Join(err, yaml.Unmarshal(values, &chart)); err != nil {
+		t.Fatal(err)
+	}
+	for block, want := range map[string][]string{
+		`{}`:                                     chart.DenyDestinations,
+		`{"denyDestinations": null}`:             chart.DenyDestinations,
+		`{"denyDestinations": []}`:               nil,
+		`{"denyDestinations": ["192.0.2.0/24"]}`: {"192.0.2.0/24"},
+	} {
+		var s Settings
+		err := provider.DecodeSettings([]byte(block), &s)
+		if got := s.Access().DenyDestinations; err != nil || !slices.Equal(got, want) {
+			t.Errorf("%s: denied = %q, %v, want %q", block, got, err, want)
 		}
 	}
 }

@@ -22,6 +22,9 @@ import (
 // carrierNAT is the shared address space of RFC 6598, which netip does not count as private.
 var carrierNAT = netip.MustParsePrefix("100.64.0.0/10")
 
+// privateNetworks is the default of denyDestinations, here and in the Helm chart.
+var privateNetworks = []string{"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"}
+
 // Settings are the fields that every cloud's block of the providers file has. Embed them in the provider's own.
 type Settings struct {
 	Endpoint         string           `json:"endpoint"`
@@ -49,7 +52,15 @@ func (s Settings) Cooldown() time.Duration {
 
 // Access returns the restrictions for Squid.
 func (s Settings) Access() squid.Access {
-	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.DenyDestinations}
+	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.Denied()}
+}
+
+// Denied returns denyDestinations, even if that list is empty, or the private networks if it is not set.
+func (s Settings) Denied() []string {
+	if s.DenyDestinations == nil {
+		return privateNetworks
+	}
+	return s.DenyDestinations
 }
 
 // Clients returns the sources that a proxy's firewall admits. The default is the IPv4 address with which this host

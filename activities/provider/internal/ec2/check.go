@@ -1,6 +1,7 @@
 package ec2
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -10,10 +11,12 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// Check tests the credentials, the settings and every permission. It returns a single status, named after the region.
+// Check tests the credentials, the settings and every permission. It returns a status that is named after the region,
+// and another one if instances have an earlier allowedClients.
 func (b *backend) Check(ctx context.Context) []provider.TargetStatus {
 	status := provider.TargetStatus{Name: b.settings.Region, Ready: true, Reason: "Ready", Details: map[string]string{}}
 	var missing, problems []string
@@ -34,7 +37,28 @@ func (b *backend) Check(ctx context.Context) []provider.TargetStatus {
 		problems = slices.Insert(problems, 0, "missing IAM permissions: "+strings.Join(slices.Compact(missing), ", "))
 	}
 	status.Message = strings.Join(problems, "; ")
-	return []provider.TargetStatus{status}
+	if !status.Ready {
+		return []provider.TargetStatus{status}
+	}
+	outdated, err := b.outdatedClients(ctx)
+	if err != nil {
+		status.Ready, status.Reason, status.Message = false, reason(err), err.Error()
+	}
+	return append([]provider.TargetStatus{status}, outdated...)
+}
+
+func (b *backend) outdatedClients(ctx context.Context) ([]provider.TargetStatus, error) {
+	at, homeErr := b.home(ctx)
+	clients, err := b.clients(ctx)
+	if err := cmp.Or(homeErr, err); err != nil {
+		return nil, err
+	}
+	running, err := b.describe(ctx, at, b.mine().filter("instance-state-name", stateRunning), nil)
+	var tags []map[string]string
+	for _, i := range b.owned(running) {
+		tags = append(tags, i.Tags.values())
+	}
+	return cloud.OutdatedClients(clients, tags), err
 }
 
 // check returns the result of each test, and adds what it learns to details.
@@ -54,7 +78,7 @@ func (b *backend) check(ctx context.Context, details map[string]string) []error 
 	m, machineErr := b.machine(ctx, n.scope, crawl.EC2Settings{}, 0)
 	if machineErr == nil {
 		details["defaultInstanceType"], details["defaultImage"] = m.instanceType, m.image.ID+" ("+m.image.Name+")"
-		dryRuns["RunInstances"] = b.launchParameters(sample, m, subnet)
+		dryRuns["RunInstances"] = b.launchParameters(sample, m, subnet, f.clients)
 	}
 	instances, instancesErr := b.describe(ctx, n.scope, b.mine().filter("instance-state-name", stateRunning), func(instance) bool { return true })
 	if len(instances) > 0 {

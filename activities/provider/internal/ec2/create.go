@@ -19,6 +19,10 @@ const (
 	maxTokens = 32
 	// pendingTimeout is how long Create waits for a listed instance to leave the state pending.
 	pendingTimeout = 30 * time.Second
+	// listedWithin is how long AWS advises waiting for a launched instance to be listed.
+	listedWithin = 5 * time.Minute
+	// tokenMemory is how long a worker remembers that a client token was refused or mismatched.
+	tokenMemory = time.Hour
 )
 
 // Create launches the instance unless it exists, and waits until EC2 lists it. A success therefore means that Get
@@ -39,13 +43,7 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		return provider.Instance{}, fmt.Errorf("instance %s has the tag %s=%s but does not belong to this cluster; remove the tag or the instance: %w",
 			named[at].ID, tagInstance, ref.name, provider.ErrPermanent)
 	}
-	launched, err := b.launch(ctx, ref, req, named)
-	if spec := specOf(req); spec.Spot && spec.OnDemandFallback && errors.Is(err, provider.ErrQuotaExceeded) {
-		// Both markets use the same client token, so a Spot launch whose reply was lost is found, not duplicated.
-		spec.Spot = false
-		req.Spec.EC2 = &spec
-		launched, err = b.launch(ctx, ref, req, named)
-	}
+	launched, err := b.launchInAnyMarket(ctx, ref, req, named)
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -57,6 +55,24 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		return provider.Instance{}, err
 	}
 	return b.observe(ref.scope, started), nil
+}
+
+// launchInAnyMarket is launch, followed by the fallback to an On-Demand Instance if the spec allows it.
+func (b *backend) launchInAnyMarket(ctx context.Context, ref instanceRef, req provider.Request, ended []instance) (instance, error) {
+	launched, err := b.launch(ctx, ref, req, ended)
+	refused := b.wasRefused(launched.Token)
+	if spec := specOf(req); spec.Spot && spec.OnDemandFallback && errors.Is(err, provider.ErrQuotaExceeded) {
+		// If the stockout was only cached, both markets use the same client token. A Spot launch whose reply was
+		// lost is then found, not duplicated.
+		spec.Spot = false
+		req.Spec.EC2 = &spec
+		launched, err = b.launch(ctx, ref, req, ended)
+		refused = refused || b.wasRefused(launched.Token)
+	}
+	if refused && errors.Is(err, provider.ErrQuotaExceeded) { // The next attempt gets new tokens, on any worker.
+		err = fmt.Errorf("%w: %w", provider.ErrInsertFailed, err)
+	}
+	return launched, err
 }
 
 // launch starts the instance, or finds that an earlier call did. The result has only its Token and perhaps its ID.
@@ -75,10 +91,10 @@ func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Requ
 		return instance{}, err
 	}
 	// The token of a terminated instance launches nothing. Every caller skips such tokens in the same order, so
-	// all arrive at the same instance.
+	// all arrive at the same instance. A refused token is skipped too, because it accepts no other parameters.
 	for n := range maxTokens {
 		token := b.clientToken(req, n)
-		if slices.ContainsFunc(ended, func(i instance) bool { return i.Token == token }) {
+		if b.wasRefused(token) || slices.ContainsFunc(ended, func(i instance) bool { return i.Token == token }) {
 			continue
 		}
 		launched, err := b.run(ctx, ref.scope, d, token)
@@ -87,10 +103,18 @@ func (b *backend) launch(ctx context.Context, ref instanceRef, req provider.Requ
 		}
 		if errors.Is(err, provider.ErrQuotaExceeded) {
 			b.stockouts.Record(capacityOf(req), err)
+			if asAPIError(err).action == "RunInstances" {
+				b.refused.Set(token, true, tokenMemory)
+			}
 		}
 		return instance{ID: launched.ID, Token: token}, err
 	}
 	return instance{}, fmt.Errorf("%w: %d instances were terminated at once: %w", provider.ErrInsertFailed, maxTokens, provider.ErrTransient)
+}
+
+func (b *backend) wasRefused(token string) bool {
+	_, refused := b.refused.Get(token)
+	return refused
 }
 
 func capacityOf(req provider.Request) cloud.Capacity {
@@ -121,10 +145,26 @@ func (b *backend) run(ctx context.Context, at scope, d definition, token string)
 	// An earlier call used the token, with an older image or other settings. Its instance may not be listed yet, or
 	// may have lost its tags since it was terminated.
 	earlier, err := b.describe(ctx, at, query{}.filter("client-token", token), nil)
-	if len(earlier) == 0 {
+	switch {
+	case err != nil:
 		return instance{}, err
+	case len(earlier) > 0:
+		return earlier[0], nil
+	case time.Since(b.firstMismatch(token)) > listedWithin: // EC2 refused that call, so no instance will appear.
+		return instance{}, fmt.Errorf("%w: an earlier request with other settings launched no instance: %w", provider.ErrInsertFailed, provider.ErrTransient)
 	}
-	return earlier[0], nil
+	return instance{}, nil
+}
+
+// firstMismatch returns the time of its first call with this token.
+func (b *backend) firstMismatch(token string) time.Time {
+	cached, _ := b.mismatched.Get(token)
+	first, ok := cached.(time.Time)
+	if !ok {
+		first = time.Now()
+		b.mismatched.Set(token, first, tokenMemory)
+	}
+	return first
 }
 
 // awaitStart waits until the instance is listed, and then briefly until it runs. EC2 accepts some launches and
@@ -145,6 +185,9 @@ func (b *backend) awaitStart(ctx context.Context, ref instanceRef, launched inst
 	}
 	if seen.State != stateTerminated {
 		return seen, nil
+	}
+	if seen.ReasonCode == "Client.InternalError" || strings.HasPrefix(seen.ReasonCode, "Client.InvalidKMSKey") {
+		seen.Reason += " (if the account's default EBS key is customer-managed, check that it is enabled and that Fairlead may use it)"
 	}
 	return seen, fmt.Errorf("%w: EC2 terminated %s as it started: %s: %w", provider.ErrInsertFailed, seen.ID, seen.Reason, reasonClass(seen))
 }

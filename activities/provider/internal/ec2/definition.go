@@ -53,7 +53,7 @@ func (b *backend) define(ctx context.Context, ref instanceRef, req provider.Requ
 	if err != nil {
 		return definition{}, err
 	}
-	q := b.launchParameters(req, m, subnet)
+	q := b.launchParameters(req, m, subnet, clients)
 	q["UserData"] = base64.StdEncoding.EncodeToString(userData)
 	return definition{q, firewall{subnet.VPC, req.Spec.ListenPort(), clients}}, nil
 }
@@ -71,7 +71,7 @@ func (b *backend) userData(req provider.Request, clients []netip.Prefix) ([]byte
 	if req.Credentials == nil && slices.ContainsFunc(clients, func(p netip.Prefix) bool { return p.Bits() == 0 }) {
 		return nil, fmt.Errorf("refusing to create an open proxy; set spec.authSecretRef, or remove the /0 from ec2.allowedClients: %w", provider.ErrPermanent)
 	}
-	access := squid.Access{DenyDestinations: b.settings.DenyDestinations}
+	access := squid.Access{DenyDestinations: b.settings.Denied()}
 	for _, prefix := range clients {
 		access.AllowedClients = append(access.AllowedClients, prefix.String())
 	}
@@ -83,7 +83,7 @@ func (b *backend) userData(req provider.Request, clients []netip.Prefix) ([]byte
 }
 
 // launchParameters returns the parameters of RunInstances. They name no instance profile and no key pair.
-func (b *backend) launchParameters(req provider.Request, m machine, s subnet) query {
+func (b *backend) launchParameters(req provider.Request, m machine, s subnet, clients []netip.Prefix) query {
 	spec := specOf(req)
 	q := query{
 		"MinCount": "1", "MaxCount": "1", "ImageId": m.image.ID, "InstanceType": m.instanceType,
@@ -113,6 +113,7 @@ func (b *backend) launchParameters(req provider.Request, m machine, s subnet) qu
 	tags := b.marks.For(req)
 	maps.Copy(tags, b.settings.Tags)
 	tags["Name"], tags[tagInstance], tags[cloud.MarkProxy] = req.Name, req.Name, req.Owner.Name
+	tags[cloud.MarkClients] = cloud.ClientsDigest(clients)
 	return q.tag("instance", tags).tag("volume", tags).tag("network-interface", tags)
 }
 

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"example.com/fairlead/activities/internal/optional"
@@ -49,7 +50,10 @@ type backend struct {
 	*client
 	marks     cloud.Marks
 	stockouts *cloud.Stockouts
-	networks  cloud.Shared[*network]
+	// refused has the client tokens for which EC2 had no capacity or quota. mismatched has the time at which EC2
+	// first reported that a token was used with other parameters.
+	refused, mismatched *cache.Expiring
+	networks            cloud.Shared[*network]
 	// lastNetwork is the last result of networks.
 	lastNetwork atomic.Pointer[network]
 
@@ -77,11 +81,13 @@ func Builder(clusterID string) provider.Builder {
 			return nil, fmt.Errorf("ec2.%w", err)
 		}
 		b := &backend{
-			client:    newClient(s),
-			marks:     cloud.NewMarks(clusterID, name, literalTag),
-			stockouts: cloud.NewStockouts(s.Cooldown()),
-			machines:  map[machineKey]*cloud.Shared[machine]{},
-			batches:   map[scope]*batch{},
+			client:     newClient(s),
+			marks:      cloud.NewMarks(clusterID, name, literalTag),
+			stockouts:  cloud.NewStockouts(s.Cooldown()),
+			refused:    cache.NewExpiring(),
+			mismatched: cache.NewExpiring(),
+			machines:   map[machineKey]*cloud.Shared[machine]{},
+			batches:    map[scope]*batch{},
 		}
 		b.networks.Fetch = b.fetchNetwork
 		return b, nil

@@ -4,6 +4,7 @@ package ec2
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
@@ -100,6 +101,9 @@ func TestLaunchIsLockedDownAndLeavesNothing(t *testing.T) {
 		if got := launch.Get(name); got != want {
 			t.Errorf("%s = %q, want %q", name, got, want)
 		}
+	}
+	if script, _ := base64.StdEncoding.DecodeString(launch.Get("UserData")); !strings.Contains(string(script), " dst 172.16.0.0/12\n") {
+		t.Errorf("the user data does not deny the default VPC:\n%s", script)
 	}
 	// moto decodes the request with AWS's service model, so these show that the parameters have the right names.
 	for action, wants := range map[string][]string{
@@ -324,5 +328,65 @@ func TestSpotFallsBackToOnDemandOnlyIfAllowed(t *testing.T) {
 	}
 	if all := a.Instances(); len(all) != 1 || all[0].Launch.Has(market) {
 		t.Errorf("instances = %+v, want one On-Demand Instance", all)
+	}
+}
+
+func TestAHiddenFallbackIsNotJoinedByASpotInstance(t *testing.T) {
+	a := newAccount(t, fake.Options{})
+	b, req := a.open(`"stockoutCooldown": "0s"`), a.request("a")
+	req.Spec.EC2 = &crawl.EC2Settings{Spot: true, OnDemandFallback: true}
+	a.Inject(
+		fake.Rule{Action: "RunInstances", Times: 1, Fault: fake.Fault{Code: "InsufficientInstanceCapacity"}},
+		fake.Rule{Action: "RunInstances", Times: 1, Fault: fake.Fault{LoseReply: true, Hide: metav1.Duration{Duration: time.Hour}}},
+	)
+	a.refuse(b, req, provider.ErrTransient, "RunInstances")
+	if _, err := b.launchInAnyMarket(t.Context(), a.locate(req), req, nil); err != nil || len(a.Instances()) != 1 {
+		t.Errorf("retry: %v with %d instances, want one", err, len(a.Instances()))
+	}
+}
+
+func (a account) locate(req provider.Request) instanceRef {
+	a.t.Helper()
+	ref, err := locate(req.ID)
+	if err != nil {
+		a.t.Fatal(err)
+	}
+	return ref
+}
+
+func TestARefusedTokenDoesNotBlockOtherSettings(t *testing.T) {
+	a := newAccount(t, fake.Options{})
+	req := a.request("a")
+	a.Inject(fake.Rule{Action: "RunInstances", Times: 1, Fault: fake.Fault{Code: "InsufficientInstanceCapacity"}})
+	if _, err := a.open().Create(t.Context(), req); !errors.Is(err, provider.ErrInsertFailed) || !errors.Is(err, provider.ErrNoCapacity) {
+		t.Errorf("Create: %v, want a failed insert for lack of capacity", err)
+	}
+	// That result is lost, so another worker uses the token again. It cannot rule out a hidden instance at first.
+	b := a.open(`"tags": {"new": "tag"}`)
+	launched, err := b.launchInAnyMarket(t.Context(), a.locate(req), req, nil)
+	if err != nil || len(a.Instances()) > 0 {
+		t.Fatalf("launch: %v with %d instances, want none", err, len(a.Instances()))
+	}
+	b.mismatched.Set(launched.Token, b.firstMismatch(launched.Token).Add(-listedWithin), tokenMemory)
+	if _, err := b.Create(t.Context(), req); !errors.Is(err, provider.ErrInsertFailed) {
+		t.Errorf("Create after the wait: %v, want a failed insert", err)
+	}
+	req.InsertNumber++
+	a.Inject(fake.Rule{Action: "RunInstances", Times: 1, Fault: fake.Fault{Fail: "Client.InternalError"}})
+	if _, err := b.Create(t.Context(), req); !strings.Contains(fmt.Sprint(err), "default EBS key") {
+		t.Errorf("Create: %v, want the hint about the key", err)
+	}
+}
+
+func TestCheckNamesTheProxiesWithOtherClients(t *testing.T) {
+	a := newAccount(t, fake.Options{})
+	req := a.request("a")
+	a.create(a.open(`"allowedClients": ["192.0.2.0/24", "198.51.100.0/24"]`), req)
+	if got := a.open(`"allowedClients": ["198.51.100.7/24", "192.0.2.0/24"]`).Check(t.Context()); len(got) != 1 {
+		t.Errorf("Check with the same clients = %+v, want no warning", got)
+	}
+	got := a.open(`"allowedClients": ["203.0.113.7/32"]`).Check(t.Context())
+	if len(got) != 2 || got[1].Reason != "ReplacementNeeded" || !strings.HasSuffix(got[1].Message, req.Owner.Namespace+"/"+req.Owner.Name) {
+		t.Errorf("Check = %+v, want a warning that names the Proxy", got)
 	}
 }

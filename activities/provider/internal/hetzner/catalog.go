@@ -43,6 +43,9 @@ type offer struct {
 	small bool
 }
 
+// cost describes the price. The catalog does not name the account's currency.
+func (o offer) cost() string { return fmt.Sprintf("%.4f an hour, before VAT", o.price) }
+
 func (b *backend) recentCatalog(ctx context.Context) (catalog, error) {
 	return b.catalog.Get(ctx, time.Now().Add(-cacheAge))
 }
@@ -108,19 +111,19 @@ func latestDebian(images []*hcloud.Image) (name string) {
 
 // chooseType returns the server type `wanted`, or the default if that is empty. It returns
 // provider.ErrNoCapacity if the location cannot supply one now.
-func (b *backend) chooseType(c catalog, location, wanted string) (string, error) {
+func (b *backend) chooseType(c catalog, location, wanted string) (offer, error) {
 	if err := c.validate(location, wanted); err != nil {
-		return "", err
+		return offer{}, err
 	}
 	refusal := fmt.Errorf("%s has no %s available: %w", location, cmp.Or(wanted, "small server type"), provider.ErrNoCapacity)
 	for _, o := range c.offers[location] {
 		if o.available && (o.name == wanted || wanted == "" && o.small) {
 			if refusal = b.stockouts.Check(cloud.Capacity{Place: location, MachineType: o.name}); refusal == nil {
-				return o.name, nil
+				return o, nil
 			}
 		}
 	}
-	return "", refusal
+	return offer{}, refusal
 }
 
 // validate returns provider.ErrPermanent if the location does not exist, or if no location has the server type.

@@ -4,28 +4,30 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
 	"github.com/hetznercloud/hcloud-go/v2/hcloud"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/internal/cloud"
 )
 
 // unusedID is the highest ID that the API accepts. No resource has it.
 const unusedID = 1<<53 - 1
 
 // Check tests the token and the settings, and applies a change of allowedClients to the firewalls. It returns a
-// single status, whose details are the defaults for a new server.
+// status whose details are the defaults for a new server, and another one for each warning.
 func (b *backend) Check(ctx context.Context) []provider.TargetStatus {
-	details, err := b.check(urgent(ctx))
+	statuses, err := b.check(urgent(ctx))
 	if err != nil {
 		return []provider.TargetStatus{{Name: "project", Reason: reason(err), Message: err.Error()}}
 	}
-	return []provider.TargetStatus{{Name: "project", Ready: true, Reason: "Ready", Details: details}}
+	return statuses
 }
 
-func (b *backend) check(ctx context.Context) (map[string]string, error) {
+func (b *backend) check(ctx context.Context) ([]provider.TargetStatus, error) {
 	// Only a write reveals a read-only token. This one changes nothing.
 	_, _, err := b.api.Firewall.Update(ctx, &hcloud.Firewall{ID: unusedID}, hcloud.FirewallUpdateOpts{})
 	if err := ignore(err, hcloud.ErrorCodeNotFound, hcloud.ErrorCodeInvalidInput); err != nil {
@@ -43,17 +45,33 @@ func (b *backend) check(ctx context.Context) (map[string]string, error) {
 		return nil, err
 	}
 	details := map[string]string{"endpoint": b.settings.endpoint(), "allowedClients": strings.Trim(fmt.Sprint(clients), "[]"), "image": c.debian}
+	soldOut := true
 	for _, location := range b.settings.Locations {
-		serverType, err := b.chooseType(c, location, "")
-		if errors.Is(err, provider.ErrQuotaExceeded) {
-			serverType = "sold out"
-		} else if err != nil {
+		switch chosen, err := b.chooseType(c, location, ""); {
+		case errors.Is(err, provider.ErrQuotaExceeded):
+			details[location] = "sold out"
+		case err != nil:
 			return nil, err
+		default:
+			details[location], details[location+"Price"] = chosen.name, chosen.cost()
+			soldOut = false
 		}
-		details[location] = serverType
 	}
-	_, err = b.firewalls.Get(ctx, time.Now().Add(-cacheAge))
-	return details, err
+	statuses := []provider.TargetStatus{{Name: "project", Ready: true, Reason: "Ready", Details: details}}
+	if soldOut {
+		statuses = append(statuses, provider.TargetStatus{Name: "locations", Reason: "SoldOut", Message: "no location has a small server type; add a location, or set spec.hetzner.serverType"})
+	}
+	if _, err := b.firewalls.Get(ctx, time.Now().Add(-cacheAge)); err != nil {
+		return nil, err
+	}
+	servers, err := b.servers.Get(ctx, time.Now().Add(-cacheAge)) // Each sweep refreshes this list.
+	var labels []map[string]string
+	for _, server := range servers {
+		marks := maps.Clone(server.Labels)
+		marks[cloud.MarkProxy] = proxyName(marks)
+		labels = append(labels, marks)
+	}
+	return append(statuses, cloud.OutdatedClients(clients, labels)...), err
 }
 
 func reason(err error) string {

@@ -3,6 +3,7 @@ package hetzner
 import (
 	"errors"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -64,9 +65,48 @@ func TestFirewallAdmitsOnlyAllowedClientsAndFollowsThem(t *testing.T) {
 func TestSquidStaysClosedWithoutTheFirewall(t *testing.T) {
 	inWorld(t, fake.Options{}, func(w world) {
 		for want, login := range map[string]*secrets.Credentials{"src 192.0.2.1/32": nil, "deny !known_users": {Username: "crawler", Password: "canary"}} {
-			if data, err := w.userData(w.t.Context(), provider.Request{Credentials: login}); !strings.Contains(data, want) {
+			if data, err := w.userData(provider.Request{Credentials: login}, []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}); !strings.Contains(data, want) {
 				w.t.Errorf("user data = %s, %v, want %q in it", data, err, want)
 			}
+		}
+	})
+}
+
+func TestCheckNamesTheProxiesWhoseSquidHasOtherClients(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		open, withLogin := request("a", 1), request("b", 1)
+		open.Owner.Namespace, open.Owner.Name = "crawl", "open"
+		withLogin.Credentials = &secrets.Credentials{Username: "crawler", Password: "canary"}
+		w.create(open)
+		w.create(withLogin)
+		if got := w.Check(w.t.Context()); len(got) != 1 {
+			w.t.Errorf("Check = %+v, want no warning", got)
+		}
+		got := w.restart(func(s *settings) { s.AllowedClients = []string{"198.51.100.7/32"} }).Check(w.t.Context())
+		if len(got) != 2 || got[1].Reason != "ReplacementNeeded" || !strings.HasSuffix(got[1].Message, ": crawl/open") {
+			w.t.Errorf("Check = %+v, want a warning for crawl/open only", got)
+		}
+	})
+}
+
+func TestPricesAndShortagesAreReported(t *testing.T) {
+	inWorld(t, fake.Options{}, func(w world) {
+		for _, location := range w.settings.Locations {
+			w.cloud.SetSoldOut(location, "cx23", true)
+		}
+		w.cloud.SetSoldOut("nbg1", "cpx22", true)
+		const price = "0.0100 an hour, before VAT"
+		if got := w.Check(w.t.Context()); len(got) != 1 || got[0].Details["fsn1Price"] != price {
+			w.t.Errorf("Check = %+v, want the price and no warning", got)
+		}
+		var reports []string
+		_, err := w.Create(provider.WithProgress(w.t.Context(), func(m string) { reports = append(reports, m) }), request("a", 1))
+		if want := []string{"ordered a cpx22 in fsn1 for " + price}; err != nil || !slices.Equal(reports, want) {
+			w.t.Errorf("Create: %v, and it reported %q, want %q", err, reports, want)
+		}
+		w.cloud.SetSoldOut("fsn1", "cpx22", true)
+		if got := w.restart(func(*settings) {}).Check(w.t.Context()); len(got) != 2 || got[1].Reason != "SoldOut" {
+			w.t.Errorf("Check = %+v, want SoldOut", got)
 		}
 	})
 }

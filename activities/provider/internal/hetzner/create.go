@@ -93,7 +93,7 @@ func (b *backend) resume(ctx context.Context, req provider.Request, server *hclo
 
 // insert sends the create request, and repeats it if it can remove the cause of a refusal.
 func (b *backend) insert(ctx context.Context, req provider.Request) (result hcloud.ServerCreateResult, err error) {
-	opts, err := b.definition(ctx, req)
+	opts, chosen, err := b.definition(ctx, req)
 	if err != nil {
 		return result, err
 	}
@@ -105,6 +105,8 @@ func (b *backend) insert(ctx context.Context, req provider.Request) (result hclo
 		result, refusal := b.post(ctx, opts, firewall)
 		retry := false
 		switch {
+		case refusal == nil:
+			provider.ReportProgress(ctx, fmt.Sprintf("ordered a %s in %s for %s", chosen.name, opts.Location.Name, chosen.cost()))
 		case hcloud.IsError(refusal, hcloud.ErrorCodeResourceLimitExceeded):
 			// A held address counts against the account's limit. A server that may get an old address is better
 			// than no server.

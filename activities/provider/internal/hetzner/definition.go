@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -22,40 +23,45 @@ const (
 	namePart = 61
 )
 
-// definition returns the create request, without its firewall. The server records the chosen type and image; they
-// are not part of the spec's hash, so a new default replaces no server.
-func (b *backend) definition(ctx context.Context, req provider.Request) (opts hcloud.ServerCreateOpts, err error) {
+// definition returns the create request, without its firewall, and the offer that it chose.
+// The server records the chosen type and image; they are not part of the spec's hash,
+// so a new default replaces no server.
+func (b *backend) definition(ctx context.Context, req provider.Request) (opts hcloud.ServerCreateOpts, chosen offer, err error) {
 	c, err := b.recentCatalog(ctx)
 	if err != nil {
-		return opts, err
+		return opts, chosen, err
 	}
 	spec := block(&req.Spec)
-	serverType, err := b.chooseType(c, locationOf(req.ID), spec.ServerType)
+	chosen, err = b.chooseType(c, locationOf(req.ID), spec.ServerType)
 	if err != nil {
-		return opts, err
+		return opts, chosen, err
 	}
 	image := &hcloud.Image{Name: cmp.Or(spec.Image, c.debian)}
 	if image.Name == "" {
-		return opts, fmt.Errorf("no Debian image is available; set spec.hetzner.image: %w", provider.ErrPermanent)
+		return opts, chosen, fmt.Errorf("no Debian image is available; set spec.hetzner.image: %w", provider.ErrPermanent)
 	}
 	image.ID, _ = strconv.ParseInt(image.Name, 10, 64) // Zero for a name.
-	userData, err := b.userData(ctx, req)
-	return hcloud.ServerCreateOpts{
-		Name: req.Name, Location: &hcloud.Location{Name: locationOf(req.ID)}, ServerType: &hcloud.ServerType{Name: serverType}, Image: image,
-		Labels: b.labels(req), UserData: userData, SSHKeys: c.sshKeys,
-		// With IPv6, some sites would see an address other than the one that Fairlead tracks and rotates.
-		PublicNet: &hcloud.ServerCreatePublicNet{EnableIPv4: true},
-	}, err
-}
-
-func (b *backend) userData(ctx context.Context, req provider.Request) (string, error) {
 	clients, err := b.settings.Clients(ctx, b.settings.endpoint())
 	if err != nil {
-		return "", err
+		return opts, chosen, err
 	}
+	labels := b.labels(req)
+	if req.Credentials == nil && req.UserData == nil { // Otherwise only the firewall has the list.
+		labels[cloud.MarkClients] = cloud.ClientsDigest(clients)
+	}
+	userData, err := b.userData(req, clients)
+	return hcloud.ServerCreateOpts{
+		Name: req.Name, Location: &hcloud.Location{Name: locationOf(req.ID)}, ServerType: &hcloud.ServerType{Name: chosen.name}, Image: image,
+		Labels: labels, UserData: userData, SSHKeys: c.sshKeys,
+		// With IPv6, some sites would see an address other than the one that Fairlead tracks and rotates.
+		PublicNet: &hcloud.ServerCreatePublicNet{EnableIPv4: true},
+	}, chosen, err
+}
+
+func (b *backend) userData(req provider.Request, clients []netip.Prefix) (string, error) {
 	// The proxy must stay closed even if someone removes the firewall, so Squid checks either the login or the
 	// client's address. With a login, only the firewall has the addresses, and it can change on a running server.
-	access := squid.Access{DenyDestinations: b.settings.DenyDestinations}
+	access := squid.Access{DenyDestinations: b.settings.Denied()}
 	if req.Credentials == nil {
 		for _, client := range clients {
 			access.AllowedClients = append(access.AllowedClients, client.String())
