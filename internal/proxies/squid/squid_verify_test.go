@@ -6,9 +6,11 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -78,7 +80,35 @@ func TestSquidLogsRequestsButNotTCPProbes(t *testing.T) {
 	}
 }
 
-func start(t *testing.T, access squid.Access, accessLog string) (address string) {
+func TestSquidAddsNoCacheControl(t *testing.T) {
+	t.Parallel()
+	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header()["Received"] = r.Header["Cache-Control"]
+	}))
+	defer target.Close()
+	address := start(t, squid.Access{}, os.DevNull, "http_access deny !known_users", "", "http_access deny to_localhost", "")
+	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: address})}}
+	for _, sent := range [][]string{nil, {"no-cache"}, {"max-age=0"}, {"no-store"}, {`no-transform, x="a b\\%"`}} {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, target.URL, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header["Cache-Control"] = sent
+		eventually.Until(t, "Squid replies", func() bool {
+			resp, err := client.Do(req)
+			if err != nil {
+				return false
+			}
+			if got := resp.Header["Received"]; resp.StatusCode != http.StatusOK || !slices.Equal(got, sent) {
+				t.Errorf("status = %d, and the target received %q, want 200 and %q", resp.StatusCode, got, sent)
+			}
+			return resp.Body.Close() == nil
+		})
+	}
+}
+
+// start runs Squid. `edits` are pairs of old and new text in its configuration.
+func start(t *testing.T, access squid.Access, accessLog string, edits ...string) (address string) {
 	reserved, err := ports.Reserve(1)
 	if err != nil {
 		t.Fatal(err)
@@ -91,6 +121,7 @@ func start(t *testing.T, access squid.Access, accessLog string) (address string)
 	}
 	// Squid drops its privileges and could not reopen the test's output.
 	conf = strings.NewReplacer("http_port 0", "http_port 127.0.0.1:"+port, "/dev/stdout", accessLog, "/dev/stderr", os.DevNull).Replace(conf)
+	conf = strings.NewReplacer(edits...).Replace(conf)
 	file := t.TempDir() + "/squid.conf"
 	if err := os.WriteFile(file, []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
