@@ -2,6 +2,7 @@ package gcp
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -132,5 +133,18 @@ func (t *transport) credentials(ctx context.Context) (*google.Credentials, error
 	if err != nil {
 		return nil, fmt.Errorf("gcp.credentialsFile: %w", err)
 	}
-	return google.CredentialsFromJSONWithType(ctx, key, google.ServiceAccount, scopePrefix+"compute")
+	var file struct {
+		Type google.CredentialsType `json:"type"`
+	}
+	if err := json.Unmarshal(key, &file); err != nil {
+		return nil, fmt.Errorf("gcp.credentialsFile: %w", err)
+	}
+	switch file.Type {
+	case google.ServiceAccount:
+		return google.CredentialsFromJSONWithType(ctx, key, file.Type, scopePrefix+"compute")
+	case google.ExternalAccount, google.ImpersonatedServiceAccount: // Their token exchange needs the wider scope.
+		return google.CredentialsFromJSONWithType(ctx, key, file.Type, scopePrefix+"cloud-platform")
+	default:
+		return nil, fmt.Errorf("gcp.credentialsFile has the type %q; use service_account, external_account or impersonated_service_account", file.Type)
+	}
 }
