@@ -10,6 +10,14 @@ trap 'rm -rf "$work"' EXIT
 umask 022
 mkdir -p "$dist"
 archives=()
+# Platforms share no compiled package, and each fills gigabytes of build cache. Several therefore take turns in a
+# temporary one, which is not in /tmp because that may be in memory.
+scratch_cache=
+if [ $# -gt 2 ]; then
+  scratch_cache=$(mktemp -d "$(realpath "$dist")/.go-build.XXXXXX")
+  export GOCACHE=$scratch_cache
+  trap 'rm -rf "$work" "$scratch_cache"' EXIT
+fi
 
 # pack NAME [TAR-FLAG...]: archives $work/NAME reproducibly.
 pack() {
@@ -32,6 +40,7 @@ add_servers() {
 }
 
 for platform in "${@:2}"; do
+  find "$work" ${scratch_cache:+"$scratch_cache"} -mindepth 1 -delete
   export GOOS=${platform%/*} GOARCH=${platform#*/}
   name=fairlead_${version}_${GOOS}_$GOARCH
   make --no-print-directory -s build BIN="$work/$name" VERSION="$version"
