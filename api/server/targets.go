@@ -143,16 +143,24 @@ type targetPolicies struct {
 	entries map[string]*apiclient.SiteEntry
 }
 
+var errEmptyTargets = errors.New("it is empty; to remove all entries, write targets: []")
+
 // OpenTargets reads the targets file at path.
 func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets, error) {
-	t := &Targets{reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parseTargets, Log: log, Clock: c}}
-	err := t.file.Open()
-	// A file that is rewritten in place is empty for a moment, which must not reset the limits.
-	t.file.Parse = func(data []byte) (*targetPolicies, error) {
-		if len(data) == 0 {
-			return nil, errors.New("it is empty; to remove all entries, write targets: []")
+	// A file that is rewritten in place is empty for a moment, or after a crash, which must not reset the limits.
+	acceptEmpty := false
+	parse := func(data []byte) (*targetPolicies, error) {
+		if len(data) == 0 && !acceptEmpty {
+			return nil, errEmptyTargets
 		}
 		return parseTargets(data)
+	}
+	t := &Targets{reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parse, Log: log, Clock: c}}
+	err := t.file.Open()
+	if errors.Is(err, errEmptyTargets) { // there is no earlier version, so no limit is lost
+		acceptEmpty = true
+		err = t.file.Open()
+		acceptEmpty = false
 	}
 	return t, err
 }

@@ -2,8 +2,6 @@ package app
 
 import (
 	"context"
-	"crypto/tls"
-	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,13 +17,9 @@ func (r *runner) serveWithoutKubernetes(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var secure *tls.Config
-	if s := r.api.tls; s.certFile != "" || s.keyFile != "" {
-		certificate, err := tls.LoadX509KeyPair(s.certFile, s.keyFile)
-		if err != nil {
-			return fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)
-		}
-		secure = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
+	secure, err := r.apiTLS()
+	if err != nil {
+		return err
 	}
 	var delay time.Duration
 	// With PostgreSQL, the replicas elect a leader that handles all leases. This replica cannot grant new leases,

@@ -54,10 +54,10 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 		flag, path string
 		load       func()
 	}{
-		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = authority.Load(s.caCert, s.caKey) }},
-		{"gateway-target-ca", s.targetCA, func() { o.TargetRoots, err = systemRootsWith(s.targetCA) }},
+		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = readOnce("gateway CA", s.caCert, s.caKey, authority.Load) }},
+		{"gateway-target-ca", s.targetCA, func() { o.TargetRoots, err = readOnce("target CA", s.targetCA, "", systemRootsWith) }},
 		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reload.TLS(s.tlsCert, s.tlsKey, slog.Default(), clock.RealClock{}) }},
-		{"gateway-clients", s.clients, func() { o.Networks, err = gateway.LoadNetworks(s.clients) }},
+		{"gateway-clients", s.clients, func() { o.Networks, err = readOnce("clients file", s.clients, "", s.loadClients) }},
 	} {
 		if file.path == "" {
 			continue
@@ -69,7 +69,22 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 	return nil
 }
 
-func systemRootsWith(file string) (*x509.CertPool, error) {
+// readOnce reads a file that takes effect only at a start. It uses package reload so that `fairlead server` reports
+// the file as soon as it is invalid, and can still start.
+func readOnce[T any](kind, path, related string, load func(path, related string) (T, error)) (T, error) {
+	f, err := reload.OpenFiles(kind, path, related, load, slog.New(slog.DiscardHandler), clock.RealClock{})
+	return f.Current(), err
+}
+
+// loadClients admits no network from an earlier version of the file, because the invalid edit may have removed one.
+func (s *gatewayFiles) loadClients(path, _ string) (gateway.Networks, error) {
+	if path != s.clients {
+		return nil, nil
+	}
+	return gateway.LoadNetworks(path)
+}
+
+func systemRootsWith(file, _ string) (*x509.CertPool, error) {
 	certificates, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func (r *runner) providers() (*provider.Registry, error) {
 		return r.registry, nil
 	}
 	var err error
-	if r.registry, err = provider.Load(r.providersFile, provider.NamesOnly(r.providerTypes()...), r.log); err != nil {
+	if r.registry, err = provider.Load(r.providersFile, r.builders(r.clusterID), r.log); err != nil {
 		return nil, err
 	}
 	if err := r.registry.SetCluster(r.clusterID, r.builders(r.clusterID)); err != nil {

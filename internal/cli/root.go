@@ -65,7 +65,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 	root.PersistentFlags().StringVar(&format, "log-format", "text", "log `format`: text or json")
 	root.AddCommand(
 		dev.Command(),
-		server.Command(version, backup.Command),
+		server.Command(version, backup.PeriodicCommand),
 		workerCommand(),
 		starterCommand(),
 		apiCommand(),

@@ -1,12 +1,6 @@
 package server
 
-import (
-	"errors"
-	"io/fs"
-	"os"
-
-	"example.com/fairlead/internal/pkg/atomicfile"
-)
+import "example.com/fairlead/internal/pkg/atomicfile"
 
 // serverProviders is the initial providers file of `fairlead server`. It has no provider, because a process proxy
 // without addresses of its own would let crawlers reach the services on this machine's loopback interface.
@@ -25,16 +19,17 @@ providers: []
 `
 
 // writeDefaultTargets creates the targets file unless it exists.
-func writeDefaultTargets(file string) error {
-	return createIfMissing(file, `# Rate limits and ban rules for each site. This file is reloaded when it changes;
+func (o StackOptions) writeDefaultTargets(file string) error {
+	return o.createIfMissing(file, `# Rate limits and ban rules for each site. This file is reloaded when it changes;
 # docs/proxies/site-limits.md describes it.
 targets: []
 `)
 }
 
-func createIfMissing(file, text string) error {
-	if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-		return err
+// createIfMissing does not replace a deleted file that has a last valid version, which would lift its limits.
+func (o StackOptions) createIfMissing(file, text string) error {
+	if exists(file) || o.lastValid != nil && exists(o.lastValid.Copy(file)) {
+		return nil
 	}
 	return atomicfile.Write(file, []byte(text), 0o600)
 }

@@ -20,12 +20,14 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/internal/pkg/localserver"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/server/servers"
 	"example.com/fairlead/internal/server/upkeep"
 )
@@ -57,9 +59,12 @@ type serverOptions struct {
 	backupCommand func() *cobra.Command
 	// notifySocket is where systemd expects to hear that the service is ready, or "".
 	notifySocket string
+	// generated names the files that this start creates, if it is the first.
+	generated []string
 }
 
-// Command returns the server command. version is Fairlead's, and backupCommand returns `fairlead backup`.
+// Command returns the server command. version is Fairlead's, and backupCommand returns the command
+// that writes the periodic backup.
 func Command(version string, backupCommand func() *cobra.Command) *cobra.Command {
 	o := serverOptions{version: version, backupCommand: backupCommand}
 	o.Production, o.Ports = true, local.DefaultPorts()
@@ -71,7 +76,7 @@ func Command(version string, backupCommand func() *cobra.Command) *cobra.Command
 from one state directory. Requires Linux. It manages proxies only, unless --kubeconfig
 names a cluster. Other fairlead commands on this machine find it without any flag.
 
-It restarts a server that dies, and writes a daily backup.
+It restarts a server that dies, and writes a backup every 30 minutes.
 To upgrade, replace the binaries and start it again; it first copies its data.
 See docs/operations/server.md.`,
 		Example: `  fairlead server
@@ -96,6 +101,16 @@ See docs/operations/server.md.`,
 }
 
 func (o *serverOptions) runServer(ctx context.Context, out io.Writer) error {
+	if o.StateDir == "" {
+		home, err := os.UserHomeDir()
+		if err != nil {
+			return fmt.Errorf("pass --state-dir: %w", err)
+		}
+		o.StateDir = filepath.Join(home, ".local", "state", "fairlead")
+	}
+	var stopStoring func()
+	o.lastValid, stopStoring = reload.UseStore(Absolute(o.StateDir))
+	defer stopStoring()
 	if err := o.complete(); err != nil {
 		return err
 	}
@@ -124,13 +139,6 @@ func (o *serverOptions) runServer(ctx context.Context, out io.Writer) error {
 
 // complete fills in the defaults, and validates the flags that only this command has.
 func (o *serverOptions) complete() error {
-	if o.StateDir == "" {
-		home, err := os.UserHomeDir()
-		if err != nil {
-			return fmt.Errorf("pass --state-dir: %w", err)
-		}
-		o.StateDir = filepath.Join(home, ".local", "state", "fairlead")
-	}
 	if info, err := os.Stat(o.StateDir); err == nil {
 		// Files that root created there would lock the service's user out.
 		if owner, ok := info.Sys().(*syscall.Stat_t); ok && int(owner.Uid) != os.Geteuid() {
@@ -160,11 +168,11 @@ func (o *serverOptions) clientURL(addressFlag, certFlag, keyFlag string) (string
 		return "", fmt.Errorf("--%s: %w", addressFlag, err)
 	}
 	if o.flag(certFlag) != "" {
-		pair, err := tls.LoadX509KeyPair(o.flag(certFlag), o.flag(keyFlag))
+		pair, err := reload.OpenFiles("certificate", o.flag(certFlag), o.flag(keyFlag), tls.LoadX509KeyPair, slog.Default(), clock.RealClock{})
 		if err != nil {
 			return "", fmt.Errorf("load the certificate (--%s, --%s): %w", certFlag, keyFlag, err)
 		}
-		return "https://" + DialAddress(net.JoinHostPort(certifiedHost(pair.Leaf, host), port)), nil
+		return "https://" + DialAddress(net.JoinHostPort(certifiedHost(pair.Current().Leaf, host), port)), nil
 	}
 	if o.allowPlaintext || host == "localhost" || net.ParseIP(host).IsLoopback() {
 		return "http://" + DialAddress(address), nil
@@ -189,6 +197,9 @@ func (o *serverOptions) flag(name string) string { return o.flags.Lookup(name).V
 // servers, once the data is ready for their versions.
 func (o *serverOptions) openState(ctx context.Context, finder servers.Finder) (string, error) {
 	if err := os.Chmod(o.StateDir, 0o700); err != nil { // #nosec G302 -- a directory
+		return "", err
+	}
+	if err := o.prepareConfiguration(); err != nil {
 		return "", err
 	}
 	if err := ports.Check(o.Components.GatewayAddress(), "--gateway-address"); err != nil {
@@ -227,6 +238,8 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 	}
 	env.Console.GatewayURL = o.gatewayURL
 	self := localserver.Server{PID: os.Getpid(), URL: env.APIURL, TokenFile: env.APITokenFile, Kubeconfig: Absolute(stack.Kubeconfig), Gateway: o.gatewayURL}
+	self.StateDir = o.StateDir
+	self.Settings, self.Files = o.settings()
 	withdraw, err := localserver.Announce(o.StateDir, self)
 	if err != nil {
 		return fmt.Errorf("record the server's address for local commands: %w", err)
@@ -237,12 +250,17 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 		StateDir: o.StateDir, Defragment: stack.Defragment, KeepBackups: o.keepBackups, Log: slog.Default(),
 		Backup: func(ctx context.Context, file string) error { return o.backUp(ctx, self, file) },
 	}
-	env.Health = func() []client.Component { return append(upkeep.ServerStates(stack.Servers()), keeper.States()...) }
+	env.Health = func() []client.Component {
+		return slices.Concat(upkeep.ServerStates(stack.Servers()), keeper.States(), o.fileStates())
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	var maintenance sync.WaitGroup
 	defer maintenance.Wait()
 	defer cancel()
 	env.OnReady = func() {
+		if err := o.recordGenerated(); err != nil {
+			slog.Warn("a restore will treat the initial files as your own", "error", err)
+		}
 		maintenance.Go(func() { keeper.Run(ctx) })
 		report.PrintReady(o.banner(stack))
 		o.notifyReady()
@@ -254,13 +272,13 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 func (o *serverOptions) backUp(ctx context.Context, self localserver.Server, file string) error {
 	var warnings strings.Builder
 	cmd := o.backupCommand()
-	cmd.SetArgs([]string{file, "--kubeconfig", self.Kubeconfig, "--api-url", self.URL, "--token-file", self.TokenFile})
+	cmd.SetArgs([]string{file, "--force", "--state-dir", self.StateDir, "--kubeconfig", self.Kubeconfig, "--api-url", self.URL, "--token-file", self.TokenFile})
 	cmd.SetOut(io.Discard)
 	cmd.SetErr(&warnings)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := cmd.ExecuteContext(ctx)
 	if err == nil && warnings.Len() > 0 {
-		slog.Warn("the daily backup is incomplete", "file", file, "warnings", warnings.String())
+		slog.Warn("the backup is incomplete", "file", file, "warnings", warnings.String())
 	}
 	return err
 }

@@ -18,6 +18,7 @@ import (
 	apiserver "example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/app"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/server/servers"
 	"example.com/fairlead/internal/server/upkeep"
 )
@@ -38,6 +39,8 @@ type StackOptions struct {
 	ProbeURL          string
 	Components        *app.Combined
 	Console           app.ConsoleSettings
+	// lastValid is nil for `fairlead dev`, which refuses to start with an invalid file.
+	lastValid *reload.Store
 }
 
 // ServeFunc runs Fairlead's components on a stack until ctx is canceled.
@@ -146,14 +149,22 @@ func (o StackOptions) Environment(stack *local.Stack, providers string) (app.Env
 	}
 	if env.ProvidersFile == "" {
 		env.ProvidersFile = filepath.Join(o.StateDir, "providers.yaml")
-		if err := createIfMissing(env.ProvidersFile, providers); err != nil {
+		if err := o.createIfMissing(env.ProvidersFile, providers); err != nil {
 			return env, err
 		}
 	}
-	if err := writeDefaultTargets(env.TargetsFile); err != nil {
+	if err := o.writeDefaultTargets(env.TargetsFile); err != nil {
 		return env, err
 	}
-	return env, apiserver.EnsureOperatorToken(env.TokensFile, env.APITokenFile)
+	err := apiserver.EnsureOperatorToken(env.TokensFile, env.APITokenFile)
+	if o.lastValid == nil {
+		return env, err
+	}
+	// This also runs without an error, because the API rejects a few more files than EnsureOperatorToken.
+	if salvageErr := salvageTokens(env.TokensFile, o.lastValid.Copy(env.TokensFile), env.APITokenFile); err != nil && salvageErr != nil {
+		return env, errors.Join(err, salvageErr)
+	}
+	return env, nil
 }
 
 // TokenFile returns the file of the operator token.

@@ -122,8 +122,8 @@ func TestSoakNodeBackupRestoresWithoutReplacingAnInstance(t *testing.T) {
 	m.addOwnAddresses()
 	const list = `get proxies -o jsonpath='{range .items[*]}{.metadata.name} {.status.exitIP}{"\n"}{end}'`
 	proxies, processes := m.run("kubectl "+list), m.proxyProcesses()
-	// Today's backup is older than the pools. The server writes it again.
-	m.run("rm %s/backups/*.backup", stateDir)
+	// Today's backup may be older than the pools. The server writes it again.
+	m.run("rm -f %s/backups/*.backup", stateDir)
 	m.await(settle, "cp %s/backups/*.backup daily.backup", stateDir)
 
 	verify := func(kubectl string) {
@@ -158,18 +158,20 @@ func TestSoakNodeBackupRestoresWithoutReplacingAnInstance(t *testing.T) {
 	})
 }
 
-func TestSoakNodeCopiedFilesRestoreOnANewMachine(t *testing.T) {
+func TestSoakNodeNewestBackupRestoresOnANewMachine(t *testing.T) {
 	m := newMachine(t, "")
 	m.start()
 	m.importVendors("vendor", 4)
 	m.addOwnAddresses()
-	m.run("fairlead backup %s/backups/last.backup", stateDir)
+	m.run("rm -f %[1]s/backups/*.backup", stateDir) // the server writes it again
+	m.await(settle, "ls %s/backups/*.backup", stateDir)
 	m.run("%s", strings.ReplaceAll(documented(t, "Back up"), "MACHINE:", ""))
 	m.stop(syscall.SIGKILL)
 	m.killAll()
-	m.run("find %s -mindepth 1 -delete && cp -r fairlead-backup/. %[1]s && chown -R %d %[1]s", stateDir, serviceUser)
+	m.run("cp %s/operator.token . && find %[1]s -mindepth 1 -delete", stateDir)
 	m.start()
-	m.run("fairlead restore --yes %s/backups/last.backup && cmp fairlead-backup/operator.token %[1]s/operator.token", stateDir)
+	m.run("%s", strings.ReplaceAll(documented(t, "Restore on a new machine"), "restore", "restore --yes"))
+	m.run("cmp operator.token %s/operator.token", stateDir)
 	m.awaitOwnAddresses()
 	m.sources("pool=vendor")
 }

@@ -33,11 +33,13 @@ const (
 // servers holds the settings for connecting to the Kubernetes API and to Fairlead's HTTP API.
 type servers struct {
 	kubeconfig string
+	stateDir   string
 	api        cli.Connection
 }
 
 func (s *servers) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, ~/.kube/config or the in-cluster configuration)")
+	f.StringVar(&s.stateDir, "state-dir", "", "state `directory` of the running fairlead server whose files are included (default: that of the server with this kubeconfig)")
 	s.api.AddFlags(f)
 	s.api.Patience = apiRetries
 }
@@ -68,18 +70,24 @@ type backupOptions struct {
 	system, clusterID string
 	recipients        []string
 	force             bool
+	periodic          bool
 }
 
 // Command returns the backup command.
-func Command() *cobra.Command {
-	var o backupOptions
+func Command() *cobra.Command { return newCommand(&backupOptions{}) }
+
+// PeriodicCommand returns the backup command as `fairlead server` runs it, which displaces no better backup.
+func PeriodicCommand() *cobra.Command { return newCommand(&backupOptions{periodic: true}) }
+
+func newCommand(o *backupOptions) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Save Fairlead's objects, Secrets, release histories, timeline, cooldowns and usage to a file",
 		Long: `Saves the Proxies, ProxyPools, Addons and GitSyncs with their status, the Secrets and
 ConfigMaps that they refer to, the release histories and their key, the cluster ID, the
 timeline, and the cooldowns and usage if the API is reachable. The file holds secrets.
-It does not include the add-ons' own objects or volumes.`,
+For fairlead server, it also saves the configuration files and credentials in the state
+directory. It does not include the add-ons' own objects or volumes.`,
 		Example: `  fairlead backup fairlead.backup
   fairlead backup fairlead.backup --age-recipient age1...`,
 		Args: cli.Needs(1, "name the FILE to write"),
@@ -103,11 +111,24 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
+	if o.periodic {
+		if err := checkNotRestoring(cmd.Context(), c); err != nil {
+			return err
+		}
+	}
 	f, dangling, err := collect(cmd.Context(), c, o.system)
 	if err != nil {
 		return fmt.Errorf("back up %s: %w", host, err)
 	}
 	f.ClusterID = cmp.Or(o.clusterID, f.ClusterID)
+	if o.periodic {
+		if err := f.protectEarlier(path); err != nil {
+			return err
+		}
+	}
+	if f.Server, err = o.collectServer(); err != nil {
+		return err
+	}
 	for _, id := range dangling {
 		cmd.PrintErrf("warning: %s is referenced but does not exist\n", id)
 	}
@@ -132,8 +153,8 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	if len(recipients) > 0 {
 		protection = "It holds secrets and is encrypted."
 	}
-	printLine(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s; bans: %s; %s\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
-		path, host, f.ClusterID, count(f.Objects), cooldowns, bans, records, protection)
+	printLine(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s; bans: %s; %s\n%s\n%s",
+		path, host, f.ClusterID, count(f.Objects), cooldowns, bans, records, protection, f.Server.describe())
 	return nil
 }
 

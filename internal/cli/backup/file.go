@@ -46,6 +46,8 @@ type file struct {
 	// Timeline holds the entries of each timeline.Store by its name. Version 0.3.0 saved neither it nor Usage.
 	Timeline map[string][]*client.Activity `json:"timeline,omitempty"`
 	Usage    []client.UsageRow             `json:"usage,omitempty"`
+	// Server is set in a backup of `fairlead server`. Version 0.5.0 did not save it.
+	Server *serverState `json:"server,omitempty"`
 
 	// id is a digest of the content. It is set when the file is read.
 	id string
@@ -180,5 +182,5 @@ func (f *file) validate() error {
 			return damaged(fmt.Errorf("object %d has no name or is not of a kind that Fairlead restores", i+1))
 		}
 	}
-	return nil
+	return f.Server.validate()
 }

@@ -34,6 +34,7 @@ type restoreOptions struct {
 	only                      []string
 	maxSize                   uint32
 	yes, dryRun, newInstances bool
+	overwrite                 bool
 }
 
 // RestoreCommand returns the restore command.
@@ -72,6 +73,7 @@ With --only, it restores the selected objects and what they need, and ignores th
 	f.StringArrayVar(&o.only, "only", nil, "restore only this `selection`: KIND, KIND/NAME, KIND/NAMESPACE/NAME, cooldowns, timeline or usage; may be repeated")
 	f.Uint32Var(&o.maxSize, flagMaxSize, defaultMaxSize, "refuse a file that expands to more than this many `MiB`")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&o.overwrite, flagOverwrite, false, "also overwrite files in the state directory that are newer than the backup, which --yes does not")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the file and the cluster, print the plan, and write nothing")
 	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "new-instances")
 	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "only")
@@ -93,8 +95,20 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
+	files, err := o.planFiles(f)
+	if err != nil {
+		return err
+	}
+	if f.only == nil && f.empty() {
+		p.warn("the backup has no pools, proxies or add-ons; if you expected some, use an earlier one")
+	}
 	o.announce(cmd, p)
+	files.announce(cmd)
 	if proceed, err := o.confirm(cmd, question); !proceed {
+		return err
+	}
+	// The providers and their credentials must be in place before the Proxies.
+	if err := o.restoreFiles(cmd, files); err != nil {
 		return err
 	}
 	// The bans come first, so that no restored proxy is leased without them.
@@ -292,6 +306,14 @@ func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, err
 	case ok && !term.IsTerminal(int(in.Fd())): // #nosec G115 -- a file descriptor fits an int
 		return false, errors.New("cannot prompt for confirmation; pass --yes to answer: " + question)
 	}
+	if !ask(cmd, question) {
+		return false, errors.New("canceled; nothing was written")
+	}
+	return true, nil
+}
+
+// ask prompts the user, and reports whether the answer is yes.
+func ask(cmd *cobra.Command, question string) bool {
 	_, _ = fmt.Fprint(cmd.OutOrStdout(), question, " [y/N] ")
 	answers := make(chan string, 1)
 	go func() { // the read cannot be canceled; it ends with the process
@@ -300,10 +322,8 @@ func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, err
 	}()
 	select {
 	case <-cmd.Context().Done():
+		return false
 	case answer := <-answers:
-		if answer == "y" || answer == "yes" {
-			return true, nil
-		}
+		return answer == "y" || answer == "yes"
 	}
-	return false, errors.New("canceled; nothing was written")
 }

@@ -25,6 +25,12 @@ type Server struct {
 	Kubeconfig string `json:"kubeconfig"`
 	// Gateway is the URL that crawlers use as their proxy, without a login.
 	Gateway string `json:"gateway"`
+	// StateDir is an absolute path. Version 0.5.0 recorded neither it nor the following fields.
+	StateDir string `json:"stateDir,omitempty"`
+	// Settings are the flags, as --name=value, and the environment variables that configure the server, as $NAME.
+	Settings []string `json:"settings,omitempty"`
+	// Files are the absolute paths of the files that the flags name.
+	Files []string `json:"files,omitempty"`
 }
 
 // Announce lets Find return s until withdraw is called or the process s.PID exits.
@@ -58,6 +64,9 @@ func Find() (Server, bool) {
 	}
 	return Server{}, false
 }
+
+// In returns the server that runs in stateDir.
+func In(stateDir string) (Server, bool) { return readRunning(filepath.Join(stateDir, fileName)) }
 
 // Kubeconfig returns the kubeconfig of the running server, unless the user chose one with flag or $KUBECONFIG. In
 // every other case it returns flag.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"testing"
 )
 
@@ -24,11 +25,11 @@ func announce(t *testing.T, pid int) (Server, func()) {
 
 func TestRunningServerIsFoundUntilItWithdraws(t *testing.T) {
 	want, withdraw := announce(t, os.Getpid())
-	if got, _ := Find(); got != want {
+	if got, _ := Find(); !reflect.DeepEqual(got, want) {
 		t.Errorf("found %+v, want %+v", got, want)
 	}
 	withdraw()
-	if got, _ := Find(); got == want {
+	if got, _ := Find(); reflect.DeepEqual(got, want) {
 		t.Error("found a server that has stopped")
 	}
 }
@@ -39,7 +40,7 @@ func TestKilledServerIsNotFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed, _ := announce(t, exited.Process.Pid)
-	if got, _ := Find(); got == killed {
+	if got, _ := Find(); reflect.DeepEqual(got, killed) {
 		t.Error("found a server whose process has exited")
 	}
 }

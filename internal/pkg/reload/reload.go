@@ -34,8 +34,13 @@ type File[T any] struct {
 	// Settle delays a change until two consecutive checks find it, in case the file is being written.
 	Settle bool
 
-	// related is a second file that Parse reads, or "".
+	// related is a second file that loadFiles reads, or "".
 	related string
+	// loadFiles, if set, takes the place of Parse.
+	loadFiles func(path, related string) (T, error)
+
+	// store is nil in a process without one.
+	store *Store
 
 	mu              sync.Mutex
 	value           T
@@ -50,28 +55,41 @@ type version struct{ content, related, failure string }
 // TLS returns a server configuration whose certificate is reloaded during handshakes, so it needs no goroutine.
 // It counts the reads in controller-runtime's certwatcher metrics.
 func TLS(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*tls.Config, error) {
-	f := &File[tls.Certificate]{
-		Kind: "certificate", Path: certFile, related: keyFile, Log: log, Clock: c,
-		Parse: func([]byte) (tls.Certificate, error) {
-			metrics.ReadCertificateTotal.Inc()
-			certificate, err := tls.LoadX509KeyPair(certFile, keyFile)
-			if err != nil {
-				metrics.ReadCertificateErrors.Inc()
-			}
-			return certificate, err
-		},
+	load := func(certFile, keyFile string) (tls.Certificate, error) {
+		metrics.ReadCertificateTotal.Inc()
+		certificate, err := tls.LoadX509KeyPair(certFile, keyFile)
+		if err != nil {
+			metrics.ReadCertificateErrors.Inc()
+		}
+		return certificate, err
 	}
-	if err := f.Open(); err != nil {
+	f, err := OpenFiles("certificate", certFile, keyFile, load, log, c)
+	if err != nil {
 		return nil, err
 	}
 	current := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return new(f.Current()), nil }
 	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: current}, nil
 }
 
-// Open loads the file for the first time. A missing file is an error, so that a mistyped path is noticed.
+// OpenFiles opens a file that load reads by its path, together with a related file unless that is "".
+func OpenFiles[T any](kind, path, related string, load func(path, related string) (T, error), log *slog.Logger, c clock.PassiveClock) (*File[T], error) {
+	f := &File[T]{Kind: kind, Path: path, related: related, loadFiles: load, Log: log, Clock: c}
+	return f, f.Open()
+}
+
+// Open loads the file for the first time. A missing file is an error, so that a mistyped path is noticed. If the
+// process has a Store with a valid version of the file, Open uses that instead of failing, and Err reports the error.
 func (f *File[T]) Open() error {
+	f.store = defaultStore.Load()
 	f.load(f.read())
-	return f.err
+	if f.err != nil && !f.loadLastValid() {
+		return f.err
+	}
+	f.store.track(f.Kind, f.Path, func() error {
+		f.Current() // checks the file, if that is due
+		return f.Err()
+	})
+	return nil
 }
 
 // Current returns the last valid content. It first checks the file, unless that was done within Interval.
@@ -134,10 +152,36 @@ func (f *File[T]) load(found version, readErr error) {
 	if readErr != nil {
 		return
 	}
-	value, err := f.Parse([]byte(found.content))
+	value, err := f.parse(f.Path, f.related, []byte(found.content))
 	if err != nil {
 		f.err = fmt.Errorf("%s %s: %w", f.Kind, f.Path, err)
 		return
 	}
 	f.value = value
+	if err := errors.Join(f.store.save(f.Path, found.content), f.store.save(f.related, found.related)); err != nil {
+		f.Log.Warn("cannot store the valid version of the "+f.Kind, "error", err)
+	}
+}
+
+func (f *File[T]) parse(path, related string, content []byte) (T, error) {
+	if f.loadFiles != nil {
+		return f.loadFiles(path, related)
+	}
+	return f.Parse(content)
+}
+
+// loadLastValid puts the store's version into effect, and reports whether there is one.
+func (f *File[T]) loadLastValid() bool {
+	if f.store == nil {
+		return false
+	}
+	content, err := os.ReadFile(f.store.Copy(f.Path))
+	if err != nil {
+		return false
+	}
+	if f.value, err = f.parse(f.store.Copy(f.Path), f.store.Copy(f.related), content); err != nil {
+		return false
+	}
+	f.Log.Error("the "+f.Kind+" is invalid; starting with its last valid version", "error", f.err)
+	return true
 }

@@ -35,11 +35,14 @@ type Maintainer struct {
 	StateDir string
 	// Defragment shrinks etcd's database.
 	Defragment func(context.Context) error
-	// Backup writes a backup to a new file, atomically.
+	// Backup writes or replaces a backup, atomically. It may decline with localserver.ErrEmpty or ErrRestoring.
 	Backup func(ctx context.Context, file string) error
 	// KeepBackups is the number of daily backups to retain, at least 1.
 	KeepBackups int
 	Log         *slog.Logger
+
+	// nextBackup is when today's backup is written again, and lastEmpty when there was last nothing to back up.
+	nextBackup, lastEmpty time.Time
 
 	mu     sync.Mutex
 	states []client.Component
@@ -92,30 +95,13 @@ func (m *Maintainer) round(ctx context.Context, now time.Time) {
 	free, diskErr := checkDisk(m.StateDir)
 	report("disk", free, diskErr)
 
-	// The date in the name decides whether a backup is due, which holds across restarts and changes of the clock.
-	file := filepath.Join(m.StateDir, backupsDir, dailyPrefix+now.UTC().Format(time.DateOnly)+dailySuffix)
-	if _, err := os.Stat(file); err == nil {
-		report("backup", file, nil)
-		return
-	}
-	err := m.backUp(task, file)
-	report("backup", file, err)
-	if err == nil && diskErr == nil {
+	message, firstOfDay, err := m.backUp(task, now)
+	report("backup", message, err)
+	if firstOfDay && diskErr == nil {
 		if err := m.Defragment(task); err != nil && ctx.Err() == nil {
 			m.Log.Warn("cannot defragment etcd; retrying tomorrow", "error", err)
 		}
 	}
-}
-
-// backUp deletes old backups only after it has written the new one.
-func (m *Maintainer) backUp(ctx context.Context, file string) error {
-	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
-		return err
-	}
-	if err := m.Backup(ctx, file); err != nil {
-		return fmt.Errorf("today's backup is missing: %w", err)
-	}
-	return rotate(file, dailyPrefix+"????-??-??"+dailySuffix, m.KeepBackups)
 }
 
 // report stores the result of a task, and logs when the task starts to fail or recovers.
