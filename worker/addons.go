@@ -15,6 +15,10 @@ import (
 // writes a whole set of objects, so a thousand at once would overload the API server.
 const maxAddonActivities = 16
 
+// maxAddonWorkflowTasks limits concurrent workflow tasks, and so the claims and status writes that they run as local
+// activities. A task runs one at a time, so with the same limit none spends its timeout waiting for a slot.
+const maxAddonWorkflowTasks = 32
+
 // AddonOptions configure the add-on workers.
 type AddonOptions struct {
 	// Activities implements the add-on activities. The worker sets its Events field.
@@ -28,6 +32,8 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	acts.Events = recorder
 	options := addonWorkerOptions(o, wire.QueueAddons)
 	options.MaxConcurrentActivityExecutionSize = maxAddonActivities
+	options.MaxConcurrentWorkflowTaskExecutionSize = maxAddonWorkflowTasks
+	options.MaxConcurrentLocalActivityExecutionSize = maxAddonWorkflowTasks
 	w := sdkworker.New(o.Temporal, wire.QueueAddons, options)
 	w.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowAddon})
 	w.RegisterWorkflowWithOptions(sweep.Addons, workflow.RegisterOptions{Name: wire.WorkflowAddonSweep})
