@@ -122,9 +122,14 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 			env.OnReady()
 		}
 	}
-	s.api.onReady, s.onPolling = ready, ready
+	apiReady := make(chan struct{})
+	s.onPolling = ready
+	s.api.onReady = func() {
+		close(apiReady)
+		ready()
+	}
 	// The starter is added after the worker so that it reuses the worker's provider registry.
-	return c.withGateway(ctx, env, func(ctx context.Context) error {
+	return c.withGateway(ctx, env, apiReady, func(ctx context.Context) error {
 		return run(ctx, s, (*runner).addWorker, (*runner).addStarter, (*runner).addAPI)
 	})
 }

@@ -37,6 +37,8 @@ type gatewaySettings struct {
 	accessLog string
 	files     gatewayFiles
 	options   gateway.Options
+	// listener, if set, already listens on address.
+	listener net.Listener
 }
 
 // Gateway is the gateway as a process of its own. It needs neither Kubernetes nor Temporal.
@@ -96,7 +98,7 @@ func (c *Combined) GatewayCA() string { return c.gateway.files.caCert }
 
 // withGateway runs the gateway and the rest of Fairlead concurrently. The `components` function runs the rest,
 // including the API. At shutdown the gateway stops first, because it calls the API to release its leases.
-func (c *Combined) withGateway(ctx context.Context, env Environment, components func(context.Context) error) error {
+func (c *Combined) withGateway(ctx context.Context, env Environment, apiReady <-chan struct{}, components func(context.Context) error) error {
 	g := &c.gateway
 	g.options.APIURL, g.options.ShutdownGrace = env.APIURL, time.Second
 	g.options.LeaseTTL = min(defaultGatewayTTL, c.settings.api.maxLeaseTTL.Truncate(time.Second))
@@ -122,7 +124,11 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 	ctx, stopGateway := context.WithCancel(ctx)
 	componentsCtx, stopComponents := context.WithCancel(context.WithoutCancel(ctx))
 	var group errgroup.Group
-	group.Go(func() error { defer stopComponents(); return proxy.Serve(ctx, l) })
+	group.Go(func() error {
+		defer stopComponents()
+		awaitAPI(ctx, apiReady)
+		return proxy.Serve(ctx, l)
+	})
 	group.Go(func() error { proxy.WarnOfExpiry(ctx); return nil })
 	group.Go(func() error { defer stopGateway(); return components(componentsCtx) })
 	return group.Wait()
@@ -176,15 +182,21 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	if err != nil {
 		return nil, nil, err
 	}
+	if s.listener == nil {
+		err = s.listen(ctx, fallback...)
+	}
+	return proxy, s.listener, err
+}
+
+func (s *gatewaySettings) listen(ctx context.Context, fallback ...string) (err error) {
 	for _, address := range append([]string{s.address}, fallback...) {
-		var l net.Listener
 		// Disable TCP keep-alive, which costs four system calls per connection. The gateway's idle timeouts
 		// already close dead connections.
-		if l, err = (&net.ListenConfig{KeepAlive: -1}).Listen(ctx, "tcp", address); err == nil {
-			return proxy, l, nil
+		if s.listener, err = (&net.ListenConfig{KeepAlive: -1}).Listen(ctx, "tcp", address); err == nil {
+			return nil
 		}
 	}
-	return nil, nil, fmt.Errorf("serve the gateway (--%s): %w", flagGatewayAddress, err)
+	return fmt.Errorf("serve the gateway (--%s): %w", flagGatewayAddress, err)
 }
 
 func serveIfSet(ctx context.Context, address string, handler http.Handler) error {

@@ -30,6 +30,9 @@ func (r *runner) addWorker(ctx context.Context) error {
 		if err := r.manageProxies(&work, signaller); err != nil {
 			return err
 		}
+		if err := r.addResumer(ctx); err != nil {
+			return err
+		}
 	}
 	if r.manager.managesAddons() {
 		var err error

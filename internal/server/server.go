@@ -205,6 +205,9 @@ func (o *serverOptions) openState(ctx context.Context, finder servers.Finder) (s
 	if err := ports.Check(o.Components.GatewayAddress(), "--gateway-address"); err != nil {
 		return "", err
 	}
+	if err := o.Components.ListenEarly(ctx); err != nil {
+		return "", err
+	}
 	dir, err := finder.Find(ctx)
 	if err != nil {
 		return "", err

@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process/forward"
+	"example.com/fairlead/activities/provider/process/internal/exit"
 	"example.com/fairlead/activities/provider/process/life"
 )
 
@@ -35,18 +36,24 @@ type child struct {
 	exited <-chan string
 }
 
-// start runs the process of r and waits until it listens.
+// start runs the proxy of r and waits until it listens. After a failure, the instance is no longer halted, so it is
+// replaced.
 func (p *Provider) start(ctx context.Context, dir string, r *record) error {
-	c := &child{dir: dir, lockPath: filepath.Join(dir, r.LifeFile)}
 	// Clear the lock file, so that the previous process is not mistaken for the new one. Seize clears and locks the
 	// file. Release that lock at once, so that the new process can take it.
-	release, err := life.Seize(c.lockPath)
+	release, err := life.Seize(filepath.Join(dir, r.LifeFile))
 	if err != nil {
 		return err
 	}
 	if err := release(); err != nil {
 		return err
 	}
+	return p.launch(ctx, dir, r)
+}
+
+// launch is start without clearing the lock file.
+func (p *Provider) launch(ctx context.Context, dir string, r *record) error {
+	c := &child{dir: dir, lockPath: filepath.Join(dir, r.LifeFile)}
 	if err := tryAddress(ctx, r.addrPort()); errors.Is(err, syscall.EADDRINUSE) {
 		return takenError(r.addrPort(), err)
 	} else if err != nil {
@@ -56,11 +63,17 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 		if err := p.exits.Verify(r.Exit); err != nil {
 			return err
 		}
+		if exit.Claimed(r.Exit) {
+			return fmt.Errorf("another proxy uses the exit address %s: %w", r.Exit, provider.ErrTransient)
+		}
 	}
 	if err := provider.Overdue(ctx); err != nil {
 		return fmt.Errorf("start the process: %w: %w", err, provider.ErrTransient)
 	}
-	cmd, err := p.spawn(dir, r)
+	if r.Exit.IsValid() {
+		return p.startShared(ctx, c, proxyArgs(dir, r))
+	}
+	cmd, err := p.spawn(filepath.Join(dir, logFile), os.O_TRUNC, proxyArgs(dir, r))
 	if err != nil {
 		return err
 	}
@@ -79,14 +92,8 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	return err
 }
 
-// spawn starts the process in its own session. The process inherits only PATH, because the rest of the
-// environment may hold secrets.
-func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
-	log, err := os.OpenFile(filepath.Join(dir, logFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600) // #nosec G304 -- a path of the state directory
-	if err != nil {
-		return nil, diskError("open the log of an instance", err)
-	}
-	defer func() { _ = log.Close() }() // the process has its own descriptor
+// proxyArgs returns the flags of the proxy of r.
+func proxyArgs(dir string, r *record) []string {
 	o := forward.Options{
 		Listen:    r.addrPort().String(),
 		DialFrom:  r.Address.String(),
@@ -99,11 +106,23 @@ func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
 	if r.Auth {
 		o.AuthFile = filepath.Join(dir, authFile)
 	}
-	args := append(append([]string{}, p.command[1:]...), o.Args()...)
+	return o.Args()
+}
+
+// spawn starts the process in its own session. The process inherits only PATH, because the rest of the
+// environment may hold secrets.
+func (p *Provider) spawn(logPath string, logFlag int, flags []string, inherited ...*os.File) (*exec.Cmd, error) {
+	log, err := os.OpenFile(logPath, os.O_WRONLY|os.O_CREATE|os.O_APPEND|logFlag, 0o600) // #nosec G304 -- a path of the state directory
+	if err != nil {
+		return nil, diskError("open the log of an instance", err)
+	}
+	defer func() { _ = log.Close() }() // the process has its own descriptor
+	args := append(append([]string{}, p.command[1:]...), flags...)
 	cmd := exec.Command(p.command[0], args...) // #nosec G204 -- the program is the operator's choice
 	cmd.Dir = "/"
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH")}
 	cmd.Stdout, cmd.Stderr = log, log
+	cmd.ExtraFiles = inherited
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := cmd.Start(); err != nil {
 		class := provider.ErrPermanent

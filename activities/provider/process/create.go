@@ -15,8 +15,8 @@ import (
 // removed.
 //
 // If the instance already exists but its process is not running, the result depends on the cause. After a reboot
-// of the machine, Create restarts the process at the same address. Otherwise the process has exited, and Create
-// returns the instance as Stopped.
+// of the machine, or if the instance has an exit, Create restarts the proxy at the same address. Otherwise the
+// process has exited, and Create returns the instance as Stopped.
 func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
 	p, err := p.forPlace(req.Place)
 	if err != nil {

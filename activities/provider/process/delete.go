@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/process/internal/shared"
 	"example.com/fairlead/activities/provider/process/life"
 )
 
@@ -139,8 +140,8 @@ func (p *Provider) removeUnstarted(dir, lifePath string) error {
 	return p.removeDir(dir)
 }
 
-// stopProcess stops the process that holds the lock file at path, with SIGTERM and then SIGKILL. No process can
-// start on that file until release is called.
+// stopProcess stops the process that holds the lock file at path, with SIGTERM and then SIGKILL. A shared process
+// stops only that proxy. No process can start on the file until release is called.
 func stopProcess(ctx context.Context, path string) (release func() error, err error) {
 	graceCtx, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
@@ -174,10 +175,15 @@ func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release f
 }
 
 // signalHolder signals the process that holds the lock file, unless its PID equals lastSignaled. It returns the
-// PID that it signaled, or lastSignaled if it signaled none.
+// PID that it signaled, or lastSignaled if it signaled none. A shared process gets a request to stop the
+// proxy instead, on every call.
 func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	s, err := life.Look(path)
-	if err != nil || s.PID == 0 || s.PID == lastSignaled {
+	if err != nil || s.PID == 0 {
+		return lastSignaled, err
+	}
+	isShared, err := shared.Holds(path)
+	if err != nil || !isShared && s.PID == lastSignaled {
 		return lastSignaled, err
 	}
 	process, err := os.FindProcess(s.PID)
@@ -191,7 +197,12 @@ func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	if again, err := life.Look(path); err != nil || again.PID != s.PID {
 		return lastSignaled, err
 	}
-	if err := process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if isShared {
+		err = shared.Stop(process, path)
+	} else {
+		err = process.Signal(sig)
+	}
+	if err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return lastSignaled, fmt.Errorf("signal process %d: %w", s.PID, err)
 	}
 	return s.PID, nil

@@ -56,6 +56,11 @@ func TestNodeExits(t *testing.T) {
 	t.Run("released addresses are reused last", testReuse)
 	t.Run("missing addresses name their command", testMissingExits)
 	t.Run("destinations", testDestinations)
+	t.Run("proxies share a process", testSharedProcess)
+	t.Run("addresses outlive that process", testSharedProcessKilled)
+	t.Run("proxies resume after a reboot", testResume)
+	t.Run("a separate process is adopted", testSeparateProcess)
+	t.Run("new proxies run an upgraded program", testUpgradedProgram)
 }
 
 func buildNetwork(t *testing.T) {

@@ -19,7 +19,7 @@ const (
 	starting                       // running, but not listening yet
 	listening                      // serving
 	dead                           // exited since the last boot
-	halted                         // not running, and last started before the current boot
+	halted                         // not running, and either has an exit or last started before the current boot
 )
 
 // Get returns an instance. It returns ErrNotFound for an instance of another cluster.
@@ -111,6 +111,8 @@ func (p *Provider) readState(dir string, r *record) (processState, error) {
 		return starting, nil
 	case s.BootID == "":
 		return notStarted, nil
+	case r.Exit.IsValid(): // The end of a shared process must not cost every proxy its address.
+		return halted, nil
 	}
 	boot, err := p.bootID()
 	if err != nil {
@@ -137,6 +139,9 @@ func (p *Provider) instance(id provider.ID, dir string, r *record, state process
 		inst.State, inst.Message = provider.Provisioning, "the process is not listening yet"
 	case halted:
 		inst.State, inst.Message = provider.Halted, "the machine was rebooted"
+		if r.Exit.IsValid() {
+			inst.Message += ", or the process exited"
+		}
 	case dead:
 		inst.State, inst.Message = provider.Stopped, "the process exited; last log line: "+lastLine(filepath.Join(dir, logFile))
 	case notStarted:

@@ -1,7 +1,8 @@
 // Package process runs proxies as local processes. Each instance listens on its own
 // loopback address. It dials from one of the machine's addresses if the provider has
-// exits. Otherwise it dials from the loopback address, and reaches only targets on
-// this machine, which suits development and fault tests. It requires Linux.
+// exits, and those instances share a process. Otherwise it has its own, dials from the
+// loopback address, and reaches only targets on this machine, which suits development
+// and fault tests. It requires Linux.
 package process
 
 import (
@@ -18,6 +19,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process/internal/exit"
 	"example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/internal/pkg/extension"
 )
 
 // Type is the type of this provider in the providers file.
@@ -70,6 +72,7 @@ var _ interface {
 	provider.Provider
 	provider.DirectCreator
 	provider.FieldUser
+	extension.Resumer
 } = (*Provider)(nil)
 
 // Builder builds providers of this type.

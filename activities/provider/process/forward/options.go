@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"example.com/fairlead/activities/provider/process/internal/shared"
 )
 
 // Options configure a forward proxy.
@@ -33,6 +35,8 @@ type Options struct {
 	StopGrace time.Duration
 	// Out receives the log.
 	Out io.Writer
+	// Shared replaces the other options: the process runs the proxies that the process provider requests.
+	Shared bool
 }
 
 // Names of the flags.
@@ -55,9 +59,11 @@ func (o *Options) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.AuthFile, flagAuthFile, "", "`file` with \"username:password\" that clients must present (default: none)")
 	fs.StringVar(&o.LockFile, flagLockFile, "", "existing `file` to lock while the proxy runs; fails when another process holds it")
 	fs.DurationVar(&o.StopGrace, flagStopGrace, time.Second, "`time` for which requests and tunnels may continue after SIGTERM")
+	fs.BoolVar(&o.Shared, shared.Flag, false, "run the proxies that the process provider requests")
+	fs.Lookup(shared.Flag).Hidden = true
 }
 
-// Args returns the command-line flags that reproduce o, except for LoopbackClients and Out.
+// Args returns the command-line flags that reproduce o, except for LoopbackClients, Out and Shared.
 func (o *Options) Args() []string {
 	args := []string{"--" + flagListen + "=" + o.Listen}
 	for _, f := range []struct{ name, value string }{

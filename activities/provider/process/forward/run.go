@@ -5,13 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"syscall"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"example.com/fairlead/activities/provider/process/internal/exit"
+	"example.com/fairlead/activities/provider/process/internal/shared"
 	"example.com/fairlead/activities/provider/process/life"
 )
 
@@ -30,6 +34,9 @@ const (
 // set, Run reports its state to other processes through two locks on that file. It takes the first before binding
 // the socket, to show that it is running, and the second afterwards, to show that it is listening.
 func Run(ctx context.Context, o Options) error {
+	if o.Shared {
+		return shared.Serve(ctx, runArgs)
+	}
 	if o.LockFile == "" {
 		return run(ctx, o, func() error { return nil })
 	}
@@ -38,6 +45,17 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	return errors.Join(run(ctx, o, alive.Listening), alive.End())
+}
+
+// runArgs runs one proxy of a shared process.
+func runArgs(ctx context.Context, args []string, log io.Writer) error {
+	o := Options{Out: log}
+	fs := pflag.NewFlagSet("proxy", pflag.ContinueOnError)
+	o.AddFlags(fs)
+	if err := fs.Parse(args); err != nil {
+		return err
+	}
+	return Run(ctx, o)
 }
 
 // run is Run without the lock file. It calls the listening callback once the socket is bound.
