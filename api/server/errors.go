@@ -52,6 +52,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	var bad *httpapi.Error
 	var credErr *credentialsError
 	var notLeading *desk.NotLeadingError
+	var public interface{ Public() string }
 	switch {
 	case errors.As(err, &bad):
 		httpapi.RespondError(w, r, bad.Status, bad.Code, bad.Message)
@@ -64,6 +65,9 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	case errors.As(err, &notLeading):
 		noLeader(w, r, "no API replica is the leader; retry shortly")
+		return
+	case errors.Is(err, lease.ErrUnavailable) && errors.As(err, &public):
+		httpapi.RespondRetry(w, r, http.StatusServiceUnavailable, "unavailable", "lease store unavailable: "+public.Public(), time.Second)
 		return
 	case refuseLease(w, r, err):
 		return

@@ -33,6 +33,14 @@ func (e *lockedError) Public() string {
 	return "another fairlead api has the lease file open: stop that one, or name another file with --leases"
 }
 
+// diskFullError means that the file cannot grow.
+type diskFullError struct{ error }
+
+func (e diskFullError) Unwrap() error { return e.error }
+
+// Public returns a message for API clients.
+func (diskFullError) Public() string { return "the disk is full" }
+
 // corrupt wraps a non-nil err with errCorrupt and the location of the value.
 func corrupt(bucket, key []byte, err error) error {
 	if err == nil {
@@ -54,7 +62,7 @@ func explain(path string, err error) error {
 	case errors.Is(err, berrors.ErrTimeout):
 		return &lockedError{path, err}
 	case isDiskFull(err):
-		return fmt.Errorf("lease file %s: free up disk space: %w", path, err)
+		return diskFullError{fmt.Errorf("lease file %s: free up disk space: %w", path, err)}
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("lease file %s: create its directory, or name another file with --leases: %w", path, err)
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):

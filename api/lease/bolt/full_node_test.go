@@ -36,6 +36,10 @@ func TestNodeAFullDiskLosesNothing(t *testing.T) {
 	must(t, j.Held())
 	must(t, j.Close())
 
+	disk.grow("8500k") // enough for the test write only
+	_, err = place.Lead(t.Context())
+	wantFull(t, "Lead", err, disk.path)
+
 	disk.grow("16m")
 	j = mustLead(t, place)
 	wantState(t, j, want)
@@ -130,6 +134,9 @@ func wantFull(t *testing.T, what string, err error, path string) {
 	t.Helper()
 	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), path+": free up disk space") {
 		t.Fatalf("%s: %v, want a full disk, the file and the remedy", what, err)
+	}
+	if full, ok := errors.AsType[diskFullError](err); !ok || full.Public() != "the disk is full" {
+		t.Errorf("%s: %v has no message for clients", what, err)
 	}
 }
 

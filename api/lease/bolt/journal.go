@@ -126,6 +126,10 @@ func (j *journal) usable() error {
 	if err := j.Held(); err != nil {
 		return err
 	}
+	return j.failed()
+}
+
+func (j *journal) failed() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.failure

@@ -20,6 +20,8 @@ const (
 	// attemptsBeforeReport is the number of failed attempts after which Lead returns an error saying that the file
 	// is locked. Later calls keep waiting without repeating that error.
 	attemptsBeforeReport = 8
+	// resumeBytes is the free space that Lead requires after a commit has failed on a full disk.
+	resumeBytes = 2 << 20
 )
 
 // Place implements lease.Place, the store that holds the journal and elects its writer. The store is a file that
@@ -30,6 +32,8 @@ type Place struct {
 	sizes sizes
 	// reported is set once Lead has reported that another process has the file open.
 	reported atomic.Bool
+	// last is the journal that Lead returned most recently.
+	last atomic.Pointer[journal]
 }
 
 var _ lease.Place = (*Place)(nil)
@@ -49,6 +53,7 @@ func (p *Place) Lead(ctx context.Context) (lease.Journal, error) {
 		j, err := p.open()
 		if err == nil {
 			p.reported.Store(false)
+			p.last.Store(j)
 			j.start()
 			return j, nil
 		}
@@ -85,6 +90,13 @@ func (p *Place) open() (*journal, error) {
 	}
 	if err == nil {
 		err = checkWritable(db)
+	}
+	if last := p.last.Load(); err == nil && last != nil && isDiskFull(last.failed()) {
+		// The test write may fit where a commit does not. The journal would then fail again after every Lead, and
+		// look healthy in between.
+		if left, statErr := freeSpace(db); statErr == nil && left < resumeBytes {
+			err = errLowDisk
+		}
 	}
 	if err != nil {
 		return nil, errors.Join(explain(p.path, err), db.Close())

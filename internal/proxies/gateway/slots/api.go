@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"example.com/fairlead/internal/pkg/expiry"
@@ -66,6 +67,19 @@ var (
 	}
 )
 
+// unavailableError is the response of an API that runs, but cannot serve leases.
+type unavailableError struct{ message string }
+
+func (e *unavailableError) Error() string { return "the API reports: " + e.message }
+
+// explain returns a copy of r that includes the API's explanation of the outage, such as a full disk.
+func (a *api) explain(r Refusal) *Refusal {
+	if problem := a.problem.Load(); problem != nil {
+		r.Message += "; " + problem.Error()
+	}
+	return &r
+}
+
 func budgetExceeded(host, limit string) *Refusal {
 	return &Refusal{Status: http.StatusServiceUnavailable, Code: codeBudget, Message: "target " + host + " is at its " + limit + " limit"}
 }
@@ -80,6 +94,8 @@ type api struct {
 	// gateway and grace are the values of reservation.HeaderGateway and reservation.HeaderGrace.
 	gateway, grace string
 	certificates   func() []expiry.Certificate
+	// problem is the API's own explanation of an outage, or nil if the latest heartbeat or sync got none.
+	problem atomic.Pointer[unavailableError]
 }
 
 func newAPI(o Options) (*api, error) {
@@ -122,6 +138,13 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	if order, ok := any(in).(reservation.Order); ok && order.FromShare {
 		req.Header.Set(reservation.HeaderFromShare, "true")
 	}
+	defer func() {
+		// Other routes may work during an outage of the lease store.
+		if path == reservation.PathHeartbeat || path == reservation.PathSync {
+			problem, _ := errors.AsType[*unavailableError](err)
+			a.problem.Store(problem)
+		}
+	}()
 	resp, err := a.client.Do(req)
 	if err != nil {
 		return out, err
@@ -161,6 +184,8 @@ func refusalOf(status int, body []byte) error {
 		return &Refusal{Status: status, Code: r.Error, Message: r.Message, Final: true}
 	case r.Error != "" && status == http.StatusNotFound:
 		return fmt.Errorf("%w: %s", errNotFound, r.Message)
+	case r.Error == "unavailable":
+		return &unavailableError{r.Message}
 	case r.Error == CodeByteLimit:
 		return byteLimit(r.Message)
 	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":

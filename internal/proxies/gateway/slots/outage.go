@@ -78,5 +78,5 @@ func (b *Broker) offlineRefusal(w *waiter, now time.Time) *Refusal {
 	default:
 		refusal.Message += ", and this gateway has no free lease for the request"
 	}
-	return &refusal
+	return b.api.explain(refusal)
 }
