@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/server"
+	"example.com/fairlead/internal/server/upkeep"
 )
 
 // devOptions are the flags of `fairlead dev`.
@@ -35,7 +36,7 @@ For real use on one machine, see fairlead server.
 
 The server binaries are taken from next to fairlead, from PATH, or from conda-forge
 if micromamba, mamba or conda is installed. A state directory always uses the source
-that it was created with.`,
+that it was created with, and its data is upgraded if that source has newer servers.`,
 		Example: `  fairlead dev
   fairlead dev --clean                      # start with empty state
   fairlead dev --node                       # add a node that runs pods
@@ -66,7 +67,7 @@ func runDev(ctx context.Context, o devOptions, out io.Writer) error {
 		return err
 	}
 	finder.BuildScript = o.buildScript
-	o.FindServers = finder.Find
+	o.FindServers = func(ctx context.Context) (string, error) { return upkeep.UpgradeServers(ctx, finder) }
 	o.BeforeClean = func(ctx context.Context) error { return stopProxies(ctx, o.StateDir) }
 	return o.Run(ctx, out, o.runWithSite)
 }

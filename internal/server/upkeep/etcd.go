@@ -26,7 +26,7 @@ func ConvertEtcd(ctx context.Context, stateDir, binDir string, out io.Writer) er
 	from := controlplane.EtcdData{Dir: dir, Program: filepath.Join(dir, retainedProgram)}
 	to := controlplane.EtcdData{Dir: dir + ".new", Program: filepath.Join(binDir, "etcd")}
 	if !exists(from.Program) {
-		// `fairlead dev` retains no copy, but links the etcd that it took from conda-forge or PATH.
+		// `fairlead dev` of 0.5.0 retained no copy, but linked the etcd that it took from conda-forge or PATH.
 		from.Program = filepath.Join(stateDir, "bin", "etcd")
 	}
 	if !exists(filepath.Join(dir, "member")) || !exists(from.Program) {
@@ -54,6 +54,7 @@ func ConvertEtcd(ctx context.Context, stateDir, binDir string, out io.Writer) er
 	if err := retain(to.Program, to.Dir); err != nil {
 		return err
 	}
+	syscall.Sync()
 	if err := os.Rename(dir, dir+".old"); err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func finishConversion(stateDir string) error {
 	return os.RemoveAll(dir + ".old")
 }
 
-// retain copies program into a data directory, and syncs both to disk.
+// retain copies program into a data directory, and syncs the copy to disk.
 func retain(program, dir string) error {
 	file := filepath.Join(dir, retainedProgram)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -81,6 +82,12 @@ func retain(program, dir string) error {
 	if err := copyPath(program, file+".new"); err != nil {
 		return err
 	}
-	syscall.Sync()
+	copied, err := os.Open(file + ".new") // #nosec G304 -- in the state directory
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(copied.Sync(), copied.Close()); err != nil {
+		return err
+	}
 	return os.Rename(file+".new", file)
 }
