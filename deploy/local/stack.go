@@ -249,6 +249,11 @@ func (s *Stack) Defragment(ctx context.Context) error {
 	return s.cluster.Defragment(ctx)
 }
 
+// ResetTemporal restarts the stack's own Temporal server, if it has one, with an empty database.
+func (s *Stack) ResetTemporal(reason string) error {
+	return temporal.Reset(s.group, filepath.Join(s.options.StateDir, "temporal"), reason)
+}
+
 // Done returns a channel that is closed when a server exits and is not restarted. The caller should then call Stop.
 func (s *Stack) Done() <-chan struct{} { return s.group.Done() }
 

@@ -20,6 +20,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/client"
@@ -50,6 +51,7 @@ type serverOptions struct {
 	certFile, keyFile string
 	allowPlaintext    bool
 	keepBackups       int
+	temporalSize      resource.QuantityValue
 
 	// apiURL and gatewayURL are how clients reach the listeners.
 	apiURL, gatewayURL string
@@ -93,6 +95,8 @@ See docs/operations/server.md.`,
 	f.StringVar(&o.keyFile, "tls-key-file", "", "PEM private key `file` for --tls-cert-file")
 	f.BoolVar(&o.allowPlaintext, flagPlaintext, false, "let the API and the gateway listen beyond loopback without TLS, which exposes tokens to the network")
 	f.IntVar(&o.keepBackups, "keep-backups", 7, "`number` of daily backups to retain")
+	o.temporalSize.Quantity = resource.MustParse("256Mi")
+	f.Var(&o.temporalSize, "temporal-max-size", "`size` of Temporal's database above which the oldest workflow history is deleted")
 	cmd.MarkFlagsRequiredTogether("tls-cert-file", "tls-key-file")
 	f.Lookup("state-dir").Usage += " (default: ~/.local/state/fairlead)"
 	f.Lookup("temporal-ui-port").Usage += ", through which every local user controls Temporal (default: no UI)"
@@ -147,6 +151,9 @@ func (o *serverOptions) complete() error {
 	}
 	if o.keepBackups < 1 {
 		return errors.New("--keep-backups must be at least 1")
+	}
+	if o.temporalSize.Value() < minTemporalSize {
+		return errors.New("--temporal-max-size must be at least 4Mi")
 	}
 	if o.Kubeconfig == "" {
 		if err := o.Components.OnlyProxies(); err != nil {
@@ -208,6 +215,9 @@ func (o *serverOptions) openState(ctx context.Context, finder servers.Finder) (s
 	if err := o.Components.ListenEarly(ctx); err != nil {
 		return "", err
 	}
+	if err := upkeep.FreeSpace(ctx, o.StateDir, o.temporalSize.Value(), slog.Default()); err != nil {
+		return "", err
+	}
 	dir, err := finder.Find(ctx)
 	if err != nil {
 		return "", err
@@ -265,6 +275,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 			slog.Warn("a restore will treat the initial files as your own", "error", err)
 		}
 		maintenance.Go(func() { keeper.Run(ctx) })
+		maintenance.Go(func() { o.boundSpace(ctx, stack) })
 		report.PrintReady(o.banner(stack))
 		o.notifyReady()
 	}

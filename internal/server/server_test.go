@@ -21,6 +21,7 @@ func TestServerRejectsFlagsBeforeItCreatesState(t *testing.T) {
 		"--gateway-tls-cert=absent.pem":                    "load the certificate",
 		"--only=addons":                                    "requires --kubeconfig",
 		"--keep-backups=0":                                 "must be at least 1",
+		"--temporal-max-size=256":                          "must be at least 4Mi",
 		"--clean":                                          "unknown flag",
 		"--echo-port=8085":                                 "unknown flag",
 	} {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -41,6 +42,8 @@ type member struct {
 	status  Status
 	// backoff is the delay that preceded the latest restart.
 	backoff time.Duration
+	// reset is the pending call of Group.Reset.
+	reset func() (string, error)
 }
 
 // Supervise makes the group restart a child that exits, with a backoff, instead of failing. Call it once the
@@ -65,6 +68,22 @@ func (g *Group) Statuses() []Status {
 	}
 	slices.SortFunc(all, func(a, b Status) int { return strings.Compare(a.Name, b.Name) })
 	return all
+}
+
+// Reset kills the named child, calls repair as it would Spec.Repair, and starts the child again. It does not wait for
+// that start, and ignores a name that is not in the group.
+func (g *Group) Reset(name string, repair func() (string, error)) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, m := range g.children {
+		if m.spec.Name == name {
+			m.reset = repair
+			if m.process.running() {
+				return signalGroup(m.process.pid, syscall.SIGKILL)
+			}
+		}
+	}
+	return nil
 }
 
 // observe restarts a child whenever it exits, until the group stops or fails.
@@ -108,6 +127,7 @@ func (g *Group) handleExit(m *member, p *Process) bool {
 	exit := p.Exit()
 	reason := exit.status()
 	switch {
+	case m.reset != nil: // tryLaunch replaces the reason
 	case m.spec.expired(p.started):
 		reason = "it reached its maximum age, or the clock was changed"
 	case m.spec.damaged(p.logFile):
@@ -159,6 +179,16 @@ func (g *Group) tryLaunch(m *member) *Process {
 	if m.process.replaced() {
 		g.fail(fmt.Errorf("the executable of %s was replaced; start Fairlead again to use it", m.spec.Name))
 		return nil
+	}
+	if m.reset != nil {
+		reason, err := m.reset()
+		if err != nil {
+			g.fail(err)
+			return nil
+		}
+		g.log.Warn("restarting a server", "server", m.spec.Name, "reason", reason)
+		m.reset = nil
+		m.status.LastExit = reason
 	}
 	p, err := g.launch(m.spec)
 	if err != nil {

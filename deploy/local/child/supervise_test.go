@@ -107,6 +107,16 @@ func TestDamagedDataIsRepairedEvenAtStartup(t *testing.T) {
 	}
 }
 
+func TestResetRepairsAndRestarts(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, t.TempDir())
+	start(t, g, shell("server", "exec sleep 1000"))
+	if err := g.Reset("server", func() (string, error) { return "emptied", nil }); err != nil {
+		t.Fatal(err)
+	}
+	awaitStatus(t, g, "the child runs again", func(s child.Status) bool { return s.Up && s.Restarts == 1 && s.LastExit == "emptied" })
+}
+
 func TestLogIsBounded(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -47,6 +47,10 @@ func (c *ControlPlane) etcdFlags(dataDir string) []string {
 		"--peer-cert-file=" + certFile(c.pkiDir, certEtcd),
 		"--peer-key-file=" + keyFile(c.pkiDir, certEtcd),
 	}
+	if c.options.LowMemory {
+		// By default, etcd retains five log files of 64 MB, even after a snapshot has covered them.
+		args = append(args, "--max-wals=2")
+	}
 	if !c.options.Fsync {
 		args = append(args, "--unsafe-no-fsync")
 	}

@@ -43,7 +43,7 @@ type Options struct {
 	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 	// LowMemory turns off kube-apiserver's workload APIs, which need a node, and its watch cache and request
-	// queuing, which only pay off with many clients.
+	// queuing, which only pay off with many clients. It also makes etcd retain fewer log files.
 	LowMemory bool
 }
 

@@ -108,6 +108,14 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	return s, nil
 }
 
+// Reset restarts the server of group, whose database is in dir, with an empty database. The reason becomes part of its status.
+func Reset(group *child.Group, dir, reason string) error {
+	return group.Reset(childName, func() (string, error) {
+		file := filepath.Join(dir, databaseFile)
+		return reason, errors.Join(os.RemoveAll(file+"-wal"), os.RemoveAll(file+"-shm"), os.RemoveAll(file))
+	})
+}
+
 // ProgramIn returns the name of the server that Start runs from dir: Program if it is there,
 // and otherwise CLI.
 func ProgramIn(dir string) string {
