@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probeusage"
 	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/temporal/wire"
 )
@@ -57,6 +58,8 @@ type ProbeOptions struct {
 	// Providers, if set, is used to find the proxies that run on virtual machines. By default, those get a startup
 	// grace period.
 	Providers *provider.Registry
+	// Meter, if set, counts the bytes of probes, and has metered pools probed sparingly.
+	Meter *probeusage.Meter
 }
 
 // Probe probes every Proxy and reports changes until ctx is canceled. Only one replica may run it at a time.
@@ -74,6 +77,13 @@ func Probe(ctx context.Context, o ProbeOptions) {
 		p.events = events.NewRecorder(o.Kubernetes, o.Log)
 		defer closeEvents(p.events)
 		wg.Go(func() { p.syncOverrides(ctx) })
+	}
+	if o.Meter != nil {
+		p.engine.OnBytes = func(t probe.Target, sent, received int64) { o.Meter.Add(t.Namespace+"/"+t.Pool, sent, received) }
+		// The meter stops after the engine, to save the bytes of the last probes.
+		metering, stop := context.WithCancel(context.WithoutCancel(ctx))
+		defer stop()
+		wg.Go(func() { o.Meter.Run(metering) })
 	}
 	p.engine.Run(ctx)
 }
@@ -136,6 +146,9 @@ func (p *prober) target(ctx context.Context, logins client.Reader, proxy *crawl.
 	}
 	if p.Providers != nil && providertype.Named(p.Providers.Type(proxy.Spec.Provider)).VM {
 		t.GraceUntil = probe.GraceUntil(proxy, probe.VMStartupGracePeriod)
+	}
+	if p.Meter != nil {
+		t.Plan, t.Pool = p.Meter.PlanOf(proxy), proxy.Spec.Attributes[crawl.AttributePool]
 	}
 	t.Requested = proxy.Annotations[probestate.AnnotationRequested]
 	t.Published.Verdict, t.Published.Overridden = publishedVerdict(proxy), probestate.Override(proxy) != nil

@@ -39,6 +39,8 @@ type Options struct {
 	// OnOutage, if set, is called once when a probe URL (the URL that probes request through the proxies) goes
 	// down, and once when it recovers. It is never called if the Probe field is set.
 	OnOutage func(Outage)
+	// OnBytes, if set, receives the bytes that each probe exchanged with its proxy. It must not block.
+	OnBytes func(t Target, sent, received int64)
 	// Metrics, if set, receives every result.
 	Metrics Metrics
 	// Tracer, if set, records a span per probe. No trace header is sent.
@@ -65,6 +67,7 @@ type Engine struct {
 	// probing, reporting and bulkReporting are semaphores.
 	probing, reporting, bulkReporting chan struct{}
 	running                           sync.WaitGroup
+	checkTCP                          func(context.Context, Target) Result
 
 	mu     sync.Mutex
 	states map[key]*state
@@ -102,7 +105,7 @@ func New(o Options) *Engine {
 	}
 	o.Tick, o.Workers = cmp.Or(o.Tick, DefaultTick), cmp.Or(o.Workers, DefaultWorkers)
 	e := &Engine{
-		Options: o, states: map[key]*state{}, pacers: map[string]*pacer{},
+		Options: o, states: map[key]*state{}, pacers: map[string]*pacer{}, checkTCP: checkTCP,
 		probing: make(chan struct{}, o.Workers), reporting: make(chan struct{}, maxReporting), bulkReporting: make(chan struct{}, maxBulkReporting),
 	}
 	if o.Probe == nil {
@@ -261,18 +264,31 @@ func (e *Engine) startPaced(ctx context.Context, p *pacer) {
 }
 
 func (e *Engine) start(ctx context.Context, s *state, p *pacer) {
-	s.started(e.Clock.Now())
-	t := s.target
-	e.running.Go(func() { e.probe(ctx, s, t, p) })
+	t, now := s.target, e.Clock.Now()
+	full := s.needsFullProbe(now)
+	if full {
+		s.spending.probedAt = now
+		s.spending.login, s.spending.check = t.Credentials, t.Check
+	}
+	s.started(now)
+	e.running.Go(func() { e.probe(ctx, s, t, p, full) })
 }
 
-// probe runs one probe and records its result. p is the pacer that admitted it, or nil.
-func (e *Engine) probe(ctx context.Context, s *state, t Target, p *pacer) {
+// probe runs one probe, or a TCP check unless `full` is set, and records its result. p is the pacer that admitted it, or nil.
+func (e *Engine) probe(ctx context.Context, s *state, t Target, p *pacer, full bool) {
 	if !acquire(ctx, e.probing) {
 		return
 	}
-	r := e.traced(ctx, t)
+	check, count := e.checkTCP, &byteCount{}
+	if full {
+		check = e.traced
+	}
+	r := check(context.WithValue(ctx, byteCountKey{}, count), t)
 	<-e.probing
+	sent, received := count.sent.Load(), count.received.Load()
+	if e.OnBytes != nil && sent+received > 0 {
+		e.OnBytes(t, sent, received)
+	}
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -287,10 +303,16 @@ func (e *Engine) probe(ctx context.Context, s *state, t Target, p *pacer) {
 	if !e.isCurrent(s) {
 		return
 	}
+	if !full && r.Verdict.OK() {
+		s.connected()
+		e.reportChange(ctx, s) // an earlier report may have failed, or been postponed
+		return
+	}
 	if other := e.exitConflict(t, r); other != nil {
 		r = failed(WrongExit, "exit address %s is also used by %s, but healthCheck.exit.unique is set", r.ExitIP, other.target)
 	}
 	e.Metrics.Probed(t.Namespace, t.Name, r)
+	s.spending.charge(r.Verdict, sent+received, e.Clock.Now())
 	s.record(r, e.Clock.Now())
 	e.reportChange(ctx, s)
 }

@@ -110,12 +110,22 @@ func getThrough(ctx context.Context, t Target, u string) response {
 }
 
 func dialProxy(ctx context.Context, t Target) (net.Conn, error) {
-	address := t.Proxy.url(nil).Host
-	if t.Proxy.Scheme == "https" {
-		dialer := tls.Dialer{Config: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: t.Check.ProxyRoots}}
-		return dialer.DialContext(ctx, "tcp", address)
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", t.Proxy.url(nil).Host)
+	if err != nil {
+		return nil, err
 	}
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
+	if count, ok := ctx.Value(byteCountKey{}).(*byteCount); ok {
+		conn = countedConn{conn, count}
+	}
+	if t.Proxy.Scheme != "https" {
+		return conn, nil
+	}
+	secure := tls.Client(conn, &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: t.Check.ProxyRoots, ServerName: t.Proxy.Host})
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return secure, nil
 }
 
 // newTransport returns a transport that never reuses a connection, because reuse would hide a proxy that

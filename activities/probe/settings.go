@@ -15,11 +15,12 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/placeholder"
+	"example.com/fairlead/internal/proxies/probeplan"
 )
 
-// Health check defaults. They match those of the CRD.
+// Health check defaults. They match those of the CRD, which leaves the interval unset.
 const (
-	DefaultInterval         = 30 * time.Second
+	DefaultInterval         = probeplan.DefaultInterval
 	DefaultTimeout          = 10 * time.Second
 	DefaultExpectedStatus   = 200
 	DefaultSuccessThreshold = 1
@@ -62,6 +63,10 @@ type Target struct {
 	// at a time. The proxy is probed, but changes in its health are not reported yet: a report would start the
 	// workflow and bypass that limit.
 	Deferred bool
+	// Plan says which checks fetch the probe URL. The others only open a TCP connection.
+	Plan probeplan.Plan
+	// Pool is the name of the pool whose usage includes the proxy's, or "".
+	Pool string
 }
 
 // withSession fills the placeholders in the login of a rotating proxy, for one probe.

@@ -98,6 +98,8 @@ type state struct {
 	resends    int
 
 	latencyReports, reasonReports *rate.Limiter
+
+	spending spending
 }
 
 // newState returns the initial state of t, based on its published status. If the status has a verdict, the first
@@ -107,6 +109,7 @@ func newState(t Target, now time.Time, jitter float64) *state {
 	p := t.Published
 	s := &state{target: t, dueAt: now, sentResult: Result{Verdict: p.Verdict, Latency: p.Latency, ExitIP: p.ExitIP}}
 	s.latencyReports, s.reasonReports = rate.NewLimiter(rate.Every(latencyEvery), latencyBurst), rate.NewLimiter(rate.Every(reasonEvery), reasonBurst)
+	s.spending = newSpending(&t, now)
 	if !p.Known {
 		return s
 	}

@@ -16,7 +16,10 @@ import (
 // OtherSites is the Site of the usage that is not attributed to a host. The API stores only a day's largest sites.
 const OtherSites = "(other)"
 
-// UsageCounts is what gateways sent through proxies, and how long managed instances existed. Clients that lease a
+// ProbeClient is the Client of the bytes that health probes used. They have no Site, and count as no requests.
+const ProbeClient = "(probes)"
+
+// UsageCounts is what gateways and probes sent through proxies, and how long managed instances existed. Clients that lease a
 // proxy and connect to it directly are not counted.
 type UsageCounts struct {
 	// Requests and Tunnels count each attempt. The requests inside a tunnel are not visible.

@@ -198,7 +198,7 @@ paths:
   /v1/usage:
     get:
       operationId: getUsage
-      summary: Get stored daily totals of gateway traffic and instance time, and the byte limits. Scope read covers the pools of the token's namespaces, and every token sees its own usage.
+      summary: Get stored daily totals of gateway traffic, health probes (the client `(probes)`) and instance time, and the byte limits. Scope read covers the pools of the token's namespaces, and every token sees its own usage.
       parameters:
         - {name: period, in: query, description: "today, yesterday, month, last-month, all, 7d, 2026-03, 2026-03-01 or 2026-03-01..2026-03-15, in UTC.", schema: {type: string, default: today}}
         - {name: compare, in: query, description: "A second period, or `previous`.", schema: {type: string}}

@@ -14,6 +14,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server"
 )
 
 // usage returns the rows and the limits that a token sees.
@@ -149,4 +150,21 @@ func TestCostsAreHiddenFromOtherTeams(t *testing.T) {
 	pools.handler.OnDelete(pool("team-a", "EUR"))
 	pools.handler.OnDelete(pool("team-b", "USD"))
 	check("after their deletion")
+}
+
+func TestProbeTotalsCountOnce(t *testing.T) {
+	w := newWorld(t)
+	row := func(day string, bytes int64) apiclient.UsageRow {
+		return apiclient.UsageRow{Day: day, Pool: "crawl/vendor", UsageCounts: apiclient.UsageCounts{BytesReceived: bytes}}
+	}
+	var totals []apiclient.UsageRow
+	w.options.Installation = &server.Installation{ProbeUsage: func(context.Context) ([]apiclient.UsageRow, error) { return totals, nil }}
+	w.build()
+	once, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, step := range []struct{ total, want int64 }{{100, 100}, {100, 100}, {250, 250}, {10, 250}} {
+		totals = []apiclient.UsageRow{row("2026-03-02", 7), row("2026-03-01", step.total)} // the first is tomorrow's
+		w.handler.MaintainUsage(once)
+		wantLines(t, "usage", w.usage("", "period=all"), fmt.Sprintf("crawl/vendor (probes) %d 0", step.want))
+	}
 }

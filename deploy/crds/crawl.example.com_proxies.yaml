@@ -344,9 +344,9 @@ spec:
                     minimum: 1
                     type: integer
                   interval:
-                    default: 30s
-                    description: interval is the time between probes, such as 30s.
-                      It must be between 1s and 24h.
+                    description: |-
+                      interval is the time between probes, such as 30s. It must be between 1s and 24h. Defaults to 30s,
+                      except in a pool with price.perGB or byteLimit, which gets a probe every 20m and a TCP check every 30s.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:

@@ -100,8 +100,8 @@ spec:
                 - message: autoscale.min must not exceed autoscale.max
                   rule: '!has(self.min) || self.min <= self.max'
               byteLimit:
-                description: byteLimit limits the traffic of gateways through the
-                  pool. Direct leases are neither counted nor limited.
+                description: byteLimit limits the traffic of gateways and probes through
+                  the pool. Direct leases are neither counted nor limited.
                 properties:
                   daily:
                     description: daily is the limit for each day, such as 500MB, 1.5GB
@@ -213,8 +213,9 @@ spec:
                 - message: must be a non-negative number or a percentage such as 25%
                   rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
               price:
-                description: price lets usage reports show the pool's cost. It does
-                  not affect the members or their selection.
+                description: |-
+                  price lets usage reports show the pool's cost. It does not affect the selection of members. With perGB,
+                  they are probed rarely; see healthCheck.interval.
                 properties:
                   currency:
                     description: currency is a code in capital letters, such as USD.
@@ -506,9 +507,9 @@ spec:
                             minimum: 1
                             type: integer
                           interval:
-                            default: 30s
-                            description: interval is the time between probes, such
-                              as 30s. It must be between 1s and 24h.
+                            description: |-
+                              interval is the time between probes, such as 30s. It must be between 1s and 24h. Defaults to 30s,
+                              except in a pool with price.perGB or byteLimit, which gets a probe every 20m and a TCP check every 30s.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:

@@ -101,7 +101,7 @@ func (r *runner) addAPI(context.Context) error {
 		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(recorder.Record), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
 		Pools: r.servedPools(r.api.importNamespace), AccessLog: access,
 		Installation: &server.Installation{
-			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record,
+			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
 			Findings: shared(findingsMaxAge, r.findings()), Certificates: shared(certificatesMaxAge, r.certificates),
 		},
 	})

@@ -15,9 +15,12 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/probe"
+	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/health"
+	"example.com/fairlead/internal/proxies/probeusage"
 	"example.com/fairlead/worker"
 )
 
@@ -40,6 +43,14 @@ func (r *runner) addProber(workflows worker.Teller) error {
 		Cache: r.mgr.GetClient(), Kubernetes: r.live, Tell: workflows,
 		DefaultURL: r.defaultProbeURL, Metrics: vectors, Log: r.log, Providers: r.registry,
 	}
+	options.Meter = &probeusage.Meter{Kubernetes: r.live, Totals: r.probeTotals(), Log: r.log}
+	if r.leaseAPI.URL != "" {
+		api, err := apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1})
+		if err != nil {
+			return fmt.Errorf("add the prober: %w", err)
+		}
+		options.Meter.Limits = api.ByteLimits
+	}
 	if r.traceProbes {
 		options.Tracer = otel.Tracer("fairlead")
 	}
@@ -58,6 +69,15 @@ func (r *runner) addProber(workflows worker.Teller) error {
 		return fmt.Errorf("add the prober: %w", err)
 	}
 	return nil
+}
+
+// probeTotals names the ConfigMap through which the prober passes its bytes to the API.
+func (r *runner) probeTotals() client.ObjectKey {
+	return client.ObjectKey{Namespace: r.addons.system, Name: r.manager.scopedName("fairlead-probe-usage")}
+}
+
+func (r *runner) probeUsage(ctx context.Context) ([]apiclient.UsageRow, error) {
+	return probeusage.Read(ctx, r.live, r.probeTotals())
 }
 
 func (r *runner) proberLock(ctx context.Context) (resourcelock.Interface, error) {

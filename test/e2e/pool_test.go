@@ -47,6 +47,10 @@ func TestPoolsAndGateway(t *testing.T) {
 	s.checkPoolEdit()
 	s.checkPoolRollout()
 	s.checkPoolAutoscale()
+	eventually.Sees(t, "usage counts the probes", poolTimeout, func() (bool, string) {
+		out := s.fairlead("usage", "--period=all", "--pool=vendor")
+		return strings.Contains(out, "(probes)"), out
+	})
 
 	s.kubectl("delete", "proxypools", "--all", "--timeout=3m")
 	if left := s.kubectl("get", "proxies,secrets", "-o", "name"); left != "secret/vendor-list\n" || len(s.processes()) > 0 {
@@ -67,6 +71,9 @@ func (s *stack) checkPoolImport() {
 	out := importList(addresses[0]+":user:s3cret", addresses[1], "127.0.0.1:0:user:s3cret") + s.kubectl("get", "proxypools,proxies,events", "-o", "yaml")
 	if !strings.Contains(out, "skipped line 3") || !strings.Contains(out, "2 of 2 proxies are Ready") || strings.Contains(out, "s3cret") {
 		s.t.Errorf("want line 3 skipped, 2 proxies Ready and no password:\n%s", out)
+	}
+	if !strings.Contains(out, "health probes will use") || !strings.Contains(out, "mark the pool as metered") {
+		s.t.Errorf("want the size of the probes and how to reduce it:\n%s", out)
 	}
 	const identity = "{.metadata.uid}/{.metadata.generation}"
 	before := s.members("vendor", identity)

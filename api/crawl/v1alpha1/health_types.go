@@ -38,8 +38,8 @@ type HealthCheck struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	BodyContains string `json:"bodyContains,omitempty"`
-	// interval is the time between probes, such as 30s. It must be between 1s and 24h.
-	// +kubebuilder:default="30s"
+	// interval is the time between probes, such as 30s. It must be between 1s and 24h. Defaults to 30s,
+	// except in a pool with price.perGB or byteLimit, which gets a probe every 20m and a TCP check every 30s.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="healthCheck.interval must be between 1s and 24h and use the units h, m, s or ms (days are not supported)"

@@ -82,11 +82,12 @@ type ProxyPoolSpec struct {
 	// +optional
 	MaxUnavailable *intstr.IntOrString `json:"maxUnavailable,omitempty"`
 
-	// byteLimit limits the traffic of gateways through the pool. Direct leases are neither counted nor limited.
+	// byteLimit limits the traffic of gateways and probes through the pool. Direct leases are neither counted nor limited.
 	// +optional
 	ByteLimit *ByteLimit `json:"byteLimit,omitempty"`
 
-	// price lets usage reports show the pool's cost. It does not affect the members or their selection.
+	// price lets usage reports show the pool's cost. It does not affect the selection of members. With perGB,
+	// they are probed rarely; see healthCheck.interval.
 	// +optional
 	Price *PoolPrice `json:"price,omitempty"`
 }

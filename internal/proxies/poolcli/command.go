@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/localserver"
 	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/probeplan"
 	"example.com/fairlead/internal/proxies/proxylist"
 	"example.com/fairlead/internal/proxies/proxyurl"
 )
@@ -114,6 +115,7 @@ func (i *importer) run(ctx context.Context, data []byte) error {
 	}
 	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
 	i.printProxyURL()
+	i.printf("%s", probeplan.Describe(stored.Pool, len(list.Entries)))
 	if i.timeout == 0 {
 		return nil
 	}

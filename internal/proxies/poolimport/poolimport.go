@@ -70,6 +70,8 @@ type Stored struct {
 	Created bool
 	// Secret is the name of the list's Secret, and Revision its resourceVersion.
 	Secret, Revision string
+	// Pool is the pool with the settings of the import.
+	Pool *crawl.ProxyPool
 }
 
 // CheckName returns an error unless a pool can have this name.
@@ -170,7 +172,7 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		return Stored{}, fmt.Errorf("write Secret %s: %w", ref.Name, err)
 	}
 	_, _, err = i.writePool(ctx, c)
-	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion}, err
+	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion, Pool: pool}, err
 }
 
 // annotate sets the pool's AnnotationBy, or removes it if value is nil. It ignores the cancellation of ctx, so

@@ -14,7 +14,7 @@ import (
 )
 
 // Note says what the totals cover.
-const Note = "Days are in UTC. Only traffic through a gateway is counted; direct leases are not."
+const Note = "Days are in UTC. Gateway traffic and health probes are counted; direct leases are not."
 
 // Key returns the day, pool, client or site of a row.
 func Key(r client.UsageRow, name string) string {

@@ -65,6 +65,8 @@ func (l *Ledger) costs(q *query, prices map[string]Price, now time.Time) (map[gr
 		switch {
 		case p == nil:
 			unpriced[part.scope.pool] = true
+		case part.probes: // probes bear no share of a fixed cost, which would understate the cost of the sites
+			add(part.group, p.Currency, p.dataCost(usage), usage)
 		case f != nil && usage.Bytes()+usage.Requests+usage.Tunnels > 0:
 			amount := times(&f.amount, usage.Bytes(), max(1, f.bytes))
 			add(part.group, p.Currency, amount.Add(amount, p.dataCost(usage)), usage)
@@ -83,8 +85,9 @@ func (l *Ledger) costs(q *query, prices map[string]Price, now time.Time) (map[gr
 
 // groupPart is the part of a group that belongs to one scope.
 type groupPart struct {
-	group group
-	scope scope
+	group  group
+	scope  scope
+	probes bool
 }
 
 // parts sums the selected usage of the period. It requires l.mu.
@@ -97,7 +100,7 @@ func (l *Ledger) parts(q *query, pools map[string]*pricedPool) map[groupPart]cli
 		for key, r := range d.rows {
 			if q.selects(key) {
 				g := q.groupOf(d.prefix, key)
-				part := groupPart{g, scope{pool: key.Pool, day: g.day}}
+				part := groupPart{g, scope{pool: key.Pool, day: g.day}, key.Client == client.ProbeClient}
 				if p := pools[key.Pool]; p != nil {
 					part.scope.price = p.prices[on]
 				}
@@ -123,7 +126,7 @@ func (q *query) fixedCosts(pools map[string]*pricedPool, today date) map[scope]*
 				f = &fixedCost{}
 				fixed[s] = f
 			}
-			f.bytes = plus(f.bytes, p.days[on].Bytes())
+			f.bytes = plus(f.bytes, p.crawled[on])
 			f.amount.Add(&f.amount, s.price.instanceCost(p.days[on]))
 			if on >= today-retainedDays {
 				f.amount.Add(&f.amount, p.fee(on))

@@ -159,3 +159,14 @@ func TestEachDayRetainsItsPrice(t *testing.T) {
 		t.Errorf("%d expired days are still stored", len(s.days))
 	}
 }
+
+func TestProbesCostTheirBytesAndNoShareOfTheFee(t *testing.T) {
+	s := newStore(t)
+	s.prices = map[string]Price{"a/vendor": price("USD", "2", "0", "31", noon.Truncate(24*time.Hour))}
+	s.check(s.Add(t.Context(), "1", []Entry{entry("a/vendor", "c", "shop.test", 1e9), entry("a/vendor", client.ProbeClient, "", 3e9)}, noon))
+	for name, want := range map[string]string{"c": "3.000000", client.ProbeClient: "6.000000", "": "9.000000"} {
+		if got := s.query(client.UsageQuery{Client: name}, noon).Cost.Total[0].Amount; got != want {
+			t.Errorf("cost of client %q = %s, want %s", name, got, want)
+		}
+	}
+}

@@ -43,6 +43,8 @@ type pricedPool struct {
 	current *Price
 	since   time.Time
 	days    map[date]client.UsageCounts
+	// crawled holds the bytes of each day without those of probes.
+	crawled map[date]int64
 }
 
 // pricedPools returns the visible pools that have or had a price, without their usage. It requires l.mu.
@@ -50,7 +52,7 @@ func (l *Ledger) pricedPools(q *query, current map[string]Price, today date) map
 	pools := map[string]*pricedPool{}
 	add := func(name string, price *Price) *pricedPool {
 		if p := pools[name]; p == nil {
-			pools[name] = &pricedPool{prices: map[date]*Price{}, since: price.Since, days: map[date]client.UsageCounts{}}
+			pools[name] = &pricedPool{prices: map[date]*Price{}, since: price.Since, days: map[date]client.UsageCounts{}, crawled: map[date]int64{}}
 		} else if price.Since.Before(p.since) {
 			p.since = price.Since
 		}
@@ -78,6 +80,9 @@ func (l *Ledger) sumDays(pools map[string]*pricedPool) {
 		for key, r := range d.rows {
 			if p := pools[key.Pool]; p != nil {
 				p.days[on] = sum(p.days[on], r.UsageCounts)
+				if key.Client != client.ProbeClient {
+					p.crawled[on] = plus(p.crawled[on], r.Bytes())
+				}
 				// A pool that was restored or recreated is older than its object.
 				if on < dateOf(p.since) {
 					p.since = on.start()

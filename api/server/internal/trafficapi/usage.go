@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"time"
 
 	"k8s.io/utils/clock"
 
@@ -22,7 +23,10 @@ import (
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
-const defaultUsageRows = 100
+const (
+	defaultUsageRows = 100
+	probeReadTimeout = 5 * time.Second
+)
 
 // Pools describes the pools and their members, which must not be modified.
 type Pools interface {
@@ -78,6 +82,32 @@ func (u *Usage) Maintain(ctx context.Context, e *lease.Engine) error {
 		return err
 	}
 	return l.Expire(ctx, u.Clock.Now())
+}
+
+// CountProbes copies the prober's daily totals to the ledger. Copying a total again has no effect. read may be nil.
+func (u *Usage) CountProbes(ctx context.Context, e *lease.Engine, read func(context.Context) ([]apiclient.UsageRow, error)) error {
+	if read == nil {
+		return nil
+	}
+	reading, cancel := context.WithTimeout(ctx, probeReadTimeout)
+	defer cancel()
+	totals, err := read(reading)
+	if err != nil {
+		return err
+	}
+	l, err := u.ledgerOf(ctx, e)
+	if err != nil {
+		return err
+	}
+	var rows []apiclient.UsageRow
+	for _, row := range totals {
+		row.Pool, row.Client = ledger.Name(row.Pool), apiclient.ProbeClient
+		// If the worker's clock is ahead, its row is accepted once that day has begun here.
+		if ledger.Check([]apiclient.UsageRow{row}, u.Clock.Now()) == nil {
+			rows = append(rows, row)
+		}
+	}
+	return l.Import(ctx, rows, u.Clock.Now())
 }
 
 // ledgerOf returns the usage totals in the journal of e. It loads them at the first call of each term, because another
