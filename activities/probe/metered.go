@@ -57,8 +57,8 @@ func (s *state) needsFullProbe(now time.Time) bool {
 	return (!s.health.healthy || s.inconclusive > 0) && !now.Before(s.spending.retryAt)
 }
 
-// period identifies the SparingInterval that contains `at`. The periods follow the wall clock, so that a restart
-// neither adds nor postpones a probe, and are offset by the UID to spread the probes.
+// period identifies the SparingInterval that contains `at`. The periods follow the wall clock, so that restarts
+// neither add probes nor keep postponing them, and are offset by the UID to spread the probes.
 func (s *state) period(at time.Time) time.Time {
 	offset := time.Duration(crc32.ChecksumIEEE([]byte(s.target.UID))) * time.Millisecond
 	return at.Add(offset).Truncate(probeplan.SparingInterval)

@@ -128,6 +128,7 @@ func New(o Options) (*API, error) {
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
 	s.traffic = &trafficapi.Traffic{Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
+	s.traffic.ProbeFailing = s.probeFailing
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/proxies/probestate"
 )
 
 // usage returns the rows and the limits that a token sees.
@@ -166,5 +167,34 @@ func TestProbeTotalsCountOnce(t *testing.T) {
 		totals = []apiclient.UsageRow{row("2026-03-02", 7), row("2026-03-01", step.total)} // the first is tomorrow's
 		w.handler.MaintainUsage(once)
 		wantLines(t, "usage", w.usage("", "period=all"), fmt.Sprintf("crawl/vendor (probes) %d 0", step.want))
+	}
+}
+
+func TestFailedRequestsProbeOnlyMeteredProxiesAndRarely(t *testing.T) {
+	in := func(pool string) func(*crawl.Proxy) {
+		return func(p *crawl.Proxy) { p.Spec.Attributes = map[string]string{"pool": pool} }
+	}
+	w := newWorld(t, proxy("failing", in("metered")), proxy("working", in("metered")), proxy("flat", in("flat")))
+	pools := &events{cluster: w.cluster}
+	if err := w.handler.WatchPools(t.Context(), pools); err != nil {
+		t.Fatal(err)
+	}
+	pools.handler.OnAdd(&crawl.ProxyPool{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "metered"},
+		Spec:       crawl.ProxyPoolSpec{Price: &crawl.PoolPrice{Currency: "USD", PerGB: "1"}},
+	}, true)
+	const batch = `{"samples":[{"host":"a.test","proxy":"crawl/failing","tunnelsFailed":1},
+		{"host":"a.test","proxy":"crawl/working","ok":1},{"host":"a.test","proxy":"crawl/flat","failed":1}]}`
+	for i, minute := range []time.Duration{0, 0, 6} {
+		if r := w.do(http.MethodPut, fmt.Sprint("/v1/gateway/traffic/", i), batch); r.code != http.StatusNoContent {
+			t.Fatalf("batch: %d %s", r.code, r.text)
+		}
+		var requested []string
+		for _, name := range []string{"failing", "working", "flat"} {
+			requested = append(requested, w.stored(name).Annotations[probestate.AnnotationRequested])
+		}
+		wantLines(t, fmt.Sprint("batch ", i), requested, start.Add(minute*time.Minute).Format(time.RFC3339), "", "")
+		w.events.handler.OnUpdate(nil, w.stored("failing"))
+		w.advance(3 * time.Minute)
 	}
 }

@@ -144,7 +144,8 @@ func (s *stack) serverState() serverState {
 	var bans client.AddressBans
 	var usage client.Usage
 	s.call(http.MethodGet, "/v1/bans", "", &bans)
-	s.call(http.MethodGet, "/v1/usage?period=all", "", &usage)
+	// The cost of probes grows while the stack is idle.
+	s.call(http.MethodGet, "/v1/usage?period=all&client=operator", "", &usage)
 	for i, ban := range bans.Bans {
 		// The journal stores milliseconds, and downtime postpones the end of a cooldown.
 		bans.Bans[i].BannedAt, bans.Bans[i].Until = ban.BannedAt.Truncate(time.Millisecond), time.Time{}

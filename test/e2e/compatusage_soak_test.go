@@ -96,6 +96,12 @@ func (s *stack) records() records {
 	s.call(http.MethodGet, "/v1/usage?period=all", "", &usage)
 	s.call(http.MethodGet, "/v1/activity?action=freeze", "", &timeline)
 	usage.Total.InstanceSeconds = 0
+	for _, row := range usage.Rows {
+		if row.Client == client.ProbeClient {
+			usage.Total.BytesSent -= row.BytesSent
+			usage.Total.BytesReceived -= row.BytesReceived
+		}
+	}
 	// Version 0.4.0 does not report outcomes.
 	usage.Total.Succeeded, usage.Total.Unsuccessful = 0, 0
 	return records{usage.Total.UsageCounts, timeline.Entries}

@@ -46,7 +46,7 @@ type Meter struct {
 	mu sync.Mutex
 	// unsaved holds the bytes that are not in the ConfigMap yet.
 	unsaved []api.UsageRow
-	// wanted holds the pools that PlanOf has seen since the last sync, and metered those that were read.
+	// wanted holds the pools that PlanOf has seen since the last sync, and metered has an entry for each that it read.
 	wanted, metered map[client.ObjectKey]bool
 	reached         []api.ByteLimit
 }
@@ -60,7 +60,7 @@ func (m *Meter) Add(pool string, sent, received int64) {
 	})
 }
 
-// PlanOf returns the plan of p. A pool counts as metered until it has been read, so that a restart costs no bytes.
+// PlanOf returns the plan of p. Until the first Sync, every pool is probed sparingly, so that a restart costs no bytes.
 func (m *Meter) PlanOf(p *crawl.Proxy) probeplan.Plan {
 	pool := client.ObjectKey{Namespace: p.Namespace, Name: p.Labels[crawl.LabelPool]}
 	if pool.Name == "" {
@@ -72,8 +72,10 @@ func (m *Meter) PlanOf(p *crawl.Proxy) probeplan.Plan {
 		m.wanted = map[client.ObjectKey]bool{}
 	}
 	m.wanted[pool] = true
-	switch metered, known := m.metered[pool]; {
-	case known && !metered:
+	switch {
+	case len(m.metered) == 0:
+		return probeplan.Sparing
+	case !m.metered[pool]:
 		return probeplan.EveryInterval
 	case slices.ContainsFunc(m.reached, func(l api.ByteLimit) bool { return l.Pool == pool.String() && time.Now().Before(l.ResetsAt) }):
 		return probeplan.LimitReached

@@ -109,7 +109,7 @@ func TestPlanFollowsThePoolAndItsLimit(t *testing.T) {
 				t.Errorf("%s (-want +got):\n%s", when, diff)
 			}
 		}
-		want("before the pools are read", every, every, sparing, every, sparing, every, sparing, every)
+		want("before the pools are read", every, every, sparing, sparing, sparing, sparing, sparing, sparing)
 		for _, down = range []bool{false, true} {
 			if err := m.Sync(t.Context()); (err != nil) != down {
 				t.Fatalf("error = %v, with down = %t", err, down)

@@ -38,6 +38,8 @@ type Traffic struct {
 	Fleet Fleet
 	// Usage stores the totals of each batch.
 	Usage *Usage
+	// ProbeFailing receives the accepted samples of each batch.
+	ProbeFailing func(context.Context, []traffic.Sample)
 	// SiteLimits returns the configured limits of a host, or nil.
 	SiteLimits func(host string) *apiclient.SiteLimits
 	// SiteEntry returns the other settings of a host, or nil.
@@ -83,6 +85,7 @@ func (t *Traffic) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.En
 	if err := t.Usage.add(r.Context(), e, who.Client, id, batch.OnWire()); err != nil {
 		return err
 	}
+	t.ProbeFailing(r.Context(), batch.Samples)
 	if len(refused) > 0 {
 		return httpapi.NewError(http.StatusForbidden, "forbidden", who.Subject()+" has no recent lease on these proxies, so their traffic was not counted: "+httpapi.ListOf(refused))
 	}
