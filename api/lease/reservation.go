@@ -135,7 +135,8 @@ func (q *waitQueue) wanting(p *proxy) (n int) {
 		for _, l := range all {
 			targets := 0
 			l.fronts.Scan(func(w *waiter) bool {
-				if w.wants(p) {
+				// The tunnels on a full proxy take each of its turns at once, so a request never finds one due.
+				if w.wants(p) || p.full() && w.usable(p) && !w.exhausted(p) {
 					n += l.byTarget[w.req.Target].Len()
 					targets++
 				}

@@ -97,12 +97,17 @@ func (w *waiter) throttled() bool { return w.paused() || w.site.engine.slowdowns
 
 // limited reports whether the limits of w's target forbid a grant on p now.
 func (w *waiter) limited(p *proxy) bool {
+	return w.site != nil && (w.exhausted(p) || w.site.spacingOn(p, w.site.engine.now()) > 0)
+}
+
+// exhausted is like limited, but disregards the short wait for the next turn on p.
+func (w *waiter) exhausted(p *proxy) bool {
 	s := w.site
 	if s == nil {
 		return false
 	}
 	slow := s.engine.slowdownOf(w.req.Target, p)
-	return w.paused() || slow != nil && slow.turn.pending() || s.remaining(p) <= 0 || s.spacingOn(p, s.engine.now()) > 0
+	return w.paused() || slow != nil && slow.turn.pending() || s.remaining(p) <= 0
 }
 
 // limitError returns the limit that keeps w from being granted, or nil. If no proxy is usable for the target, it

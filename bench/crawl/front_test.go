@@ -45,8 +45,6 @@ var fronts = []front{haproxy, tunnel, intercept}
 
 const (
 	token = "crawler-token"
-	// maxLeases is the default of an imported list.
-	maxLeases = 10
 
 	// haproxyRotation allows retries on another exit. HAProxy 2.6 still answers 502 if an exit drops a connection that
 	// it has accepted, because it never sends a CONNECT twice.
@@ -194,7 +192,7 @@ func (i *informer) AddEventHandler(h toolscache.ResourceEventHandler) (toolscach
 			ObjectMeta: metav1.ObjectMeta{Namespace: "bench", Name: name, UID: types.UID(name)},
 			Spec: crawlv1.ProxySpec{
 				Mode: crawlv1.ModeExternal, Endpoint: &crawlv1.Endpoint{Scheme: "http", Host: ip, Port: port},
-				MaxLeases: maxLeases, Attributes: map[string]string{"pool": "vendor"},
+				MaxLeases: int32(*maxLeases), Attributes: map[string]string{"pool": "vendor"},
 			},
 			Status: crawlv1.ProxyStatus{Phase: crawlv1.PhaseReady, IP: ip, Port: port, Conditions: []metav1.Condition{
 				{Type: crawlv1.ConditionReady, Status: metav1.ConditionTrue},

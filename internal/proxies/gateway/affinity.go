@@ -41,19 +41,23 @@ func isCredential(f http1.Field) bool {
 	return !strings.HasPrefix(name, "proxy-") && slices.ContainsFunc(credentialNames, func(part string) bool { return strings.Contains(name, part) })
 }
 
-// retryOwnProxy gives the proxy of r a second attempt after it failed with err before the request was sent, if another
+// retryOwnProxy gives the proxy of r another attempt after it failed with err before the request was sent, if another
 // proxy would be a loss. A session would move, which signs the crawler out. And a tunnel to a site with a limit per
 // proxy would probably share that limit with another tunnel for as long as it lasts.
 func (x *exchange) retryOwnProxy(r *response, err error) {
 	_, unreachable := errors.AsType[upstream.UnreachableError](err)
 	_, badCertificate := errors.AsType[upstream.CertificateError](err)
 	switch {
-	case unreachable || badCertificate || errors.Is(err, os.ErrDeadlineExceeded) || x.attempts > 1:
+	case unreachable || badCertificate || errors.Is(err, os.ErrDeadlineExceeded):
 	case x.login.session != "":
-		x.sameProxy = x.tiedToAddress()
-	case x.opaque && r.PerProxy:
+		x.sameProxy = x.attempts == 1 && x.tiedToAddress()
+	case x.opaque && r.PerProxy && gotNoReply(err) && x.repeats < maxRepeats/2:
+		x.attempts--
+		x.repeats++
 		x.sameProxy = true
 		x.preferred = r.Proxy.UID
+	case gotNoReply(err):
+		x.dropped = r.Proxy.UID
 	}
 }
 

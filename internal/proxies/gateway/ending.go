@@ -23,6 +23,8 @@ const (
 	// maxBacklog is the longest wait for a turn that a tunnel stays open for. Many servers close a connection after 5
 	// idle seconds, which would lose the waiting request, whereas a CONNECT can wait safely.
 	maxBacklog = 4 * time.Second
+	// minRotated is how many requests show that a tunnel carries pages, and how long their responses pause.
+	minRotated = 3
 )
 
 // ending is the state of a tunnel that is to end between two requests.
@@ -41,6 +43,13 @@ func (m *monitor) End(quiet time.Duration) {
 	if m.idleFor(quiet) {
 		m.Close()
 	}
+}
+
+// MayRotate implements slots.Tunnel.
+func (m *monitor) MayRotate() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.quiet.Load() == 0 && m.total >= minRotated && !m.pinned && !m.multiplexed
 }
 
 func (m *monitor) endAfterResponse(quiet time.Duration) {

@@ -20,8 +20,9 @@ import (
 // rotating proxy, which has many exit addresses and may be tried again.
 const maxAttempts = 4
 
-// maxTooFast limits the further attempts after an address has exceeded its rate.
-const maxTooFast = 8
+// maxRepeats limits the attempts that do not count, because they are no reason to give up: those that exceeded the rate
+// of an address, and those on a proxy that dropped a connection but is still the best choice.
+const maxRepeats = 8
 
 // proxyError is a failure of a proxy, or of the proxy's connection to the target.
 type proxyError struct {
@@ -51,8 +52,8 @@ type failover struct {
 	target target
 	// opaque is true for a tunnel that is not intercepted. Its request is only the ClientHello, if any.
 	opaque bool
-	// attempts does not include those that only had to wait for their turn, which tooFast counts.
-	attempts, tooFast int
+	// attempts does not include the repeats.
+	attempts, repeats int
 	latest            attempt
 	tried             []string
 	// preferred, if set, is the UID of the proxy for the first attempt.
@@ -68,6 +69,10 @@ type failover struct {
 	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
 	// cause is the reason that the latest attempt was abandoned.
 	moved, cause string
+	// dropped is the UID of the latest attempt's proxy, if that dropped the connection before the request was sent.
+	dropped string
+	// waited is how long all attempts waited for their slots.
+	waited time.Duration
 	// waitedInVain is how long the request last waited for a slot without getting one.
 	waitedInVain time.Duration
 	err          error
@@ -81,6 +86,7 @@ type failover struct {
 func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	r := f.slotRequest()
 	r.Hurry = noWait
+	r.Waited = f.waited
 	started := time.Now()
 	a, err := f.getSlot(ctx, r)
 	if refusal, ok := errors.AsType[*slots.Refusal](err); ok && refusal.Code == slots.CodeByteLimit && r.Session != "" {
@@ -97,6 +103,7 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 		}
 		return a, err
 	}
+	f.waited += a.waited
 	if a.Moved != "" {
 		f.moved = a.Moved
 	}
@@ -110,7 +117,13 @@ func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err
 	if len(f.tried) > 0 && !f.sameProxy {
 		other := r
 		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
+		other.Dropped = f.dropped
 		a.Use, err = f.slots.Get(ctx, other)
+		if err == nil && a.Proxy.UID == f.dropped && f.repeats < maxRepeats {
+			f.attempts--
+			f.repeats++
+		}
+		f.dropped = ""
 	}
 	// If no other proxy is available, retry a rotating proxy: a new connection to it can get a new exit address.
 	if len(f.tried) == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && (f.attempts == 0 || f.latest.Proxy.Rotating) {

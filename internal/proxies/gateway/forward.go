@@ -178,7 +178,7 @@ func (x *exchange) run(ctx context.Context) error {
 }
 
 func (x *exchange) newResponse(a attempt) *response {
-	if x.attempts+x.tooFast > 1 {
+	if x.attempts+x.repeats > 1 {
 		return &response{attempt: a}
 	}
 	x.first.attempt = a

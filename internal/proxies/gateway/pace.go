@@ -36,8 +36,8 @@ func (x *exchange) handleTooFast(ctx context.Context, r *response, retryAfter ti
 		x.report(ctx, r.Slot, client.Report{Result: client.RateLimited, RetryAfter: retryAfter})
 	}
 	x.attempts--
-	x.tooFast++
-	x.needsAttempt = x.repeatable() && x.tooFast <= maxTooFast
+	x.repeats++
+	x.needsAttempt = x.repeatable() && x.repeats <= maxRepeats
 	x.storeFallback(r)
 }
 

@@ -117,7 +117,7 @@ func (f *failover) recordFailure(a attempt, status int, reason, message string) 
 	}
 	failed := traffic.FailedRequest{
 		Refused: traffic.Refused{Token: f.login.token, Host: f.target.host, Status: status, Reason: reason, Message: message},
-		At:      time.Now().UnixNano(), Attempts: f.attempts + f.tooFast,
+		At:      time.Now().UnixNano(), Attempts: f.attempts + f.repeats,
 	}
 	if a.Slot != nil {
 		failed.Proxy, failed.ExitIP = a.Proxy.Name, a.ExitIP

@@ -127,6 +127,19 @@ func TestDrainEndsABusyTunnelAfterAWholeResponse(t *testing.T) {
 	tunnel.expectEnd(t)
 }
 
+func TestBusyTunnelMakesWayForAWaitingOne(t *testing.T) {
+	s := newSite(t, "", nameProxy)
+	s.add("d", tunnelTo(t, s.server.Listener.Addr().String(), "127.0.0.2", &s.tunnels), 1)
+	const login = "name=d:crawler-token"
+	busy, page := s.openOpaque(login), make(chan string)
+	go func() { page <- s.openOpaque(login).get() }()
+	for got := busy.get(); got != "closed"; got = busy.get() {
+		equal(t, "the busy tunnel's page", got, "a")
+	}
+	_ = busy.Close()
+	equal(t, "the waiting tunnel's page", <-page, "a")
+}
+
 func TestProxyThatASiteHangsUpOnIsAvoided(t *testing.T) {
 	newHangingUp := func(t *testing.T, on string) *site {
 		return newSite(t, "", func(w http.ResponseWriter, r *http.Request, proxy string) {

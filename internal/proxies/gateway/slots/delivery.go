@@ -60,9 +60,14 @@ func (p *proxy) slowness(now time.Time) float64 {
 func (p *proxy) load() int { return len(p.slots) - len(p.idle) + p.ordering }
 
 // prefersWaiting reports whether w is better off waiting for a faster proxy than joining the load of the slow proxy p.
-// It waits at most as long as p takes, so a crawl that needs the slow proxies too still gets them.
+// It waits as long as p takes, so a crawl that needs the slow proxies too still gets them. Beyond a second, it waits
+// ever longer, because p may lack bandwidth, and more load would then only run its requests into clients' timeouts.
 func (w *waiter) prefersWaiting(p *proxy, load int, now time.Time) bool {
-	return load > 0 && w.fastest > 0 && p.slowness(now) > tolerance*w.fastest && w.waited(now) < min(p.delivery.took, w.halfWait)
+	if load == 0 || w.fastest == 0 || p.slowness(now) <= tolerance*w.fastest {
+		return false
+	}
+	took := p.delivery.took.Seconds()
+	return w.waited(now).Seconds() < min(took*max(took, 1), w.halfWait.Seconds())
 }
 
 // TypicalDuration returns how long a request to host takes through proxies like that of s. It returns 0 if that is

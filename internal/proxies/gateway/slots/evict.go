@@ -21,6 +21,8 @@ const (
 	// parkQuiet is the silence required before parking a tunnel. It is short, because parking too early only
 	// makes the tunnel wait for a slot.
 	parkQuiet = 20 * time.Millisecond
+	// rotateAfter is how long a request waits for capacity before a busy tunnel has to make way.
+	rotateAfter = time.Second
 )
 
 // tunnels holds the open tunnels.
@@ -67,6 +69,24 @@ func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	}
 	w.evictAfter = now.Add(retryPause)
 	return b.tunnels.evict(needs, now)
+}
+
+// rotateFor ends a busy tunnel after its current response, if such tunnels have kept w from every proxy for some time.
+// Its client then queues for a new one, so more connections than slots take turns instead of being refused.
+func (b *Broker) rotateFor(w *waiter, now time.Time) {
+	if w.pool == nil || w.Session != "" || w.waited(now) < rotateAfter || now.Before(w.rotateAt) || !b.fleet.allFull(w, now) {
+		return
+	}
+	w.rotateAt = now.Add(rotateAfter)
+	var oldest *Slot
+	for s := range b.tunnels.held {
+		if w.allows(s.proxy) && w.selects(s.proxy) && (oldest == nil || s.hold.since.Before(oldest.hold.since)) && s.hold.tunnel.MayRotate() {
+			oldest = s
+		}
+	}
+	if oldest != nil {
+		oldest.hold.tunnel.End(maxQuiet / 4)
+	}
 }
 
 // neededSlots returns a filter for the slots whose eviction would help w, or nil if none would.

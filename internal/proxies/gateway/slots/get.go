@@ -56,6 +56,10 @@ type Request struct {
 	Host string
 	// Exclude lists the UIDs of proxies that were tried. It cannot be combined with Session.
 	Exclude []string
+	// Dropped is the UID of an excluded proxy that has merely dropped a connection. It is used again if all others are full.
+	Dropped string
+	// Waited is how long the earlier attempts waited for their slots. A retry does not lose its place in a queue.
+	Waited time.Duration
 	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if the
 	// broker requested a new slot from the API.
 	Hurry bool
@@ -77,7 +81,7 @@ type Use struct {
 	Bans []reservation.BanRule
 	// Exit identifies the session's exit address on a rotating proxy. In an outage, it can differ from the slot's.
 	Exit int
-	// PerProxy is true if the target has a limit per proxy.
+	// PerProxy is true if the target has a limit per proxy that one tunnel can reach, and whose turns are frequent.
 	PerProxy bool
 }
 
@@ -100,9 +104,9 @@ type waiter struct {
 	// polled is true once the request has waited for firstPoll.
 	polled bool
 	// refused is the error of the last order. pausedUntil is the earliest time for the next order.
-	refused     *Refusal
-	pausedUntil time.Time
-	evictAfter  time.Time
+	refused              *Refusal
+	pausedUntil          time.Time
+	evictAfter, rotateAt time.Time
 	// throttle is set once the request has waited for a turn at its site. exceeded names the limit that it
 	// waits for now, if any.
 	throttle *throttle
@@ -136,6 +140,10 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	}
 	r.Selection = a.confine(r.Selection)
 	w, now := b.unusedWaiter, b.clock.Now()
+	if r.Dropped != "" && b.fleet.allFull(&waiter{Request: r}, now) {
+		r.only = r.Dropped
+		r.Exclude = nil
+	}
 	if w == nil {
 		w = new(waiter)
 	}
@@ -193,6 +201,7 @@ func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
 		case expired:
 			b.deliver(w, nil, b.timedOut(w))
 		default:
+			b.rotateFor(w, b.clock.Now())
 			b.advance(w, b.clock.Now())
 		}
 		b.mu.Unlock()
@@ -240,7 +249,7 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 	if rules.Budgeted || b.fleet.paces[w.Host] != nil {
 		g := b.gateOf(w.Host, now)
 		s.site = g.balance.Site
-		w.use.PerProxy = s.site.Limit.PerProxy > 0 && s.site.Limit.PerProxy < shares.Unlimited
+		w.use.PerProxy = s.site.Limit.PerProxy >= shares.MinLocalRate && s.site.Limit.PerProxy < busyTunnelRate
 		s.site.Begin(s.fromShare, now)
 		if s.fromShare {
 			g.spend(w, s.proxy, now)

@@ -21,6 +21,8 @@ type Tunnel interface {
 	Abort()
 	// End ends the tunnel between two requests, once it has been silent for at least the given time.
 	End(quiet time.Duration)
+	// MayRotate reports whether the tunnel has carried several ordinary requests, and is not about to end.
+	MayRotate() bool
 	// Gone reports whether the tunnel has ended.
 	Gone() bool
 }
@@ -38,6 +40,8 @@ type Hold struct {
 	parked   atomic.Bool
 	// slot is nil while the tunnel is parked.
 	slot *Slot
+	// since is when the tunnel got its slot.
+	since time.Time
 	// rejected is set once a client has reported a rate limit for the tunnel's exit on a rotating proxy.
 	rejected bool
 }
@@ -99,7 +103,10 @@ func (h *Hold) attach(s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h.unpark()
-	h.slot, s.hold, b.tunnels.held[s] = s, h, struct{}{}
+	h.slot = s
+	h.since = b.clock.Now()
+	s.hold = h
+	b.tunnels.held[s] = struct{}{}
 	// The lease may have ended, or the address may have been banned, while the tunnel was opening.
 	_, held := s.account.slots[s]
 	banned := !s.Trial && s.proxy.Cooldowns[h.request.Host] == reservation.Banned

@@ -143,6 +143,10 @@ func (f *fleet) excluded(w *waiter, now time.Time) []string {
 	if w.fastest == 0 {
 		return w.Exclude
 	}
+	// Busy tunnels hold their slots, so another tunnel would wait for them in vain.
+	if w.Tunnel && w.polled && f.allFull(w, now) {
+		return w.Exclude
+	}
 	excluded := slices.Clone(w.Exclude)
 	for _, p := range ring {
 		if len(excluded) < maxExcluded && w.allows(p) && (f.avoids(p, w.Host, now) || w.prefersWaiting(p, p.load(), now)) {

@@ -43,7 +43,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait, fromShare bool) {
 	sent := b.clock.Now()
 	order.SkipBusy, order.FromShare = w.skipBusy, fromShare && b.fleet.limited(w.Host)
 	if b.fleet.limited(w.Host) {
-		order.WaitedMillis = w.waited(sent).Milliseconds()
+		order.WaitedMillis = (w.Waited + w.waited(sent)).Milliseconds()
 	}
 	// A proxy that recently failed is a last resort, for when the others stay busy.
 	if b.fleet.limited(w.Host) || w.waited(sent) < b.options.Wait/2 {
@@ -109,6 +109,10 @@ func (b *Broker) handleGrant(w *waiter, s *Slot) {
 		b.advance(w, now)
 	default:
 		b.deliver(w, s, nil)
+	}
+	// If requests could not queue at the API, the oldest takes the place of w, before a new one does.
+	if w.throttle != nil && w.account.queued[w.Host] == maxQueued-1 {
+		b.serveThrottled(w.throttle, now)
 	}
 }
 

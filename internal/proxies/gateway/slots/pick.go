@@ -137,6 +137,19 @@ func (f *fleet) isOutOfProxies(w *waiter) bool {
 	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(f.ring(w.Selection), w.allows)
 }
 
+// allFull reports whether some proxies suit w, but none of them has capacity.
+func (f *fleet) allFull(w *waiter, now time.Time) (full bool) {
+	for _, p := range f.ring(w.Selection) {
+		if f.suits(w, p, now) {
+			if len(p.idle) > 0 || p.hasCapacity(now) {
+				return false
+			}
+			full = true
+		}
+	}
+	return full
+}
+
 func (f *fleet) suits(w *waiter, p *proxy, now time.Time) bool {
 	return w.allows(p) && (w.lastResort || !f.avoids(p, w.Host, now))
 }

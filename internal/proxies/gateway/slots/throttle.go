@@ -117,7 +117,12 @@ func (b *Broker) throttleUntil(w *waiter, g *gate, until, now time.Time) *thrott
 	}
 	if w.throttle != t {
 		w.throttle = t
-		t.waiting = append(slices.DeleteFunc(t.waiting, func(w *waiter) bool { return w.finished }), w)
+		t.waiting = slices.DeleteFunc(t.waiting, func(w *waiter) bool { return w.finished })
+		place := slices.IndexFunc(t.waiting, func(v *waiter) bool { return v.Waited+v.waited(now) < w.Waited+w.waited(now) })
+		if place < 0 {
+			place = len(t.waiting)
+		}
+		t.waiting = slices.Insert(t.waiting, place, w)
 	}
 	if t.shortSince.IsZero() {
 		t.shortSince = now
