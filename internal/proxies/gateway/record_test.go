@@ -50,7 +50,7 @@ func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 	check(tunnel.Close())
 	w.expect("name=dead:crawler-token", shop, "502 upstream_failed")
 	second.do(throughA, http.MethodPost, shop+"limited", "\r\n") // a GET would be repeated
-	w.stop() // sends the last batch
+	w.stop()                                                     // sends the last batch
 	second.stop()
 	log.Close()
 

@@ -91,7 +91,7 @@ func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
 			return nil, err
 		case err != nil:
 			b.options.Log.DebugContext(ctx, "cannot verify a token", "error", err)
-			return nil, errUnverified
+			return nil, b.api.explain(*errUnverified)
 		case b.accounts[token] == nil:
 			a := &account{
 				token: token, name: synced.Client, quota: synced.Quota, used: b.clock.Now(),

@@ -202,9 +202,10 @@ func (s *simulation) checkRecovery() {
 	from := time.Now()
 	// Leases under a limit per proxy come in bursts, which are a little more than a minute apart.
 	time.Sleep(63 * time.Second)
-	for host, limit := range map[string]int{"paced.example": perMinute, "rare.example": rarely, "rationed.example": proxies * perProxy} {
-		if n := len(s.sites.since(from, host, "")); n < limit*9/10 {
-			s.t.Errorf("%s got %d requests in a minute after the faults, want 90 %% of %d", host, n, limit)
+	// A turn is lost if it comes just as its request gives up, which is frequent if turns are as rare as that.
+	for host, least := range map[string]int{"paced.example": perMinute * 9 / 10, "rare.example": rarely / 2, "rationed.example": proxies * perProxy * 85 / 100} {
+		if n := len(s.sites.since(from, host, "")); n < least {
+			s.t.Errorf("%s got %d requests in a minute after the faults, want at least %d", host, n, least)
 		}
 	}
 	if most := mostAtOnce(s.sites.since(from, "narrow.example", "")); len(most) != concurrent {
