@@ -32,6 +32,8 @@ type scenario struct {
 	replicas    int
 	concurrency int
 	exits       int
+	// rotated ends each tunnel after 10 requests.
+	rotated bool
 }
 
 var scenarios = []scenario{
@@ -41,6 +43,7 @@ var scenarios = []scenario{
 	{name: "two-limited", replicas: 2, concurrency: 10, exits: 10, limited: true},
 	{name: "wide-open", replicas: 1, concurrency: 100, exits: 10},
 	{name: "wide-limited", replicas: 1, concurrency: 100, exits: 10, limited: true},
+	{name: "rotated", replicas: 1, concurrency: 10, exits: 10, rotated: true},
 	{name: "many-open", replicas: 1, concurrency: 10, exits: 100},
 	{name: "many-limited", replicas: 1, concurrency: 10, exits: 100, limited: true},
 }

@@ -78,6 +78,8 @@ func (r *rig) startFront(f front, s scenario, exits []*exit, siteCA string) (pro
 		targets := "targets: []"
 		if f == tunnel && s.limited {
 			targets = "targets: [{target: " + siteHost + ", perProxyPerMinute: 216}]"
+		} else if s.rotated {
+			targets = "targets: [{target: " + siteHost + ", requestsPerTunnel: 10}]"
 		}
 		o := gateway.Options{APIURL: r.startAPI(targets, exits), TargetRoots: must(cert.NewPool(siteCA))}
 		if f == intercept {

@@ -33,13 +33,16 @@ type ending struct {
 	quiet atomic.Int64
 	// finishing is set once the last bytes are on their way to the client.
 	finishing atomic.Bool
-	// lateStreams counts the HTTP/2 requests since quiet was set. Only the direction to the target may access it.
+	// refused is set if the target has refused the proxy, so that further requests are likely to be lost anyway.
+	refused atomic.Bool
+	// lateStreams counts the HTTP/2 requests since then. Only the direction to the target may access it.
 	lateStreams int
 }
 
 // End implements slots.Tunnel.
 func (m *monitor) End(quiet time.Duration) {
 	m.endAfterResponse(max(quiet, minEndQuiet))
+	m.refused.Store(quiet == 0)
 	if m.idleFor(quiet) {
 		m.Close()
 	}
@@ -60,25 +63,27 @@ func (m *monitor) endAfterResponse(quiet time.Duration) {
 
 // finishIfComplete runs before each write to the client. If that write completes the last response, it makes the
 // target's stream end there.
-func (m *monitor) finishIfComplete() {
+func (m *monitor) finishIfComplete(seen observation) {
 	least := time.Duration(m.quiet.Load())
 	if least == 0 {
 		return
 	}
 	silence, mayBeComplete := m.silenceAfterResponse()
-	if silence = max(silence, least); !mayBeComplete || silence > maxEndQuiet || !m.target.endIfSilent(silence) {
+	silence = max(silence, least)
+	if !mayBeComplete || silence > maxEndQuiet || !m.target.silentFor(silence) || m.requestsSince(seen) {
 		return
 	}
+	m.target.err = io.EOF
 	m.finishing.Store(true)
 	http1.Cork(m.failover.tcp)
 	// A client's pool may notice the close only at its next request, and the tunnel holds a slot until then.
 	time.AfterFunc(lingerTimeout, func() { _ = m.failover.tcp.CloseRead() })
 }
 
-// refusesStream closes an HTTP/2 tunnel that is to end, but whose requests overlap so that it is never silent. It lets
-// the responses in progress finish first. Browsers and curl repeat the withheld requests.
+// refusesStream closes a refused HTTP/2 tunnel whose requests overlap, so that it is never silent. It lets the responses
+// in progress finish first. Browsers repeat the withheld requests, but curl does not.
 func (m *monitor) refusesStream(seen observation) bool {
-	if m.quiet.Load() == 0 || !seen.multiplexed {
+	if !m.refused.Load() || !seen.multiplexed {
 		return false
 	}
 	m.lateStreams++
@@ -118,8 +123,8 @@ func (c *peekConn) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// endIfSilent waits for data for up to d. If none arrives, it returns true, and Read returns io.EOF from then on.
-func (c *peekConn) endIfSilent(d time.Duration) bool {
+// silentFor waits for data for up to d, and reports whether none arrived.
+func (c *peekConn) silentFor(d time.Duration) bool {
 	if len(c.ahead) > 0 || c.err != nil {
 		return false
 	}
@@ -130,9 +135,6 @@ func (c *peekConn) endIfSilent(d time.Duration) bool {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		c.err = err
 		return false
-	}
-	if n == 0 {
-		c.err = io.EOF
 	}
 	return n == 0
 }

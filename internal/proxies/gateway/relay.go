@@ -165,7 +165,7 @@ func (m *monitor) beforeResponse(seen observation) {
 			m.endAfterResponse(maxBacklog / 2)
 		}
 	}
-	m.finishIfComplete()
+	m.finishIfComplete(seen)
 }
 
 // awaitSlot reports whether the tunnel had to get a slot again.

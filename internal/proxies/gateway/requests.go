@@ -108,6 +108,13 @@ func (a *activity) silence() time.Duration {
 	return silence
 }
 
+// requestsSince reports whether a request has begun since an observation, as it can on HTTP/2.
+func (a *activity) requestsSince(seen observation) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.total > seen.total
+}
+
 // targetSilent reports whether the responses to all forwarded requests appear to be complete.
 func (a *activity) targetSilent() bool {
 	a.mu.Lock()

@@ -54,6 +54,8 @@ type Verdict struct {
 	Pace reservation.Pace
 	// TooFast means that the address exceeded its rate, which the broker now observes. The proxy needs no cooldown.
 	TooFast bool
+	// perSecond is the rate that each address then gets.
+	perSecond float64
 }
 
 // Refused reports whether o has one of the statuses with which targets shed load.
@@ -111,6 +113,9 @@ func (b *Broker) Observe(ctx context.Context, r Request, s *Slot, o Outcome) Ver
 	b.mu.Lock()
 	verdict, observation := b.evidence.observe(r, s, o, b.clock.Now())
 	b.mu.Unlock()
+	if verdict.TooFast {
+		b.options.Log.InfoContext(ctx, "an address exceeded its target's rate", "target", r.Host, "proxy", s.Proxy.Name, "perMinuteNow", int(60*verdict.perSecond))
+	}
 	if observation == nil {
 		return verdict
 	}
@@ -133,7 +138,7 @@ func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (Verdic
 		e.addresses.Set(addressKey{t, s.proxy}, a)
 	}
 	if pace != reservation.Refusing && e.mayLearn(r.Host, s, o) && e.learn(t, s.proxy, o, now) && o.RetryAfter <= maxPause {
-		return Verdict{Pace: pace, TooFast: true}, nil
+		return Verdict{Pace: pace, TooFast: true, perSecond: t.rate.perSecond(now)}, nil
 	}
 	slowDown := o.Refused() && pace != reservation.Refusing && e.mustSlowDown(t, r, s, o, pace, now)
 	if !slowDown && pace != reservation.Refusing {

@@ -294,7 +294,7 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		b.throttleUntil(w, &g, c.due, now)
 		b.handleNoSlot(w, true, mayOrder, now)
 	default:
-		w.exceeded = shares.LimitPerProxy
+		w.exceeded = g.limitPerProxy()
 		b.awaitLimits(w, &g, c.due, now)
 	}
 }

@@ -19,7 +19,8 @@ type Tunnel interface {
 	// Close closes an idle tunnel normally. Abort resets a tunnel that may be in use.
 	Close()
 	Abort()
-	// End ends the tunnel between two requests, once it has been silent for at least the given time.
+	// End ends the tunnel between two requests, once it has been silent for at least the given time. That is 0 if
+	// the target has refused the proxy.
 	End(quiet time.Duration)
 	// MayRotate reports whether the tunnel has carried several ordinary requests, and is not about to end.
 	MayRotate() bool

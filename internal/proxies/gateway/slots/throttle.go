@@ -69,6 +69,14 @@ func (g *gate) nextOn(p *proxy, now time.Time) time.Time {
 	return next
 }
 
+// limitPerProxy names the limit for which a request waits for a turn on a proxy.
+func (g *gate) limitPerProxy() string {
+	if g.limited && g.balance.Site.Limit.PerProxy < shares.Unlimited {
+		return shares.LimitPerProxy
+	}
+	return "learned per-address"
+}
+
 // admits reports whether the gateway may send w through p now.
 func (g *gate) admits(w *waiter, p *proxy, now time.Time) bool {
 	return (!g.limited || g.balance.Usable && g.exceeded(w, now) == "") && !now.Before(g.nextOn(p, now))

@@ -76,7 +76,7 @@ func (b *Broker) advanceTunnel(w *waiter, now time.Time) {
 		return
 	}
 	learned := b.evidence.nextTurn(w.Host, p, now)
-	w.exceeded = shares.LimitPerProxy
+	w.exceeded = g.limitPerProxy()
 	if !g.limited || now.Before(learned) {
 		b.throttleUntil(w, &g, learned, now)
 		return
