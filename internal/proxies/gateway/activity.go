@@ -22,6 +22,7 @@ const (
 // Sizes and types of TLS records.
 const (
 	recordHeader    = 5
+	tlsAlert        = 0x15
 	applicationData = 0x17
 	fullRecord      = 16 << 10
 	// overhead13 is what TLS 1.3 adds to a payload. TLS 1.2 adds 16 or 24 bytes.
@@ -65,6 +66,8 @@ type activity struct {
 	ticketsDone, greeted bool
 	// answered is true once the server has answered a request, and multiplexed once it has opened HTTP/2.
 	answered, multiplexed bool
+	// clientClosed is true once the client has sent an alert, and targetClosed if the server sent one before that.
+	clientClosed, targetClosed bool
 	requests
 	// hello is true if the server's latest record of type handshake is large enough to be a ServerHello. If
 	// applicationData follows such a record, the connection uses TLS 1.3 (see maxFinished12).
@@ -177,7 +180,9 @@ func (a *activity) clientRecord(kind byte, size int) {
 	switch {
 	case kind == tlsHandshake:
 		a.phase = phaseAwaiting
-	case kind != applicationData, a.tls13 && size == alert13:
+	case a.isAlert(kind, size):
+		a.clientClosed = true
+	case kind != applicationData:
 	case a.tls13 && !a.encrypted: // the client's first encrypted record is its Finished message
 		a.encrypted, a.previousSize = true, 0
 	case !a.requested || !a.isControl(size) || a.resemblesRequest(size):
@@ -188,6 +193,8 @@ func (a *activity) clientRecord(kind byte, size int) {
 
 func (a *activity) serverRecord(kind byte, size int) {
 	switch {
+	case a.isAlert(kind, size):
+		a.targetClosed = a.targetClosed || !a.clientClosed
 	case kind != applicationData:
 		a.handshake(kind, size)
 	case a.hello && !a.encrypted: // the handshake of TLS 1.3, which may end with tickets
@@ -202,7 +209,7 @@ func (a *activity) serverRecord(kind byte, size int) {
 
 func (a *activity) serverData(size int) {
 	switch {
-	case a.isControl(size), a.tls13 && size == alert13, a.isGreeting(size):
+	case a.isControl(size), a.isGreeting(size):
 	case a.tls13 && !a.ticketsDone && size < maxTicket:
 		a.possibleTicket(size)
 	case size >= fullRecord: // more is likely to follow
@@ -237,6 +244,10 @@ func (a *activity) possibleTicket(size int) {
 		a.phase = phaseAwaiting
 		a.replied = false
 	}
+}
+
+func (a *activity) isAlert(kind byte, size int) bool {
+	return kind == tlsAlert || kind == applicationData && a.tls13 && a.encrypted && size == alert13
 }
 
 // isGreeting reports whether a record is probably the SETTINGS frame with which an HTTP/2 server starts: the

@@ -160,3 +160,13 @@ func TestRequestThatWasTooFastIsRepeatedWithoutACooldown(t *testing.T) {
 	equal(t, "the second page", fetch(c, http.MethodGet, secureShop, 1), first)
 	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), nil)
 }
+
+func TestProxyThatKeepsReturningServerErrorsIsAvoided(t *testing.T) {
+	w := newTestEnv(t)
+	w.add("a", serve(t, func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusBadGateway) }).URL, 10)
+	w.stub("b", 10)
+	for _, want := range []string{"502", "b", "502", "b", "502", "b", "b", "b"} {
+		w.expect(anyProxy, shop, want)
+		w.clock.Step(time.Millisecond)
+	}
+}

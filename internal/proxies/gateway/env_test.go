@@ -51,16 +51,17 @@ const (
 
 // testEnv is a gateway in front of the real API and lease engine. The gateway's clock is fake.
 type testEnv struct {
-	t       *testing.T
-	gateway *Gateway
-	address string
-	api     *client.Client
-	desk    *desk.Desk
-	secrets kubeclient.Client
-	proxies informer
-	clock   *clocktesting.FakeClock
-	metrics *prometheus.Registry
-	stop    func()
+	t           *testing.T
+	gateway     *Gateway
+	address     string
+	api         *client.Client
+	desk        *desk.Desk
+	secrets     kubeclient.Client
+	proxies     informer
+	clock       *clocktesting.FakeClock
+	metrics     *prometheus.Registry
+	stop        func()
+	targetsFile string
 	// calls counts the orders that the API has received.
 	calls atomic.Int32
 }
@@ -83,7 +84,8 @@ func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *
 `, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("roomy-token")),
 		sha256.Sum256([]byte("operator-token"))), 0o600))
 	w.desk = desk.New(desk.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
-	targets := must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, clock.RealClock{}))
+	w.targetsFile = writeFile(t, "targets.yaml", targetsFile)
+	targets := must(server.OpenTargets(w.targetsFile, log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())
 	cancel()
 	targets.Follow(done, w.desk.SetBudgets)

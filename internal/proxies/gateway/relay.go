@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/traffic"
 	"example.com/fairlead/internal/proxies/tunnel"
@@ -72,7 +73,8 @@ func (m *monitor) relay(r *response, hello []byte) {
 	t.Sent, t.Received, t.Monitor, t.Greeting = counters.sent, counters.received, m, early
 	t.Goroutines = f.goroutines
 	t.Run()
-	m.conclude(t.TargetEnded() && !m.finishing.Load())
+	// A client can react to the target's alert before the target's connection has closed.
+	m.conclude((t.TargetEnded() || m.targetClosed) && !m.finishing.Load())
 }
 
 // conclude judges the last request of a tunnel that has ended.
@@ -189,8 +191,15 @@ func (m *monitor) afterWait(waited time.Duration, err error) {
 	}
 }
 
-// Gone implements slots.Tunnel.
-func (m *monitor) Gone() bool { return m.closed.Load() || m.target.ended.Load() }
+// Gone implements slots.Tunnel. It is called while a request waits, so nothing reads from the client. A client that
+// gives up closes its connection, or first sends an alert.
+func (m *monitor) Gone() bool {
+	var next [recordHeader]byte
+	n, closed := http1.Pending(m.failover.tcp, next[:])
+	alerted := n == recordHeader && (next[0] == tlsAlert || next == [recordHeader]byte{applicationData, 3, 3, 0, alert13})
+	// Without TLS, a client may close its side as soon as it has sent a request.
+	return m.closed.Load() || m.target.ended.Load() || m.tls && (closed || alerted)
+}
 
 // Close implements slots.Tunnel.
 func (m *monitor) Close() {

@@ -100,7 +100,7 @@ func (a *activity) silenceAfterResponse() (silence time.Duration, ok bool) {
 func (a *activity) silence() time.Duration {
 	silence := 3 * a.longestPause
 	if a.multiplexed { // other streams may still wait
-		silence = max(silence, 2*a.longestWait)
+		silence = max(silence, 2*a.longestWait, headOnlyQuiet)
 	}
 	if a.received < maxHeadOnly {
 		silence = max(silence, headOnlyQuiet)

@@ -79,6 +79,29 @@ func TestRequestsInATunnelSpendTheBudget(t *testing.T) {
 	}
 }
 
+func TestRequestThatGivesUpInATunnelNeverReachesTheSite(t *testing.T) {
+	var requests atomic.Int32
+	// The site's response never seems complete, so the tunnel stays open although its next turn is far away.
+	s := newSite(t, "targets: [{target: example.com, perMinute: 0.1}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+		requests.Add(1)
+		conn, _, err := http.NewResponseController(w).Hijack()
+		check(err)
+		defer func() { _ = conn.Close() }()
+		for err == nil {
+			_, err = conn.Write(make([]byte, 1<<10))
+		}
+	})
+	tunnel := s.openOpaque(anyProxy)
+	must(io.WriteString(tunnel, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n"))
+	must(tunnel.reader.ReadByte())
+	must(io.WriteString(tunnel, "GET /second HTTP/1.1\r\nHost: example.com\r\n\r\n"))
+	waiting := func() float64 { return s.gauge("fairlead_gateway_waiting_requests") }
+	eventually.Until(t, "the request waits", func() bool { return waiting() == 1 })
+	check(tunnel.CloseWrite())
+	eventually.Until(t, "the request has left the queue", func() bool { return waiting() == 0 })
+	equal(t, "requests", requests.Load(), 1)
+}
+
 func TestTunnelEndsIfItsNextTurnIsFarAway(t *testing.T) {
 	tunnel := newSite(t, "targets: [{target: example.com, perMinute: 1}]", nameProxy).openOpaque(anyProxy)
 	equal(t, "page", tunnel.get(), "a")

@@ -4,11 +4,13 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 const (
@@ -129,4 +131,15 @@ func TestInterceptedRequestsToABlockedHostAreRefused(t *testing.T) {
 	s.trust.ServerName = "example.com"
 	equal(t, "responses", fetch(s.client("socks5", "intercept"), "GET", "https://127.0.0.9/", 2), []string{"403  blocked", "403  blocked"})
 	equal(t, "upstream connections", s.tunnels.Load(), 0)
+}
+
+func TestANewBlockClosesOpenTunnels(t *testing.T) {
+	s := newSite(t, "targets: []", nameProxy)
+	tunnel := s.openOpaque(anyProxy)
+	equal(t, "page", tunnel.get(), "a")
+	check(os.WriteFile(s.targetsFile, []byte("targets: [{target: example.com, block: true}]"), 0o600))
+	eventually.Until(t, "the tunnel is closed", func() bool {
+		s.desk.SetBudgets(nil) // as the API does after a reload
+		return tunnel.get() == "closed"
+	})
 }

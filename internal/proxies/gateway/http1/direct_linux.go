@@ -3,6 +3,7 @@
 package http1
 
 import (
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -88,4 +89,14 @@ func Cork(c *net.TCPConn) {
 		// Without the option, the close merely follows a moment later.
 		_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, 1) }) // #nosec G115 -- a descriptor
 	}
+}
+
+// Pending copies the bytes that wait to be read from c into p, without consuming them or blocking. closed is true if
+// there are none, and the peer has closed the connection.
+func Pending(c *net.TCPConn, p []byte) (n int, closed bool) {
+	raw, err := c.SyscallConn()
+	if err == nil {
+		_ = raw.Control(func(fd uintptr) { n, _, err = syscall.Recvfrom(int(fd), p, syscall.MSG_PEEK|syscall.MSG_DONTWAIT) }) // #nosec G115 -- a descriptor
+	}
+	return max(n, 0), n <= 0 && !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR)
 }

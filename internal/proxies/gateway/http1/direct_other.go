@@ -9,3 +9,6 @@ func Direct(c *net.TCPConn) net.Conn { return c }
 
 // Cork does nothing on this platform.
 func Cork(*net.TCPConn) {}
+
+// Pending finds nothing on this platform.
+func Pending(*net.TCPConn, []byte) (n int, closed bool) { return 0, false }

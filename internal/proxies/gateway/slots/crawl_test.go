@@ -146,6 +146,16 @@ func TestSlowProxiesDoNotSetThePaceAndRecover(t *testing.T) {
 	})
 }
 
+func TestOneClientAvoidsTheSlowerOfTwoProxies(t *testing.T) {
+	inCrawl(t, 2, 1, func(t *testing.T, c *crawlRun) {
+		c.delay = func(proxy string) time.Duration { return map[string]time.Duration{"p001": 4 * latency}[proxy] }
+		c.run(1000, 1)
+		if slow := c.pages["p001"]; slow > 150 {
+			t.Errorf("the slow proxy got %d of 1000 pages, want at most 150", slow)
+		}
+	})
+}
+
 func TestSlowProxiesAreUsedWhenTheFastOnesAreFull(t *testing.T) {
 	inCrawl(t, 10, 1, func(t *testing.T, c *crawlRun) {
 		c.delay = func(proxy string) time.Duration {

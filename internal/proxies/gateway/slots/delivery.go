@@ -40,8 +40,9 @@ func (p *proxy) record(host *typical, took time.Duration, now time.Time) {
 		d.took = took
 		d.at = now
 	}
-	if host.samples > 0 {
-		took = min(took, tolerance*(host.duration+negligible))
+	// Limiting each step keeps the average near that of the fast proxies, even if more than half are slow.
+	if host.samples >= minSamples {
+		took = min(took, host.duration*3/2+time.Millisecond)
 	}
 	host.samples = min(host.samples+1, 16)
 	host.duration += (took - host.duration) / time.Duration(host.samples)

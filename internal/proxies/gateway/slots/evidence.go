@@ -132,10 +132,13 @@ func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (Verdic
 		e.countServed(t, maphash.String(pageSeed, o.Path), now)
 		a, _ := e.addresses.Get(addressKey{t, s.proxy})
 		a.lastServed = now
+		a.errors = 0
 		if !now.Add(-o.Took).Before(a.noticedAt) {
 			a.served++
 		}
 		e.addresses.Set(addressKey{t, s.proxy}, a)
+	} else if o.Status >= http.StatusInternalServerError && !s.Proxy.Rotating {
+		e.countError(t, r.Host, s.proxy, now)
 	}
 	if pace != reservation.Refusing && e.mayLearn(r.Host, s, o) && e.learn(t, s.proxy, o, now) && o.RetryAfter <= maxPause {
 		return Verdict{Pace: pace, TooFast: true, perSecond: t.rate.perSecond(now)}, nil
@@ -149,6 +152,20 @@ func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (Verdic
 		ID: s.ID, Target: r.Host, Refused: o.Refused(), RetryAfterSeconds: seconds(o.RetryAfter),
 		SlowDown: slowDown, Served: t.served, ServedSeconds: min(now.Sub(t.countedFrom), workedFor).Seconds(),
 		Forbidden: o.Status == http.StatusForbidden && !o.Banned,
+	}
+}
+
+// countError avoids a proxy that keeps getting server errors while the site serves others. Such errors may be the proxy's
+// own, and it would attract requests, because it is never busy for long.
+func (e *evidence) countError(t *site, host string, p *proxy, now time.Time) {
+	a, _ := e.addresses.Get(addressKey{t, p})
+	if a.errors == 0 {
+		a.firstError = now
+	}
+	a.errors++
+	e.addresses.Set(addressKey{t, p}, a)
+	if a.errors >= maxStrikes && t.lastServed.After(a.firstError) {
+		e.fleet.avoid(p, host, now.Add(suspectFor))
 	}
 }
 

@@ -74,6 +74,7 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 	if u.Snapshot {
 		b.share.Limits = u.Limits
 		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
+		b.tunnels.closeBlocked(f)
 	}
 	f.setPaces(u)
 	for _, uid := range u.Removed {

@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -185,6 +186,22 @@ func (t *tunnels) closeOn(p *proxy) {
 	for h := range t.parked[p.UID] {
 		if !p.Available || p.Cooldowns[h.request.Host] != "" {
 			h.close(false)
+		}
+	}
+}
+
+// closeBlocked aborts the tunnels to the hosts that the targets file blocks.
+func (t *tunnels) closeBlocked(f *fleet) {
+	var all []*Hold
+	for s := range t.held {
+		all = append(all, s.hold)
+	}
+	for _, holds := range t.parked {
+		all = slices.AppendSeq(all, maps.Keys(holds))
+	}
+	for _, h := range all {
+		if f.rulesOf(h.request.Host).Block {
+			h.close(true)
 		}
 	}
 }

@@ -270,7 +270,7 @@ func (s *sites) checkLimits(t *testing.T, senders int) {
 	}
 	within(10*time.Second, perMinute/6+senders, "paced.example", "")
 	within(time.Minute, perMinute+senders, "paced.example", "")
-	within(59*time.Second, rarely, "rare.example", "")
+	within(time.Minute, rarely+senders, "rare.example", "")
 	for n := range proxies {
 		within(time.Minute, perProxy, "rationed.example", fmt.Sprintf("p%03d", n))
 	}

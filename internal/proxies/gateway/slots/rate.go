@@ -53,6 +53,9 @@ type rate struct {
 // address is a site's recent treatment of one proxy.
 type address struct {
 	lastServed time.Time
+	// errors counts the responses in a row with a 5xx status, of which the first came at firstError.
+	errors     int
+	firstError time.Time
 	// served counts the requests since the one sent at refusedAt. Those sent before noticedAt were already in flight.
 	served               int
 	refusedAt, noticedAt time.Time

@@ -34,6 +34,10 @@ func (h *Hold) AwaitTurn(ctx context.Context) (time.Duration, error) {
 	w.waitingSince = now
 	b.mu.Unlock()
 	b.await(ctx, w, maxTurnWait)
+	// A request that has given up must not use a turn at the API.
+	if w.cancelTurn != nil {
+		w.cancelTurn()
+	}
 	return b.clock.Since(now), w.err
 }
 
@@ -85,7 +89,12 @@ func (b *Broker) advanceTunnel(w *waiter, now time.Time) {
 	if b.spills(&g, t, now) && w.mayOrder(now) && !w.uncounted && !b.stopping {
 		w.order = queued
 		turn := reservation.Turn{ID: w.tunnel.ID, Target: w.Host, WaitedMillis: w.waited(now).Milliseconds()}
-		b.tasks.Go(func() { b.requestTurn(w, turn) })
+		ctx, cancel := context.WithCancel(b.ctx)
+		w.cancelTurn = cancel
+		b.tasks.Go(func() {
+			defer cancel()
+			b.requestTurn(ctx, w, turn)
+		})
 	}
 }
 
@@ -95,8 +104,8 @@ func (g *gate) hasRate(slowedTo float64) bool {
 	return min(limit.PerMinute, limit.PerProxy, slowedTo) < shares.Unlimited
 }
 
-func (b *Broker) requestTurn(w *waiter, turn reservation.Turn) {
-	_, err := post[struct{}](b.ctx, b.api, w.account.token, reservation.PathTurn, turn)
+func (b *Broker) requestTurn(ctx context.Context, w *waiter, turn reservation.Turn) {
+	_, err := post[struct{}](ctx, b.api, w.account.token, reservation.PathTurn, turn)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.clock.Now()
