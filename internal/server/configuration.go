@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,9 @@ import (
 	"example.com/fairlead/internal/pkg/localserver"
 	"example.com/fairlead/internal/pkg/reload"
 )
+
+// lostSuffix names the copy that setAsideLostTokens writes.
+const lostSuffix = ".lost"
 
 var (
 	yamlComment = regexp.MustCompile(`(?m)#.*$`)
@@ -100,7 +104,27 @@ func (o *serverOptions) fileStates() (states []client.Component) {
 			states = append(states, state)
 		}
 	}
+	if lost := filepath.Join(o.StateDir, "tokens.yaml"+lostSuffix); exists(lost) {
+		states = append(states, client.Component{
+			Name: "lost-tokens", State: client.ComponentDown,
+			Message: "tokens.yaml was missing or empty at a start, so its tokens no longer work; rename " + lost + " to tokens.yaml, or delete it",
+		})
+	}
 	return states
+}
+
+// setAsideLostTokens copies the last valid version of a tokens file that is missing or empty, before the start replaces
+// both. The copy does not take effect, because the file may have been emptied to revoke its tokens.
+func setAsideLostTokens(tokensFile, lastValid string) error {
+	current, err := os.ReadFile(filepath.Clean(tokensFile))
+	if len(bytes.TrimSpace(current)) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) || !exists(lastValid) || exists(tokensFile+lostSuffix) {
+		return nil
+	}
+	saved, err := os.ReadFile(filepath.Clean(lastValid))
+	if err != nil {
+		return fmt.Errorf("read the last valid tokens: %w", err)
+	}
+	return atomicfile.Write(tokensFile+lostSuffix, saved, 0o600)
 }
 
 // salvageTokens prepares the last valid version of a tokens file for a start with an invalid one. The invalid edit

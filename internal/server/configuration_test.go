@@ -103,3 +103,23 @@ func TestInvalidTokensFileBringsNoRevokedTokenBack(t *testing.T) {
 		}
 	}
 }
+
+func TestTokensOfAnEmptiedFileAreSetAside(t *testing.T) {
+	const saved = "tokens: [{name: crawler}]"
+	for name, tt := range map[string]struct{ content, want string }{
+		"missing": {"", saved}, "empty": {"\n", saved}, "without tokens on purpose": {"tokens: []", ""},
+	} {
+		dir := t.TempDir()
+		file, lastValid := filepath.Join(dir, "tokens.yaml"), filepath.Join(dir, "last-valid")
+		err := os.WriteFile(lastValid, []byte(saved), 0o600)
+		if tt.content != "" {
+			err = errors.Join(err, os.WriteFile(file, []byte(tt.content), 0o600))
+		}
+		if err := errors.Join(err, setAsideLostTokens(file, lastValid)); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := os.ReadFile(file + lostSuffix); string(got) != tt.want {
+			t.Errorf("%s: the copy is %q, want %q", name, got, tt.want)
+		}
+	}
+}

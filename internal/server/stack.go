@@ -156,6 +156,11 @@ func (o StackOptions) Environment(stack *local.Stack, providers string) (app.Env
 	if err := o.writeDefaultTargets(env.TargetsFile); err != nil {
 		return env, err
 	}
+	if o.lastValid != nil {
+		if err := setAsideLostTokens(env.TokensFile, o.lastValid.Copy(env.TokensFile)); err != nil {
+			return env, err
+		}
+	}
 	err := apiserver.EnsureOperatorToken(env.TokensFile, env.APITokenFile)
 	if o.lastValid == nil {
 		return env, err

@@ -2,6 +2,7 @@ package process_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -100,7 +101,8 @@ func (b *backend) open(change ...func(*process.Options)) *process.Provider {
 func (b *backend) stopAll() {
 	for _, path := range b.glob("*/life-*") {
 		if s, err := life.Look(path); err == nil && s.PID != 0 {
-			if err := syscall.Kill(s.PID, syscall.SIGKILL); err != nil {
+			// Proxies can share a process, which is then already gone.
+			if err := syscall.Kill(s.PID, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 				b.t.Errorf("kill process %d: %v", s.PID, err)
 			}
 		}
