@@ -79,6 +79,8 @@ func TestRateLimitStartsCooldown(t *testing.T) {
 	if len(cooldowns) != 1 || cooldowns[0].Target != "shop.example" || time.Until(cooldowns[0].Until).Round(time.Hour) != 2*time.Hour {
 		t.Errorf("cooldowns = %+v, want two hours for shop.example", cooldowns)
 	}
+	// This would time out if it waited for the proxy.
+	w.replica(func(o *Options) { o.Wait = time.Hour }).expect("name=a:crawler-token", shop, "503 no_match")
 }
 
 func TestTunnelsHoldCapacityAndQuota(t *testing.T) {

@@ -145,9 +145,6 @@ func (m *monitor) beforeRequest(seen observation, turns int) {
 		}
 	}
 	m.forwarded()
-	if f.rules.RequestsPerTunnel > 0 && seen.total >= f.rules.RequestsPerTunnel {
-		m.endAfterResponse(minEndQuiet)
-	}
 }
 
 func (m *monitor) beforeResponse(seen observation) {
@@ -160,6 +157,9 @@ func (m *monitor) beforeResponse(seen observation) {
 		m.served = true
 		m.countOpening(traffic.Tunnel)
 		f.moveIfDetoured(m.ctx, &f.latest, true)
+	}
+	if f.rules.RequestsPerTunnel > 0 && seen.total >= f.rules.RequestsPerTunnel {
+		m.endAfterResponse(minEndQuiet)
 	}
 	if f.rules.Budgeted && !seen.multiplexed && seen.total > m.checked {
 		m.checked = seen.total

@@ -30,9 +30,9 @@ type opaqueTunnel struct {
 	connect http.Header
 }
 
-func (w *testEnv) openOpaque(login string) *opaqueTunnel {
+func (w *testEnv) openOpaque(login string, protocols ...string) *opaqueTunnel {
 	resp, conn := w.send(login, http.MethodConnect, "example.com:443", "\r\n")
-	secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+	secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true, NextProtos: protocols})
 	return &opaqueTunnel{secure, bufio.NewReader(secure), resp.Header}
 }
 
@@ -115,6 +115,14 @@ func TestRequestsPerTunnel(t *testing.T) {
 		equal(t, "pages", []string{tunnel.get(), tunnel.get()}, []string{proxy, proxy})
 		tunnel.expectEnd(t)
 	}
+}
+
+// The first request of a client that offers HTTP/2, such as curl, could be that protocol's preface.
+func TestRequestsPerTunnelCountsAShortFirstRequest(t *testing.T) {
+	s := newSite(t, "targets: [{target: example.com, requestsPerTunnel: 1}]", nameProxy)
+	tunnel := s.openOpaque(anyProxy, "h2", "http/1.1")
+	equal(t, "page", tunnel.get(), "a")
+	tunnel.expectEnd(t)
 }
 
 func TestReportEndsAnIdleTunnel(t *testing.T) {

@@ -13,6 +13,10 @@ const maxQueued = 32
 // overdueOrder is how long a request waits for the response to its order.
 const overdueOrder = 5 * time.Second
 
+// futileWait is the time until a request could be served beyond which it is refused at once. It exceeds a first ban,
+// during which a replacement may arrive. A crawler of several sites would otherwise spend its workers on a paused one.
+const futileWait = 15 * time.Minute
+
 type orderState int
 
 const (
@@ -134,7 +138,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
 	}
-	if r.Final || w.Hurry {
+	if r.Final || w.Hurry || r.RetryAfter > futileWait && w.tunnel == nil {
 		b.deliver(w, nil, r)
 		return
 	}
