@@ -71,7 +71,7 @@ func wantServing(t *testing.T, instances ...provider.Instance) {
 	t.Helper()
 	for _, inst := range instances {
 		if source := visit(t, inst, "dual.test"); source != inst.ExitIP {
-			t.Errorf("%s came from %s, want %s", inst.ID.Name, source, inst.ExitIP)
+			t.Errorf("%s came from %s, want %s", inst.Name, source, inst.ExitIP)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func testSharedProcess(t *testing.T) {
 	}
 
 	must(t, b.open().Disown(t.Context(), instances[1].ID))
-	must(t, os.WriteFile(filepath.Join(b.options.StateDir, instances[2].ID.Name, "instance.json"), nil, 0o600))
+	must(t, os.WriteFile(filepath.Join(b.options.StateDir, instances[2].Name, "instance.json"), nil, 0o600))
 	must(t, p.Delete(t.Context(), instances[2].ID))
 	wantServing(t, instances[1], instances[3])
 

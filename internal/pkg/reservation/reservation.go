@@ -74,11 +74,11 @@ type Turn struct {
 	WaitedMillis int64 `json:"waitedMillis,omitempty"`
 }
 
-// Heartbeat and Allowance are the messages of package shares, under the names that lease.Engine.Heartbeat was released with.
-type (
-	Heartbeat shares.Heartbeat
-	Allowance shares.Allowance
-)
+// Heartbeat is declared here because the released signature of lease.Engine.Heartbeat names it.
+type Heartbeat shares.Heartbeat
+
+// Allowance is the response to a Heartbeat. It is declared here for the same reason.
+type Allowance shares.Allowance
 
 // Grant is a reservation.
 type Grant struct {

@@ -70,7 +70,10 @@ func (m *monitor) relay(r *response, hello []byte) {
 	defer f.pool.Discard(r.conn)
 	early := r.conn.Detach()
 	t := tunnel.New(f.conn.Conn, &m.target, f.conn.Detach(), f.options.IdleTimeout)
-	t.Sent, t.Received, t.Monitor, t.Greeting = counters.sent, counters.received, m, early
+	t.Sent = counters.sent
+	t.Received = counters.received
+	t.Monitor = m
+	t.Greeting = early
 	t.Goroutines = f.goroutines
 	t.Run()
 	// A client can react to the target's alert before the target's connection has closed.

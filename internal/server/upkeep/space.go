@@ -132,7 +132,8 @@ func (s *Space) trim(ctx context.Context, fraction float64) error {
 				return fmt.Errorf("delete a closed run of workflow %s: %w", run.GetExecution().GetWorkflowId(), err)
 			}
 		}
-		if request.NextPageToken = page.GetNextPageToken(); len(request.NextPageToken) == 0 {
+		request.NextPageToken = page.GetNextPageToken()
+		if len(request.NextPageToken) == 0 {
 			return nil
 		}
 	}
