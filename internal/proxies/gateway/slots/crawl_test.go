@@ -146,6 +146,17 @@ func TestSlowProxiesDoNotSetThePaceAndRecover(t *testing.T) {
 	})
 }
 
+func TestNoRequestWaitsForASlowProxyWhileAFastOneHasCapacity(t *testing.T) {
+	inCrawl(t, 2, 1, func(t *testing.T, c *crawlRun) {
+		c.delay = func(proxy string) time.Duration { return map[string]time.Duration{"p001": 4 * latency}[proxy] }
+		c.run(500, 2)
+		// The fast proxy alone needs 15 s.
+		if took := c.run(1800, 9); took > 17*time.Second {
+			t.Errorf("the crawl took %s, want at most 17 s", took)
+		}
+	})
+}
+
 func TestOneClientAvoidsTheSlowerOfTwoProxies(t *testing.T) {
 	inCrawl(t, 2, 1, func(t *testing.T, c *crawlRun) {
 		c.delay = func(proxy string) time.Duration { return map[string]time.Duration{"p001": 4 * latency}[proxy] }

@@ -11,6 +11,8 @@ const (
 	// A pick compares at most maxCompared proxies that are not slow, and maxVisited in all, once it has found one.
 	maxCompared = 4
 	maxVisited  = 64
+	// A proxy is backed up if it has backedUp times the load of one that is only waiting for its turn.
+	backedUp = 4
 )
 
 // choice is the result of Broker.pick.
@@ -23,6 +25,8 @@ type choice struct {
 	busy bool
 	// due is the earliest turn among the proxies that have to wait for one, or zero.
 	due time.Time
+	// leastLoad is the lowest load among those proxies, including the request.
+	leastLoad int
 }
 
 // pick chooses a proxy for request w. It goes through the proxies that match w's selector in round-robin order, and
@@ -57,12 +61,15 @@ func (b *Broker) pick(w *waiter, g *gate, mayOrder bool, now time.Time) (c choic
 		}
 		b.consider(&c, w, p, g, mayOrder, now)
 	}
-	if c.proxy != nil && w.prefersWaiting(c.proxy, c.proxy.load(), now) {
+	if c.proxy == nil {
+		return c
+	}
+	// A proxy that has finished nothing yet is not known to be slow, and would get every request that the others cannot.
+	overloaded := c.leastLoad > 0 && c.proxy.load() >= backedUp*c.leastLoad && w.waited(now) < w.halfWait
+	if overloaded || w.prefersWaiting(c.proxy, c.proxy.load(), now) {
 		return choice{busy: c.busy || c.due.IsZero(), due: c.due}
 	}
-	if c.proxy != nil {
-		b.fleet.takeTurn(c.proxy, key, isNew)
-	}
+	b.fleet.takeTurn(c.proxy, key, isNew)
 	return c
 }
 
@@ -79,12 +86,19 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 // ordered even on a full proxy if one of its slots is idle, because freeCapacity releases the idle slot first.
 func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool, now time.Time) {
 	cost := float64(p.load()+1) * p.slowness(now)
-	if c.proxy != nil && c.cost <= tolerance*cost {
-		return
+	if c.proxy != nil {
+		// A slow and busy proxy is not used yet, so any other is better, whatever its cost.
+		stuck := w.prefersWaiting(c.proxy, c.proxy.load(), now)
+		if w.prefersWaiting(p, p.load(), now) || !stuck && c.cost <= tolerance*cost {
+			return
+		}
 	}
 	if next := g.nextOn(p, now); now.Before(next) {
 		if c.due.IsZero() || next.Before(c.due) {
 			c.due = next
+		}
+		if c.leastLoad == 0 || p.load() < c.leastLoad {
+			c.leastLoad = p.load() + 1
 		}
 		return
 	}
