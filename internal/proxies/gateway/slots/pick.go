@@ -64,13 +64,17 @@ func (b *Broker) pick(w *waiter, g *gate, mayOrder bool, now time.Time) (c choic
 	if c.proxy == nil {
 		return c
 	}
-	// A proxy that has finished nothing yet is not known to be slow, and would get every request that the others cannot.
-	overloaded := c.leastLoad > 0 && c.proxy.load() >= backedUp*c.leastLoad && w.waited(now) < w.halfWait
-	if overloaded || w.prefersWaiting(c.proxy, c.proxy.load(), now) {
+	if c.overloaded(w, now) || w.prefersWaiting(c.proxy, c.proxy.load(), now) {
 		return choice{busy: c.busy || c.due.IsZero(), due: c.due}
 	}
 	b.fleet.takeTurn(c.proxy, key, isNew)
 	return c
+}
+
+// overloaded reports whether the chosen proxy is backed up. One that has finished nothing yet is not known to be slow,
+// and would get every request that the others cannot take.
+func (c *choice) overloaded(w *waiter, now time.Time) bool {
+	return c.leastLoad > 0 && c.proxy.load() >= backedUp*c.leastLoad && w.waited(now) < w.halfWait
 }
 
 // boundProxy returns the proxy that w must use, or nil if that proxy is unknown. A request in a session must use
