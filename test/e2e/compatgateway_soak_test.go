@@ -76,7 +76,12 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 			const requests = 12
 			site := mode.serve(t, fmt.Sprint("127.0.21.1", i), &shop{limit: requests})
 			start := time.Now()
-			newKeepAliveClient(t, proxy, authorities).wantPages(site, requests)
+			c := newKeepAliveClient(t, proxy, authorities)
+			c.wantPages(site, requests)
+			// Under perProxyPerMinute below, the gateway may end a tunnel, because its turns are far apart.
+			if n := c.connections.Load(); n != 1 {
+				t.Errorf("%d requests used %d connections, want 1", requests, n)
+			}
 			// A request under a gateway's share may coincide with one that the API grants.
 			if took, least := time.Since(start), (requests-2)*time.Minute/mixedPerMinute; mode.counted && took < least {
 				t.Errorf("%d requests took %s, want at least %s", requests, took, least)
@@ -162,7 +167,7 @@ func newKeepAliveClient(t *testing.T, proxy *url.URL, authorities []string) *kee
 	return c
 }
 
-// wantPages fetches n pages of a shop, which must all arrive over one connection.
+// wantPages fetches n pages of a shop, which must all arrive.
 func (c *keepAliveClient) wantPages(site string, n int) {
 	c.t.Helper()
 	for i := range n {
@@ -170,9 +175,6 @@ func (c *keepAliveClient) wantPages(site string, n int) {
 		if code, body := c.get(site + page); code != http.StatusOK || body != page {
 			c.t.Fatalf("GET %s = %d %q, want 200 and its path", page, code, body)
 		}
-	}
-	if got := c.connections.Load(); got != 1 {
-		c.t.Errorf("%d requests used %d connections, want 1", n, got)
 	}
 }
 
