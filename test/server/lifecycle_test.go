@@ -3,16 +3,12 @@
 package server
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
@@ -191,23 +187,8 @@ func (m *machine) startCluster() string {
 }
 
 func TestSoakNodeHundredProxiesFitASmallMachine(t *testing.T) {
-	const limit, idleLimit = 1_000_000_000, 700_000_000
-	cgroup, limitFile, eventsFile := fmt.Sprint("/sys/fs/cgroup/", filepath.Base(scratch)), "memory.max", "memory.events"
-	if _, v1, ok := strings.Cut(shell(t, "grep :memory: /proc/self/cgroup || true"), ":memory:"); ok {
-		cgroup, limitFile, eventsFile = filepath.Join("/sys/fs/cgroup/memory", v1, filepath.Base(scratch)), "memory.limit_in_bytes", "memory.oom_control"
-	}
-	shell(t, "mkdir %s; echo %d > %[1]s/%[3]s", cgroup, limit, limitFile)
-	t.Cleanup(func() { shell(t, "for i in $(seq 50); do rmdir %s && exit; sleep 0.2; done; false", cgroup) })
-	// A cached page is charged to the cgroup that read it first, so the programs must leave the cache.
-	for _, program := range strings.Fields(shell(t, "ls %s/bin/* %[1]s/libexec/fairlead/*", prefix)) {
-		f, err := os.Open(program)
-		check(t, err)
-		check(t, f.Sync())
-		check(t, unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED))
-		check(t, f.Close())
-	}
-	m := newMachine(t, "")
-	m.cgroupProcs = cgroup + "/cgroup.procs"
+	const idleLimit = 700_000_000
+	m := newSmallMachine(t)
 	m.start()
 	began := time.Now()
 	m.importVendors("vendor", 100)
@@ -218,18 +199,8 @@ func TestSoakNodeHundredProxiesFitASmallMachine(t *testing.T) {
 	endCrawl()
 
 	<-time.After(time.Minute) // the measurement is of an idle server
-	total := 0
-	for _, pid := range strings.Fields(shell(t, "cat %s", m.cgroupProcs)) {
-		// The fields are the process's name, and its PSS in all, anonymous and file pages, in KiB.
-		fields := strings.Fields(shell(t, "cat /proc/%s/comm; awk '/^Pss(_Anon|_File)?:/ { print $2 }' /proc/%[1]s/smaps_rollup", pid))
-		kib, err := strconv.Atoi(fields[1])
-		check(t, err)
-		total += kib << 10
-		t.Logf("%s: %d MB (anonymous %s KiB, file %s KiB)", fields[0], kib<<10/1e6, fields[2], fields[3])
-	}
-	t.Logf("total PSS: %d MB", total/1e6)
-	if total > idleLimit {
+	if total, _ := m.memory(); total > idleLimit {
 		t.Errorf("want at most %d MB", int(idleLimit/1e6))
 	}
-	m.run("grep -x 'oom_kill 0' %s/%s && ! fairlead status | grep restarts:", cgroup, eventsFile)
+	m.checkNothingRestarted()
 }

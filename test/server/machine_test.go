@@ -41,6 +41,7 @@ type machine struct {
 	*network
 	t     *testing.T
 	flags []string
+	env   []string
 	// cgroupProcs, if set, is the file that moves the server into a cgroup.
 	cgroupProcs string
 	cmd         *exec.Cmd
@@ -111,7 +112,7 @@ func (m *machine) tryStart(flags ...string) error {
 	}
 	cmd, exited := exec.Command(command[0], command[1:]...), make(chan struct{})
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "/", out, out
-	cmd.Env = []string{"PATH=/usr/bin:/bin", "USER=fairlead", "HOME=" + stateDir, "NOTIFY_SOCKET=@notify"}
+	cmd.Env = append([]string{"PATH=/usr/bin:/bin", "USER=fairlead", "HOME=" + stateDir, "NOTIFY_SOCKET=@notify"}, m.env...)
 	check(m.t, cmd.Start())
 	m.cmd, m.exited = cmd, exited
 	go func() {
