@@ -3,7 +3,9 @@
 package e2e
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,7 +33,7 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	check := func(name, options, settings string, site *shop) (host string) {
 		var url string
 		t.Run(name, func(t *testing.T) {
-			site.limit = size.pagesPerAddress
+			site.limit = cmp.Or(site.limit, size.pagesPerAddress)
 			if site.blockPage {
 				url = w.serveOn(t, blockPageHost, site)
 			} else {
@@ -48,7 +50,8 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 		return host
 	}
 	check("limit per address", "any", opaque, &shop{})
-	banning := &shop{banned: banned}
+	// The gateway favours fast proxies, so one could reach a limit, and the console would show two banned addresses.
+	banning := &shop{banned: banned, limit: math.MaxInt}
 	host := check("banned address, intercepted", "any,intercept", "", banning)
 	if size.variants {
 		check("limit per address, intercepted", "any,intercept", "", &shop{})
