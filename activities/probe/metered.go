@@ -77,7 +77,9 @@ func (s *spending) charge(v Verdict, n int64, now time.Time) {
 // connected records a passed TCP check. That refutes only earlier failures to connect.
 func (s *state) connected() {
 	if s.health.healthy && !s.spending.suspect {
-		s.failures, s.failingSince, s.confirming = 0, time.Time{}, false
+		s.failures = 0
+		s.failingSince = time.Time{}
+		s.confirming = false
 	}
 }
 

@@ -227,7 +227,10 @@ func TestBytesOfAProbeMatchTheVendorsCount(t *testing.T) {
 		start(proxy)
 		t.Cleanup(proxy.Close)
 		a := targetFor(t, endpoint(t, proxy.URL), site.URL)
-		a.Check.Roots, a.Check.ProxyRoots, a.Check.Exit.EchoURL, a.Plan = roots, roots, site.URL, probeplan.LimitReached
+		a.Check.Roots = roots
+		a.Check.ProxyRoots = roots
+		a.Check.Exit.EchoURL = site.URL
+		a.Plan = probeplan.LimitReached
 		var counted atomic.Int64
 		go probe.New(probe.Options{
 			Targets: func(context.Context) ([]probe.Target, error) { return []probe.Target{a}, nil },

@@ -93,7 +93,9 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, site 
 		return err
 	}
 	env.ProbeURL = cmp.Or(o.ProbeURL, stack.EchoURL+"/")
-	env.TargetCA, env.Console, env.AnyGatewayPort = site.caFile, o.Console, true
+	env.TargetCA = site.caFile
+	env.Console = o.Console
+	env.AnyGatewayPort = true
 	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url)) }
 	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.Components.Run(ctx, env) })
 }

@@ -257,7 +257,11 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 	}
 	site.Other, site.Refusals = other.view(), s.refusals(client.TrafficQuery{Site: host}, p)
 	site.Failures = s.failures(client.TrafficQuery{Site: host, Window: w}, now)
-	site.Other.Refused, site.Other.NoProxy, site.Other.WaitMillis = 0, 0, 0 // these belong to no proxy
+
+	// These counts belong to no proxy.
+	site.Other.Refused = 0
+	site.Other.NoProxy = 0
+	site.Other.WaitMillis = 0
 	return site
 }
 

@@ -42,7 +42,9 @@ func (b *backend) Check(ctx context.Context) []provider.TargetStatus {
 	}
 	outdated, err := b.outdatedClients(ctx)
 	if err != nil {
-		status.Ready, status.Reason, status.Message = false, reason(err), err.Error()
+		status.Ready = false
+		status.Reason = reason(err)
+		status.Message = err.Error()
 	}
 	return append([]provider.TargetStatus{status}, outdated...)
 }
