@@ -6,12 +6,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -24,10 +21,6 @@ import (
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-
-	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/gitops/gittest"
 )
 
 const (
@@ -35,142 +28,140 @@ const (
 	comparedSamples = 9
 	// comparedIdleTime covers one of Fairlead's sweeps of every add-on, and on average two of Argo CD's comparisons of every app.
 	comparedIdleTime = 5 * time.Minute
-
-	comparedTemplate = `
-{apiVersion: v1, kind: ConfigMap, metadata: {name: {{ .Chart.Name }}}, data: {v: {{ .Values.v }}}}
----
-{apiVersion: v1, kind: Secret, metadata: {name: {{ .Chart.Name }}}, data: {a: Yg==}}
----
-{apiVersion: v1, kind: Service, metadata: {name: {{ .Chart.Name }}}, spec: {clusterIP: None, ports: [{port: 80}]}}
----
-apiVersion: apps/v1
-kind: Deployment
-metadata: {name: {{ .Chart.Name }}}
-spec: {selector: {matchLabels: {app: {{ .Chart.Name }}}}, template: {metadata: {labels: {app: {{ .Chart.Name }}}},
-  spec: {containers: [{name: main, image: example.test/a}]}}}
-`
 )
 
-// contender is a tool in the comparison.
-type contender struct {
-	*migration
-	names []string
-	// programs are the names of its processes.
-	programs []string
-	// list is the kind that lists its apps, and synced reports whether one of them is applied.
-	list   string
-	synced func(*unstructured.Unstructured) bool
-	// create defines all apps, and notify does what the tool's webhook does for a commit to one of them.
-	create func()
-	notify func(name string)
-}
+// The figures of the comparison.
+const (
+	firstSync  = "first sync (s)"
+	upgradeAll = "upgrade of all (s)"
+	oneCommit  = "commit to applied (s)"
+	oneHeal    = "drift to healed (s)"
+	idleCPU    = "idle CPU (% of a core)"
+	idleMemory = "idle memory (MiB)"
+)
 
-// TestSoakArgoCDComparison measures both tools, one after the other, on one API server. APPS sets the number of charts.
-// Latencies count from the change or its webhook. Idle figures include Temporal and Redis, but neither tool's API.
+// comparedTargets has the highest acceptable ratio of Fairlead's figure to Argo CD's in the tuned setup. With the defaults,
+// which add an API and the Temporal CLI's larger server, only idle CPU has a target.
+var comparedTargets = []struct {
+	figure string
+	ratio  float64
+}{{firstSync, 0.25}, {upgradeAll, 1}, {oneCommit, 0.8}, {oneHeal, 1}, {idleCPU, 1}, {idleMemory, 1}}
+
+// TestSoakArgoCDComparison measures both tools in both setups. APPS sets the number of charts, RUNS the number of
+// runs whose median counts, and SETUP selects one setup. Every installation has a cluster of its own. They take turns
+// at the changes, and are then idle at the same time.
 func TestSoakArgoCDComparison(t *testing.T) {
-	t.Setenv("TEST_NAMESPACES", "1") // Temporal runs a worker for each.
 	if !isolated(t) {
 		return
 	}
-	cluster, startArgoCD := newClusterForArgoCD(t)
-	count, err := strconv.Atoi(cmp.Or(os.Getenv("APPS"), "100"))
-	cluster.must(err)
-	results := map[string]map[string]float64{}
-	t.Run("argocd", func(t *testing.T) {
-		// Argo CD's guide to high availability gives these for 1,000 apps.
-		defer startArgoCD("--status-processors=50", "--operation-processors=25")()
-		results["argocd"] = newContender(cluster.subtest(t, "of-argocd"), count).asArgoCD().measure()
-	})
-	t.Run("fairlead", func(t *testing.T) {
-		e := cluster.subtest(t, "of-fairlead")
-		e.startWith(localtest.Fairlead(t))
-		results["fairlead"] = newContender(e, count).asFairlead().measure()
-	})
-	for _, name := range slices.Sorted(maps.Keys(results["fairlead"])) {
-		ours, theirs := results["fairlead"][name], results["argocd"][name]
-		t.Logf("%d charts, %-22s Fairlead %8.2f  Argo CD %8.2f  ratio %.2f", count, name, ours, theirs, ours/theirs)
+	count, runs := numberInEnv(t, "APPS", "100"), numberInEnv(t, "RUNS", "1")
+	setups := []setup{tuned, defaults}
+	if one := setup(os.Getenv("SETUP")); one != "" {
+		if !slices.Contains(setups, one) {
+			t.Fatalf("SETUP is %q, want one of %v", one, setups)
+		}
+		setups = []setup{one}
 	}
-}
-
-func newContender(e env, count int) *contender {
-	c := &contender{}
-	files := map[string]string{}
-	for i := range count {
-		name := fmt.Sprintf("app-%03d", i)
-		c.names = append(c.names, name)
-		files["charts/"+name+"/Chart.yaml"] = "{apiVersion: v2, name: " + name + ", version: 1.0.0}"
-		files["charts/"+name+"/values.yaml"] = "v: first"
-		files["charts/"+name+"/templates/all.yaml"] = comparedTemplate
-		files["addons/"+name+".yaml"] = fmt.Sprintf("{name: %s, namespace: %s, git: {path: charts/%[1]s}, prune: true}", name, e.name)
-	}
-	repo := gittest.New(e, files)
-	c.migration = &migration{operator: operator{env: e}, repo: repo, url: repo.Serve().URL}
-	return c
-}
-
-func (c *contender) asArgoCD() *contender {
-	argo := c.operator
-	argo.name = "argocd"
-	c.programs, c.list = []string{"argocd", "redis-server"}, "ApplicationList.v1alpha1.argoproj.io"
-	c.synced = func(o *unstructured.Unstructured) bool {
-		return stringAt(o, "status", "operationState", "phase") == "Succeeded"
-	}
-	c.create = func() {
-		for _, name := range c.names {
-			// With this annotation, a commit makes Argo CD render only the app whose folder changed.
-			const paths = "annotations: {argocd.argoproj.io/manifest-generate-paths: .}, finalizers:"
-			argo.createAll(strings.Replace(c.app(name, c.name, c.folder("charts/"+name)), "finalizers:", paths, 1))
+	ours, theirs := map[setup][]*contender{}, map[setup][]*contender{}
+	for range runs {
+		for _, s := range setups {
+			ours[s] = append(ours[s], startFairlead(t, s, count).measureChanges())
+		}
+		for _, s := range setups {
+			theirs[s] = append(theirs[s], startArgoCD(t, s, count).measureChanges())
 		}
 	}
-	c.notify = func(name string) {
-		c.annotate(argo.object(application, c.name+"-"+name), "argocd.argoproj.io/refresh", "normal")
+	var all []*contender
+	for _, s := range setups {
+		all = slices.Concat(all, ours[s], theirs[s])
 	}
-	return c
-}
-
-func (c *contender) asFairlead() *contender {
-	sync := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: c.name}, Spec: addons.GitSyncSpec{Repo: c.url}}
-	// Linux truncates a process name to 15 bytes.
-	binary := fmt.Sprintf("%.15s", filepath.Base(localtest.Fairlead(c.T)))
-	c.programs, c.list = []string{binary, "temporal"}, "AddonList.v1alpha1.rendimiento.ai"
-	c.synced = func(o *unstructured.Unstructured) bool {
-		return stringAt(o, "status", "phase") == string(addons.PhaseSynced)
-	}
-	c.create = func() { c.must(c.client.Create(c.Context(), sync)) }
-	c.notify = func(name string) { c.annotate(sync, addons.AnnotationRefresh, name) }
-	return c
-}
-
-func (c *contender) measure() map[string]float64 {
-	synced := map[string]bool{}
-	firstSync := c.timeUntil(c.list, c.create, func(o *unstructured.Unstructured) bool {
-		if c.synced(o) {
-			synced[o.GetName()] = true
+	measureIdle(all, comparedIdleTime)
+	for _, s := range setups {
+		for _, target := range comparedTargets {
+			a, b := medianOf(ours[s], target.figure), medianOf(theirs[s], target.figure)
+			t.Logf("%d charts, %-8s %-22s Fairlead %7.2f  Argo CD %7.2f  ratio %.2f", count, s, target.figure, a, b, a/b)
+			if a/b > target.ratio && (s == tuned || target.figure == idleCPU) {
+				t.Errorf("%s: %s is %.2f times Argo CD's, want at most %.2f", s, target.figure, a/b, target.ratio)
+			}
 		}
-		return len(synced) == len(c.names)
-	})
-	c.Logf("first sync: %.1f s", firstSync)
+	}
+}
+
+func numberInEnv(t *testing.T, name, otherwise string) int {
+	n, err := strconv.Atoi(cmp.Or(os.Getenv(name), otherwise))
+	env{T: t}.must(err)
+	return n
+}
+
+func medianOf(runs []*contender, figure string) float64 {
+	var values []float64
+	for _, c := range runs {
+		values = append(values, c.results[figure])
+	}
+	return median(values)
+}
+
+func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
+
+// measureChanges installs and changes the charts. Latencies count from the change or its webhook.
+func (c *contender) measureChanges() *contender {
 	c.settle()
+	c.results[firstSync] = c.timeUntil(c.list, c.create, c.forAll(c.synced))
+	c.settle()
+
+	upgrade := map[string]string{}
+	for _, name := range c.names {
+		upgrade["charts/"+name+"/values.yaml"] = "v: second"
+	}
+	c.repo.Push("Change every chart", upgrade)
+	upgraded := func(o *unstructured.Unstructured) bool { return c.hasValue(o.GetName(), "second")(o) }
+	c.results[upgradeAll] = c.timeUntil("ConfigMapList.v1.", func() { c.notify(c.names...) }, c.forAll(upgraded))
+	c.settle()
+
 	var commits, heals []float64
 	for i := range comparedSamples {
 		changed, drifted := c.names[i], c.names[len(c.names)-1-i]
-		c.repo.Push("Change a value", map[string]string{"charts/" + changed + "/values.yaml": "v: second"})
-		commits = append(commits, c.timeUntil("ConfigMapList.v1.", func() { c.notify(changed) }, c.hasValue(changed, "second")))
+		c.repo.Push("Change a value", map[string]string{"charts/" + changed + "/values.yaml": "v: third"})
+		commits = append(commits, c.timeUntil("ConfigMapList.v1.", func() { c.notify(changed) }, c.hasValue(changed, "third")))
 		c.settle()
 		settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: c.name, Name: drifted}}
 		drift := func() { c.patch(settings, `{"data":{"v":"drift"}}`) }
-		heals = append(heals, c.timeUntil("ConfigMapList.v1.", drift, c.hasValue(drifted, "first")))
+		heals = append(heals, c.timeUntil("ConfigMapList.v1.", drift, c.hasValue(drifted, "second")))
 		c.settle()
 	}
-	c.Logf("commits: %.2f; heals: %.2f", commits, heals)
-	before, _ := c.usage()
-	time.Sleep(comparedIdleTime)
-	after, memory := c.usage()
-	slices.Sort(commits)
-	slices.Sort(heals)
-	return map[string]float64{
-		"first sync (s)": firstSync, "commit to applied (s)": commits[comparedSamples/2], "drift to healed (s)": heals[comparedSamples/2],
-		"idle CPU (% of a core)": 100 * (after - before) / comparedIdleTime.Seconds(), "idle memory (MiB)": memory,
+	c.results[oneCommit] = median(commits)
+	c.results[oneHeal] = median(heals)
+	c.Logf("%s: first sync %.1f s; upgrade %.1f s; commits %.2f; heals %.2f", c.title, c.results[firstSync], c.results[upgradeAll], commits, heals)
+	return c
+}
+
+// measureIdle records the CPU that each contender uses in a period without changes, and its memory at the end.
+func measureIdle(all []*contender, period time.Duration) {
+	before := map[*contender]map[string]usage{}
+	for _, c := range all {
+		before[c] = c.usage()
+	}
+	time.Sleep(period)
+	for _, c := range all {
+		var parts []string
+		for name, after := range c.usage() {
+			cpu := 100 * (after.cpu - before[c][name].cpu) / period.Seconds()
+			c.results[idleCPU] += cpu
+			c.results[idleMemory] += after.memory
+			parts = append(parts, fmt.Sprintf("%s %.2f %%, %.0f MiB;", name, cpu, after.memory))
+		}
+		c.Logf("%s, idle: %s", c.title, slices.Sorted(slices.Values(parts)))
+	}
+}
+
+// forAll returns a condition that is met once ok has been true for an object of each app.
+func (c *contender) forAll(ok func(*unstructured.Unstructured) bool) func(*unstructured.Unstructured) bool {
+	seen := map[string]bool{}
+	return func(o *unstructured.Unstructured) bool {
+		if ok(o) {
+			seen[o.GetName()] = true
+		}
+		return len(seen) == len(c.names)
 	}
 }
 
@@ -202,46 +193,6 @@ func (c *contender) timeUntil(kind string, action func(), done func(*unstructure
 	}
 	c.Fatalf("the watch of %s ended", kind)
 	return 0
-}
-
-// settle waits until the tool uses less than a quarter of a core.
-func (c *contender) settle() {
-	for busy := true; busy; {
-		before, _ := c.usage()
-		time.Sleep(time.Second)
-		after, _ := c.usage()
-		busy = after-before > 0.25
-	}
-}
-
-// usage returns the CPU seconds of the tool's processes and their children, and their proportional memory in MiB.
-func (c *contender) usage() (cpu, memory float64) {
-	var visit func(pid string, counted bool)
-	visit = func(pid string, counted bool) {
-		stat, _ := os.ReadFile("/proc/" + pid + "/stat") // a process that has exited counts as nothing
-		name, rest, _ := strings.Cut(string(stat), ") ")
-		counted = counted || slices.ContainsFunc(c.programs, func(p string) bool { return strings.HasPrefix(name, pid+" ("+p) })
-		if fields := strings.Fields(rest); counted && len(fields) > 15 {
-			for _, field := range fields[11:15] { // user and system time, its own and its exited children's
-				ticks, _ := strconv.ParseFloat(field, 64)
-				cpu += ticks / 100
-			}
-			rollup, _ := os.ReadFile("/proc/" + pid + "/smaps_rollup")
-			_, pss, _ := strings.Cut(string(rollup), "Pss:")
-			var kilobytes float64
-			_, _ = fmt.Sscan(pss, &kilobytes)
-			memory += kilobytes / 1024
-		}
-		lists, _ := filepath.Glob("/proc/" + pid + "/task/*/children")
-		for _, list := range lists {
-			children, _ := os.ReadFile(list)
-			for child := range strings.FieldsSeq(string(children)) {
-				visit(child, counted)
-			}
-		}
-	}
-	visit(strconv.Itoa(os.Getpid()), false)
-	return cpu, memory
 }
 
 func (c *contender) annotate(o client.Object, key, value string) {

@@ -8,10 +8,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
@@ -51,52 +53,79 @@ func isolated(t *testing.T) bool {
 // newArgoCluster starts a cluster with a garbage collector, Fairlead and Argo CD's controllers, which use the
 // namespace argocd and their default cache lifetimes.
 func newArgoCluster(t *testing.T) operator {
-	o, startArgoCD := newClusterForArgoCD(t)
+	o := operator{env: envOf(t, startClusterForArgoCD(t)).subtest(t, "argocd")}
 	o.start(localtest.Fairlead(t))
-	startArgoCD()
+	o.startArgoCD(argoOptions{program: filepath.Join(localtest.Dir(t), "argocd", "argocd"), env: argoFastClient})
 	return o
 }
 
-// newClusterForArgoCD returns the cluster alone, and a function that starts Argo CD with its controller's flags.
-func newClusterForArgoCD(t *testing.T) (operator, func(flags ...string) (stop func())) {
-	dir, must := t.TempDir(), env{T: t}.must
-	free, err := ports.Reserve(3)
-	must(err)
-	group, err := child.NewGroup(filepath.Join(dir, "processes"))
-	must(err)
-	t.Cleanup(func() { must(group.Stop(context.Background())) })
-	plane, err := controlplane.Start(t.Context(), group, controlplane.Options{Dir: dir, BinDir: localtest.Dir(t), Port: free.Ports[0], EtcdPort: free.Ports[1]})
+// startClusterForArgoCD starts a cluster that has both tools' CRDs and runs neither.
+func startClusterForArgoCD(t *testing.T) *rest.Config {
+	must := env{T: t}.must
+	plane, err := controlplane.Start(t.Context(), newGroup(t), controlplane.Options{Dir: t.TempDir(), BinDir: localtest.Dir(t), Port: freePort(t), EtcdPort: freePort(t)})
 	must(err)
 	must(controlplane.Apply(t.Context(), plane.Config, deploy.Files, "crds/*.yaml"))
 	must(controlplane.Apply(t.Context(), plane.Config, os.DirFS("testdata/handover"), "argocd-crds.yaml"))
 	must(plane.StartControllers(append(controlplane.EssentialControllers(), "persistentvolumeclaim-protection-controller")...))
-	o := operator{env: envOf(t, plane.Config).subtest(t, "argocd")}
-	o.createAll(argoSettings)
+	return plane.Config
+}
 
+// argoFastClient raises the rate limit of Argo CD's Kubernetes client.
+var argoFastClient = []string{"ARGOCD_K8S_CLIENT_QPS=500", "ARGOCD_K8S_CLIENT_BURST=1000"}
+
+// argoOptions configure Argo CD.
+type argoOptions struct {
+	program string
+	// env is for all components, and flags for the application controller.
+	env, flags []string
+	api        bool
+}
+
+// startArgoCD starts Argo CD and Redis, and returns their process IDs by component. The name of o must be argocd.
+func (o operator) startArgoCD(options argoOptions) map[string]int {
+	o.createAll(argoSettings)
 	// The controllers take their namespace from the kubeconfig.
 	o.run("kubectl", "config", "set-context", "--current", "--namespace=argocd")
-	tools := filepath.Join(localtest.Dir(t), "argocd")
-	argo, err := child.NewGroup(filepath.Join(dir, "argocd"))
-	must(err)
-	stop := sync.OnceFunc(func() { must(argo.Stop(context.Background())) })
-	t.Cleanup(stop)
+	tools, group, pids := filepath.Join(localtest.Dir(o), "argocd"), newGroup(o.T), map[string]int{}
 	start := func(program, component string, args ...string) {
-		_, err := argo.Start(child.Spec{
-			Name: component, Command: append([]string{filepath.Join(tools, program)}, args...), Grace: time.Second, KeepsNothing: true,
-			Env: []string{
+		process, err := group.Start(child.Spec{
+			Name: component, Command: append([]string{program}, args...), Grace: time.Second, KeepsNothing: true,
+			Env: append([]string{
 				"ARGOCD_BINARY_NAME=argocd-" + component, "ARGOCD_FAKE_IN_CLUSTER=true", "ARGOCD_GPG_ENABLED=false",
-				"KUBECONFIG=" + o.kubeconfig, "PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + o.home, "TMPDIR=" + t.TempDir(),
+				"KUBECONFIG=" + o.kubeconfig, "PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + o.home, "TMPDIR=" + o.TempDir(),
 				"ARGOCD_TLS_DATA_PATH=" + o.home, "ARGOCD_SSH_DATA_PATH=" + o.home, "ARGOCD_PLUGINSOCKFILEPATH=" + o.home,
-				"ARGOCD_ASK_PASS_SOCK=" + filepath.Join(o.home, "askpass"), "ARGOCD_K8S_CLIENT_QPS=500", "ARGOCD_K8S_CLIENT_BURST=1000",
-			},
+				"ARGOCD_ASK_PASS_SOCK=" + filepath.Join(o.home, "askpass"),
+			}, options.env...),
 		})
-		must(err)
+		o.must(err)
+		pids[component] = process.PID()
 	}
-	return o, func(flags ...string) func() {
-		start("redis-server", "redis", "--save", "")
-		start("argocd", "repo-server", "--redis=127.0.0.1:6379")
-		start("argocd", "application-controller", append(flags, "--redis=127.0.0.1:6379", "--repo-server=127.0.0.1:8081", "--commit-server=127.0.0.1:8086")...)
-		start("argocd", "applicationset-controller", "--argocd-repo-server=127.0.0.1:8081", "--metrics-addr=127.0.0.1:8090", "--probe-addr=127.0.0.1:8091")
-		return stop
+	port := func() string { return strconv.Itoa(freePort(o.T)) }
+	const host = "127.0.0.1:"
+	redisPort, repoPort := port(), port()
+	redis, repo := "--redis="+host+redisPort, "--repo-server="+host+repoPort
+	start(filepath.Join(tools, "redis-server"), "redis", "--save", "", "--port", redisPort)
+	start(options.program, "repo-server", redis, "--port="+repoPort, "--metrics-port="+port())
+	start(options.program, "application-controller", append([]string{redis, repo, "--commit-server=" + host + port(), "--metrics-port=" + port()}, options.flags...)...)
+	start(options.program, "applicationset-controller",
+		"--argocd-repo-server="+host+repoPort, "--metrics-addr="+host+port(), "--probe-addr="+host+port(), "--webhook-addr="+host+port())
+	if options.api {
+		start(options.program, "server", redis, repo, "--insecure", "--staticassets="+o.home, "--port="+port(), "--metrics-port="+port())
 	}
+	return pids
+}
+
+// newGroup returns a group of processes that stop when the test ends.
+func newGroup(t *testing.T) *child.Group {
+	must := env{T: t}.must
+	group, err := child.NewGroup(t.TempDir())
+	must(err)
+	t.Cleanup(func() { must(group.Stop(context.Background())) })
+	return group
+}
+
+func freePort(t *testing.T) int {
+	free, err := ports.Reserve(1)
+	env{T: t}.must(err)
+	return free.Ports[0]
 }

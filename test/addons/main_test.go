@@ -96,6 +96,11 @@ type env struct {
 func newEnv(t *testing.T) env { return envOf(t, localtest.ControlPlane(t)) }
 
 func envOf(t *testing.T, config *rest.Config) env {
+	return clusterEnv(t, config).withTemporal(localtest.Temporal(t))
+}
+
+// clusterEnv returns an env that has no Temporal namespace.
+func clusterEnv(t *testing.T, config *rest.Config) env {
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	e := env{T: t, config: config, client: localtest.Client(t, config), kubeconfig: localtest.Kubeconfig(t, config), home: t.TempDir()}
 	e.must(controlplane.Apply(t.Context(), config, deploy.Files, "rbac/*.yaml"))
@@ -105,17 +110,16 @@ func envOf(t *testing.T, config *rest.Config) env {
 		gvk, _ := schema.ParseKindArg(kind)
 		e.kinds = append(e.kinds, *gvk)
 	}
-	address, namespace := localtest.Temporal(t)
+	return e
+}
+
+func (e env) withTemporal(address, namespace string) env {
 	e.flags = []string{"--only=addons", "--kubeconfig", e.kubeconfig, "--log-level=warn", "--temporal-address", address, "--temporal-namespace", namespace}
 	return e
 }
 
 // start runs a worker and a starter. Sweeps are effectively off, so only watches find drift.
 func (e env) start(binary string) (stop func()) {
-	return e.startWith(binary, "--addon-sweep-interval=24h")
-}
-
-func (e env) startWith(binary string, starterFlags ...string) (stop func()) {
 	var running []*exec.Cmd
 	stop = sync.OnceFunc(func() {
 		for _, cmd := range running {
@@ -123,7 +127,7 @@ func (e env) startWith(binary string, starterFlags ...string) (stop func()) {
 			_ = cmd.Wait()
 		}
 	})
-	commands := [][]string{{"worker", "--cache-dir", e.TempDir()}, append([]string{"starter"}, starterFlags...)}
+	commands := [][]string{{"worker", "--cache-dir", e.TempDir()}, {"starter", "--addon-sweep-interval=24h"}}
 	e.Cleanup(stop)
 	for _, args := range commands {
 		cmd := exec.Command(binary, append(args, e.flags...)...)
