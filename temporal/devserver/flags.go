@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strconv"
 	"strings"
 
 	enumspb "go.temporal.io/api/enums/v1"
@@ -102,6 +103,10 @@ func (o *options) addDynamicConfig(s string) error {
 	var v any
 	if err := json.Unmarshal([]byte(value), &v); err != nil {
 		return fmt.Errorf("value of %s is not JSON (a string needs quotes): %w", key, err)
+	}
+	// The server silently ignores a float64 for an integer setting.
+	if n, err := strconv.Atoi(value); err == nil {
+		v = n
 	}
 	o.DynamicConfig[key] = v
 	return nil

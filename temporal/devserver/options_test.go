@@ -54,7 +54,7 @@ func TestParse(t *testing.T) {
 		"dynamic configuration is JSON and wins over the tuning": {
 			args: `--dynamic-config-value history.timerProcessorMaxPollRPS=7 --dynamic-config-value x="y=z"`,
 			want: func(o *options) {
-				o.DynamicConfig["history.timerProcessorMaxPollRPS"] = 7.0
+				o.DynamicConfig["history.timerProcessorMaxPollRPS"] = 7
 				o.DynamicConfig["x"] = "y=z"
 			},
 		},

@@ -74,7 +74,8 @@ func newServer(o options, db *config.SQL) (temporal.Server, error) {
 	}
 	dynamic := dynamicconfig.StaticClient{}
 	for key, value := range o.DynamicConfig {
-		dynamic[dynamicconfig.MakeKey(key)] = value
+		// The server caches conversions by the slice's address, and would get a new slice for each read of a bare value.
+		dynamic[dynamicconfig.MakeKey(key)] = []dynamicconfig.ConstrainedValue{{Value: value}}
 	}
 	return temporal.NewServer(
 		temporal.WithConfig(cfg),

@@ -2,6 +2,7 @@
 package temporal
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -92,7 +94,12 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 		}
 		command = append(command, "--tls-file="+file)
 	}
-	spec := child.Spec{Name: childName, Command: append(command, o.flags()...), Damage: damagedDatabase, Repair: o.setDatabaseAside}
+	sizing, err := o.sizingFlags()
+	if err != nil {
+		return nil, err
+	}
+	spec := child.Spec{Name: childName, Command: slices.Concat(command, o.flags(), sizing), Damage: damagedDatabase, Repair: o.setDatabaseAside}
+	spec.Env = []string{"GOGC=" + cmp.Or(os.Getenv("GOGC"), gcPercent)}
 	if o.Disposable {
 		spec.KeepsNothing, spec.Grace = true, time.Second
 	}
@@ -158,13 +165,6 @@ func (o Options) flags() []string {
 	}
 	for _, n := range o.Namespaces {
 		line = append(line, "--namespace="+n)
-	}
-	// One partition saves forwarding each task between four. In an existing database it would strand tasks.
-	if o.Disposable {
-		line = append(line,
-			"--dynamic-config-value=matching.numTaskqueueReadPartitions=1",
-			"--dynamic-config-value=matching.numTaskqueueWritePartitions=1",
-		)
 	}
 	return line
 }
