@@ -79,7 +79,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.warnOfDataLoss(o, old)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
-	// Evicting old sets is expensive: the API server scans the Secrets of all add-ons. Evict only if the new
+	// Evicting old sets is expensive: the API server filters the Secrets of all add-ons. Evict only if the new
 	// status refers to different sets than the old one. Do not evict during a sync, or after a first install,
 	// which leaves no old sets behind.
 	installed := in.Status.Phase == wire.AddonSynced && !old.Adopted

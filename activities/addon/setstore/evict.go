@@ -29,7 +29,14 @@ const (
 // that an interrupted Put left behind. It never deletes the sets listed in `keep`, or those stored in the last 10
 // minutes.
 func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
-	sets, err := s.list(ctx, addon)
+	// With a resourceVersion, the API server answers from its cache instead of reading every Secret from etcd. A stale
+	// answer is harmless, because each deletion has a precondition.
+	var from metav1.ListOptions
+	if version := s.lastWrite.Load(); version != nil {
+		from.ResourceVersion = *version
+		from.ResourceVersionMatch = metav1.ResourceVersionMatchNotOlderThan
+	}
+	sets, err := s.list(ctx, addon, from)
 	if err != nil {
 		return fmt.Errorf("evict sets of add-on %s: %w", addon, err)
 	}
@@ -48,7 +55,7 @@ func (s *Store) Drop(ctx context.Context, addon string) error {
 	if err := s.Client.Delete(ctx, s.historySecret(addon)); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("delete the release history of add-on %s: %w", addon, err)
 	}
-	sets, err := s.list(ctx, addon)
+	sets, err := s.list(ctx, addon, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("delete the sets of add-on %s: %w", addon, err)
 	}
@@ -76,10 +83,10 @@ type listedSet struct {
 func (l *listedSet) complete() bool { return l.chunks[0].Labels[labelChunk] == "0" }
 
 // list returns an add-on's sets. It reads only metadata, because sets are large.
-func (s *Store) list(ctx context.Context, addon string) ([]*listedSet, error) {
+func (s *Store) list(ctx context.Context, addon string, from metav1.ListOptions) ([]*listedSet, error) {
 	var secrets metav1.PartialObjectMetadataList
 	secrets.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("SecretList"))
-	if err := s.Client.List(ctx, &secrets, client.InNamespace(s.Namespace), client.MatchingLabels{labelAddon: addon}); err != nil {
+	if err := s.Client.List(ctx, &secrets, &client.ListOptions{Namespace: s.Namespace, Raw: &from}, client.MatchingLabels{labelAddon: addon}); err != nil {
 		return nil, fmt.Errorf("list Secrets of namespace %s: %w", s.Namespace, err)
 	}
 	byDigest := map[Digest]*listedSet{}

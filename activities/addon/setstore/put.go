@@ -47,7 +47,7 @@ func (s *Store) put(ctx context.Context, whole *storedSet) error {
 	}
 	// Fast path: most sets are small and not stored yet, so a single Create is enough.
 	if whole.chunks() == 1 {
-		if err := s.Client.Create(ctx, whole.chunk(s.Namespace, 0, s.Clock.Now()), kube.FieldOwner); err == nil {
+		if err := s.create(ctx, whole.chunk(s.Namespace, 0, s.Clock.Now())); err == nil {
 			return nil
 		}
 	}
@@ -81,7 +81,7 @@ func (s *Store) reuse(ctx context.Context, addon string, kind Kind, d Digest) (s
 func (s *Store) ensureChunk(ctx context.Context, chunk *corev1.Secret) error {
 	var err error
 	for range maxTries {
-		err = s.Client.Create(ctx, chunk.DeepCopy(), kube.FieldOwner)
+		err = s.create(ctx, chunk.DeepCopy())
 		if apierrors.IsAlreadyExists(err) {
 			err = s.reuseOrDelete(ctx, chunk)
 		}
@@ -93,6 +93,17 @@ func (s *Store) ensureChunk(ctx context.Context, chunk *corev1.Secret) error {
 		return fmt.Errorf("write Secret %s/%s: %w", chunk.Namespace, chunk.Name, err)
 	}
 	return nil
+}
+
+func (s *Store) create(ctx context.Context, chunk *corev1.Secret) error {
+	defer s.recordWrite(chunk)
+	return s.Client.Create(ctx, chunk, kube.FieldOwner)
+}
+
+func (s *Store) recordWrite(chunk client.Object) {
+	if version := chunk.GetResourceVersion(); version != "" {
+		s.lastWrite.Store(&version)
+	}
 }
 
 // reuseOrDelete reuses the existing chunk if it is identical, and otherwise deletes it. It returns NotFound if the
@@ -116,6 +127,7 @@ func (s *Store) touch(ctx context.Context, name string) error {
 	o := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}}
 	o.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
 	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, annotationUsed, s.Clock.Now().UTC().Format(time.RFC3339Nano))
+	defer s.recordWrite(o)
 	return s.Client.Patch(ctx, o, client.RawPatch(types.MergePatchType, patch), kube.FieldOwner)
 }
 

@@ -74,6 +74,8 @@ type Store struct {
 	recent *cache.Expiring
 	// gzipWriters pools *gzip.Writer values: each takes over a megabyte, while most sets take a few kilobytes.
 	gzipWriters *sync.Pool
+	// lastWrite is the resourceVersion of the chunk that this process last wrote.
+	lastWrite *atomic.Pointer[string]
 }
 
 // Open returns a Store that uses the namespace's key, which it generates on first use.
@@ -87,6 +89,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
 	}
 	s := &Store{Options: o, keys: &atomic.Pointer[keys]{}, keyVersion: &atomic.Pointer[string]{}, recent: cache.NewExpiring(), gzipWriters: &sync.Pool{}}
+	s.lastWrite = &atomic.Pointer[string]{}
 	s.keys.Store(derived)
 	return s, nil
 }
