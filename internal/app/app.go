@@ -6,6 +6,8 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
+	"runtime/debug"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -34,6 +36,8 @@ type settings struct {
 
 	// stateDir is set if all components run in this process. The API can then change their configuration.
 	stateDir string
+	// alone is true if no other process can run a component of this installation.
+	alone bool
 
 	providersFile   string
 	defaultProbeURL string
@@ -140,6 +144,14 @@ func run(ctx context.Context, s settings, add ...adder) error {
 		return fmt.Errorf("run: %w", err)
 	}
 	return nil
+}
+
+// limitHeapGrowth lowers the default GOGC of a process that is mostly idle. The heap of a burst stays in use,
+// fragmented, long afterwards.
+func limitHeapGrowth() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(50)
+	}
 }
 
 // anyReplica is a manager.Runnable that runs in every replica, without leader election.

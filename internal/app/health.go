@@ -42,7 +42,8 @@ func (r *runner) heartbeatLeases(component string) (keys []client.ObjectKey) {
 // heartbeat returns a function that reports the component as running until ctx is canceled.
 func (r *runner) heartbeat(component string) func(context.Context) error {
 	h := &health.Heartbeat{Client: r.live, Leases: r.heartbeatLeases(component), Identity: r.temporalOptions.Identity, Now: time.Now, Log: r.log}
-	if component != health.Prober {
+	h.Seldom = r.alone
+	if component != health.Prober && !r.alone { // alone, the API checks the same connection
 		h.Temporal = r.checkTemporal
 	}
 	if component == health.Starter {

@@ -54,15 +54,20 @@ func (r *runner) addProber(workflows worker.Teller) error {
 	if r.traceProbes {
 		options.Tracer = otel.Tracer("fairlead")
 	}
+	run := func(ctx context.Context) {
+		var beating sync.WaitGroup
+		beating.Go(func() { _ = r.heartbeat(health.Prober)(ctx) }) // it returns no error
+		worker.Probe(ctx, options)
+		beating.Wait()
+	}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
+		if r.alone {
+			run(ctx)
+			return nil
+		}
 		lock, err := r.proberLock(ctx)
 		for err == nil && ctx.Err() == nil {
-			err = whileLeading(ctx, lock, func(ctx context.Context) {
-				var beating sync.WaitGroup
-				beating.Go(func() { _ = r.heartbeat(health.Prober)(ctx) }) // it returns no error
-				worker.Probe(ctx, options)
-				beating.Wait()
-			})
+			err = whileLeading(ctx, lock, run)
 		}
 		return err
 	})); err != nil {

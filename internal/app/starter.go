@@ -11,6 +11,7 @@ import (
 )
 
 func (r *runner) addStarter(ctx context.Context) error {
+	limitHeapGrowth()
 	signaller := &starter.Signaller{Temporal: r.temporal}
 	heartbeat := manager.RunnableFunc(r.heartbeat(health.Starter)) // only the leader runs it
 	if err := errors.Join(r.addTimeline(), r.addMonitor(signaller, r.notify), r.mgr.Add(heartbeat)); err != nil {

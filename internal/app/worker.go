@@ -17,6 +17,7 @@ const cachedWorkflows = 2000
 
 func (r *runner) addWorker(ctx context.Context) error {
 	sdkworker.SetStickyWorkflowCacheSize(cachedWorkflows) // for the whole process
+	limitHeapGrowth()
 	if err := r.mgr.AddReadyzCheck("temporal", temporalReady(r.temporal, r.temporalOptions.Namespace)); err != nil {
 		return fmt.Errorf("add the Temporal readiness check: %w", err)
 	}

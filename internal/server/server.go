@@ -242,6 +242,7 @@ func (o *serverOptions) serve(ctx context.Context, stack *local.Stack, report *P
 	if err != nil {
 		return err
 	}
+	env.Alone = o.Kubeconfig == "" && o.TemporalAddress == ""
 	if o.certFile != "" {
 		// The certificate names a public host, which this machine may not be able to resolve or verify. So the
 		// gateway, the worker and local commands get a listener of their own.

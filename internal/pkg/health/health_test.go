@@ -71,4 +71,14 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("Down Down Down NotConfigured Down", "Changes are stalled: Temporal is unreachable")
+
+	temporalErr = nil
+	alone := health.Heartbeat{Client: cluster, Leases: leases[health.Workers], Identity: "a", Now: clock, Seldom: true}
+	if err := alone.Beat(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	now = now.Add(4 * time.Minute)
+	want("Up Up Down NotConfigured Down", "Changes are stalled: the starter is down")
+	now = now.Add(time.Minute)
+	want("Up Down Down NotConfigured Down", "Changes are stalled: the workers are down")
 }

@@ -20,6 +20,9 @@ const (
 	beatInterval = 5 * time.Second
 	// beatExpiry is the age at which a heartbeat counts as missed. It allows for a change of leader.
 	beatExpiry = 25 * time.Second
+	// seldomBeatInterval and seldomBeatExpiry replace those two if Heartbeat.Seldom is set.
+	seldomBeatInterval = time.Minute
+	seldomBeatExpiry   = 5 * time.Minute
 	// annotationProblem holds the error of a process that runs but cannot reach Temporal.
 	annotationProblem = "fairlead.rendimiento.ai/problem"
 )
@@ -34,15 +37,25 @@ type Heartbeat struct {
 	Annotations map[string]string
 	// Temporal, if set, checks the process's own connection to Temporal.
 	Temporal func(context.Context) error
-	Now      func() time.Time
-	Log      *slog.Logger
+	// Seldom is for a process that also runs the only API, which cannot outlive it. It saves writes to etcd.
+	Seldom bool
+	Now    func() time.Time
+	Log    *slog.Logger
 }
 
 // Run renews the Leases until ctx is canceled.
 func (h *Heartbeat) Run(ctx context.Context) {
 	failing := false
+	var renewed time.Time
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		// Round drops the monotonic reading, so that a step of the clock leads to a renewal.
+		if h.Seldom && h.Now().Round(0).Sub(renewed).Abs() < seldomBeatInterval {
+			return
+		}
 		err := h.Beat(ctx)
+		if err == nil {
+			renewed = h.Now()
+		}
 		if err != nil && !failing && ctx.Err() == nil {
 			h.Log.Warn("cannot renew the heartbeat, so `fairlead status` will not show this process as up; check --system-namespace", "error", err)
 		}
@@ -80,6 +93,9 @@ func (h *Heartbeat) renew(ctx context.Context, key client.ObjectKey, annotations
 	}
 	l.Annotations = maps.Clone(annotations)
 	l.Spec = coordination.LeaseSpec{HolderIdentity: &h.Identity, RenewTime: &metav1.MicroTime{Time: h.Now()}}
+	if h.Seldom {
+		l.Spec.LeaseDurationSeconds = new(int32(seldomBeatExpiry / time.Second))
+	}
 	if l.ResourceVersion == "" {
 		return h.Client.Create(ctx, l)
 	}
@@ -90,7 +106,8 @@ func (h *Heartbeat) renew(ctx context.Context, key client.ObjectKey, annotations
 func lostRace(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }
 
 func fresh(l *coordination.Lease, now time.Time) bool {
-	return l.Spec.RenewTime != nil && now.Sub(l.Spec.RenewTime.Time) < beatExpiry
+	expiry := max(beatExpiry, time.Duration(ptr.Deref(l.Spec.LeaseDurationSeconds, 0))*time.Second)
+	return l.Spec.RenewTime != nil && now.Sub(l.Spec.RenewTime.Time) < expiry
 }
 
 func holderOf(l *coordination.Lease) string { return ptr.Deref(l.Spec.HolderIdentity, "") }
