@@ -89,7 +89,7 @@ func dependents(cache client.Reader) handler.TypedMapFunc[*addons.Addon, key] {
 }
 
 // AddonDrifted asks the workflow of an add-on to correct the drift of the objects in drift.Objects. If that list
-// is empty, the call is equivalent to AddonChanged.
+// is empty and drift.Health is false, the call is equivalent to AddonChanged.
 func (s *Signaller) AddonDrifted(ctx context.Context, drift wire.AddonDrift) error {
-	return s.signalWithStart(ctx, addonWorkflow(drift.Addon), wire.SignalChanged, wire.AddonDrift{Objects: drift.Objects})
+	return s.signalWithStart(ctx, addonWorkflow(drift.Addon), wire.SignalChanged, wire.AddonDrift{Objects: drift.Objects, Health: drift.Health})
 }

@@ -43,7 +43,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(w, wire.ActivityAddonPreview, acts.Preview)
 	register(w, wire.ActivityAddonPublish, acts.Publish)
 	register(w, wire.ActivityAddonApply, acts.Apply)
-	register(w, wire.ActivityAddonSettle, acts.AwaitHealth)
+	register(w, wire.ActivityAddonSettle, acts.AwaitHealth) // for plan versions before 7
 	register(w, wire.ActivityAddonRelease, acts.Release)
 	register(w, wire.ActivityAddonEject, acts.EjectToHelm)
 	register(w, wire.ActivityAddonAsk, acts.AskForSync)
@@ -54,6 +54,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(waits, wire.ActivityAddonHold, acts.AwaitHold)
 	register(waits, wire.ActivityAddonHook, acts.RunHook)
 	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
+	register(waits, wire.ActivityAddonSettle, acts.AwaitHealth)
 	register(waits, wire.ActivityAddonTest, acts.RunTests)
 	register(waits, wire.ActivityAddonTidy, acts.TidyHooks)
 	register(waits, wire.ActivityAddonRemove, acts.RemoveObjects)

@@ -195,7 +195,7 @@ func (w *addonWorld) await(o *addons.Addon, what string, ok func(*addons.Addon) 
 }
 
 // awaitIdle waits until the workflow has finished any reconciles that follow a status update, such as the
-// recheck of a blocked add-on. It ignores the health poll, which may stay pending.
+// recheck of a blocked add-on.
 func (w *addonWorld) awaitIdle(o *addons.Addon) {
 	w.t.Helper()
 	eventually.Until(w.t, o.Name+" is idle", func() bool {
@@ -204,12 +204,7 @@ func (w *addonWorld) awaitIdle(o *addons.Addon) {
 			return false
 		}
 		run := described.RawResponse
-		for _, a := range run.PendingActivities {
-			if a.ActivityType.Name != wire.ActivityAddonSettle {
-				return false
-			}
-		}
-		return run.PendingWorkflowTask == nil && run.WorkflowExecutionInfo.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING
+		return len(run.PendingActivities) == 0 && run.PendingWorkflowTask == nil && run.WorkflowExecutionInfo.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING
 	})
 }
 

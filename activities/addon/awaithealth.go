@@ -25,6 +25,8 @@ const messageDelay = 15 * time.Second
 // was last published (in.Told). Otherwise it returns an *outcome.NotYet, so that Temporal retries the activity
 // after a delay that grows with the time since the sync. If only the health message differs, that counts as a
 // change once messageDelay has passed since the sync.
+//
+// Only plan versions before 7 poll in this way. Later ones set in.Once after a signal from WatchWaits.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 	o, err := a.getForPoll(ctx, in)
 	if err != nil {
@@ -35,6 +37,10 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	if err != nil {
 		return wire.AddonHealth{}, classify(err)
 	}
+	if in.Once {
+		now, _, err := a.healthChange(ctx, o, inventory, in.Told, true)
+		return now, err
+	}
 	since := a.Now().Sub(cmp.Or(o.Status.LastSynced, &o.CreationTimestamp).Time)
 	unchanged := &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is still " + in.Told.Status}
 	if since < messageDelay && a.hasHealthStatus(ctx, o, inventory, in.Told.Status) {
@@ -43,9 +49,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	// Ignore the message on the activity's first attempt. The Addon's status was just written, and a new message
 	// alone does not justify another write so soon.
 	withMessage := since >= messageDelay && attempt(ctx) > 1
-	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
-		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message
-	})
+	now, changed, err := a.healthChange(ctx, o, inventory, in.Told, withMessage)
 	if err == nil && !changed {
 		return wire.AddonHealth{}, unchanged
 	}
@@ -83,18 +87,23 @@ func (a *Activities) hasHealthStatus(ctx context.Context, o *addons.Addon, inven
 	return true
 }
 
-// healthChange checks the health of the inventory's objects, and calls the function differs to decide whether the
-// health has changed. If so, it returns the new health with secrets masked.
+// healthChange checks the health of the inventory's objects, and returns it with secrets masked. It returns the
+// published health if the status is unchanged, and so is the message or withMessage is false.
 //
-// Masking requires reading the add-on's secrets. To save those requests, healthChange first calls differs with
-// the unmasked health and stops if that shows no change. Otherwise it masks the health and calls differs again.
-func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
+// Masking requires reading the add-on's secrets. To save those requests, healthChange first compares the unmasked
+// health and stops if that shows no change.
+func (a *Activities) healthChange(
+	ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth, withMessage bool,
+) (now wire.AddonHealth, changed bool, err error) {
+	differs := func(now wire.AddonHealth) bool {
+		return now.Status != published.Status || withMessage && now.Message != published.Message
+	}
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {
 		return now, false, a.maskError(ctx, o, err)
 	}
 	if !differs(healthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
-		return now, false, nil
+		return published, false, nil
 	}
 	secrets, err := a.secretsOf(ctx, o)
 	if err != nil {

@@ -32,8 +32,8 @@ type dueSignal struct {
 	details string
 }
 
-// WatchWaits signals the add-ons whose wait for a freeze, a window or other uninstalls has changed, until ctx ends.
-// A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage loses no signal.
+// WatchWaits signals the add-ons whose wait for a freeze, a window, other uninstalls or health has changed, until ctx
+// ends. A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage loses no signal.
 func (a *Activities) WatchWaits(ctx context.Context) {
 	signalled := cache.NewExpiring()
 	watch := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
@@ -60,6 +60,7 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { watch(checkDeletionsEvery, a.checkDeletions) })
 	running.Go(func() { watch(checkSchedulesEvery, a.checkSchedules) })
+	running.Go(func() { a.watchHealth(ctx) })
 	running.Wait()
 }
 

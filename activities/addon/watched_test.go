@@ -102,8 +102,7 @@ func TestHealthIsReadOnlyAfterAChange(t *testing.T) {
 		_, err := w.AwaitHealth(t.Context(), in)
 		return errors.As(err, new(*outcome.NotYet)) && reads.n.Load() == before
 	})
-	stalled := `{"status":{"observedGeneration":1,"conditions":[{"type":"Progressing","status":"False","reason":"ProgressDeadlineExceeded"}]}}`
-	w.must(w.admin.Status().Patch(t.Context(), w.live(operator), client.RawPatch(types.MergePatchType, []byte(stalled))))
+	w.must(w.admin.Status().Patch(t.Context(), w.live(operator), client.RawPatch(types.MergePatchType, []byte(stalledStatus))))
 	eventually.Until(t, "a poll reports the change", func() bool {
 		now, err := w.AwaitHealth(t.Context(), in)
 		return err == nil && now.Status == string(addons.HealthDegraded)

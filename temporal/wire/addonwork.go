@@ -208,6 +208,8 @@ type AddonSettleInput struct {
 	Addon     AddonRef    `json:"addon"`
 	Inventory string      `json:"inventory"`
 	Told      AddonHealth `json:"told"`
+	// Once makes the activity return the health even if it is unchanged.
+	Once bool `json:"once,omitempty"`
 }
 
 // AddonVerifyInput is the input of ActivityAddonVerify, which returns the objects' health once
@@ -293,6 +295,9 @@ type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".
 	Objects []string `json:"objects,omitempty"`
+	// Health, in a signal, means that only the objects' health has changed. Before version 7, the workflow reconciles
+	// in full.
+	Health bool `json:"health,omitempty"`
 }
 
 // AddonHealed is the result of ActivityAddonHeal.

@@ -28,9 +28,8 @@ type fake struct {
 	// live is the content in the cluster, and drifted counts the objects that differ from it.
 	live    string
 	drifted int
-	// health is the health of the live objects. It becomes Healthy after healsAfter polls.
-	health     wire.AddonHealth
-	healsAfter int
+	// health is the health of the live objects.
+	health wire.AddonHealth
 	// blocked, adopts, mass and replace are returned in the preview.
 	blocked, adopts, mass string
 	replace               int32
@@ -199,10 +198,7 @@ func (o *fake) register(env registry) {
 	add(wire.ActivityAddonSettle, func(_ context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		if o.healsAfter--; o.healsAfter == 0 {
-			o.health = wire.AddonHealth{Status: wire.Healthy}
-		}
-		if o.health.Status == in.Told.Status {
+		if !in.Once && o.health.Status == in.Told.Status {
 			return o.health, retryableFailure(wire.FailureNotYet)
 		}
 		return o.health, nil

@@ -9,7 +9,7 @@ import (
 )
 
 // hasWork reports whether a signal is waiting to be acted on.
-func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 }
+func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 || r.healthChanged }
 
 // receiveChange receives one SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
 // that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
@@ -19,6 +19,10 @@ func (r *run) receiveChange(c workflow.ReceiveChannel) {
 		c.ReceiveAsync(&drift)
 	} else {
 		c.ReceiveAsync(nil)
+	}
+	if drift.Health && r.state.Version >= 7 {
+		r.healthChanged = true
+		return
 	}
 	r.dirty = r.dirty || len(drift.Objects) == 0
 	if r.drifted = append(r.drifted, drift.Objects...); len(r.drifted) > wire.MaxDrifted {

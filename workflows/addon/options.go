@@ -94,6 +94,17 @@ func withTestOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithRetryPolicy(withWaitOptions(ctx, "run the chart's tests", testWindow), policy)
 }
 
+// withHealthOptions configures one check of the health. Other signals wait for it, so it is brief, and avoids the main
+// queue, which previews of an unreachable source can fill.
+func withHealthOptions(ctx workflow.Context) workflow.Context {
+	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
+		TaskQueue:              wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName),
+		ScheduleToCloseTimeout: time.Minute,
+		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 2},
+		Summary:                "check the health",
+	})
+}
+
 // withSettleOptions configures the health poll. It has the lowest priority, so that syncs run first when the
 // task queue has a backlog.
 func withSettleOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {

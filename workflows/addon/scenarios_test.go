@@ -180,7 +180,7 @@ var scenarios = map[string]func(p *player){
 		p.apply = func(wire.AddonApplyInput) *wire.AddonApplied { return &wire.AddonApplied{Failed: "a webhook refuses"} }
 		p.start()
 		p.awaitPhase(wire.AddonError)
-		p.until("the health watch, which runs until the next retry", func(o *fake) bool { return o.healsAfter < 0 })
+		p.Idle()
 		p.mu.Lock()
 		p.apply, p.content = nil, "v2"
 		p.mu.Unlock()
@@ -188,9 +188,13 @@ var scenarios = map[string]func(p *player){
 		p.awaitPhase(wire.AddonSynced)
 	},
 	"unhealthy-and-healthy": func(p *player) {
-		p.health, p.healsAfter = wire.AddonHealth{Status: "Progressing", Message: "0 of 1"}, 3
+		p.health = wire.AddonHealth{Status: "Progressing", Message: "0 of 1"}
 		p.start()
 		p.awaitPhase(wire.AddonSynced)
+		p.mu.Lock()
+		p.health = wire.AddonHealth{Status: wire.Healthy}
+		p.mu.Unlock()
+		p.Signal(wire.SignalChanged, wire.AddonDrift{Health: true})
 		p.until("health", func(o *fake) bool { return o.claim.Stored.Health.Status == wire.Healthy })
 	},
 	"unhealthy-upgrade-rolled-back": func(p *player) {

@@ -23,6 +23,7 @@ import (
 //	   that earlier histories lack trigger those two.
 //	7: a followed cluster's hold names the rollback that also holds the plan. A plan can be
 //	   approved past a dependency's waiting change, which a new field of the preview triggers.
+//	   A signal reports a change of health, instead of a polling activity.
 const Version = 7
 
 // oldestVersion is the oldest plan version that still replays.
@@ -43,7 +44,7 @@ type Input struct {
 }
 
 // State is carried from run to run. The essential parts are also in the Addon's status, so the workflow can be
-// terminated safely. Terminating it resets the retry backoff and interrupts the polling of the objects' health.
+// terminated safely. Terminating it resets the retry backoff.
 type State struct {
 	Version int `json:"version"`
 	// Stored is the last status known to be on the Addon.
@@ -57,8 +58,8 @@ type State struct {
 	Work Work `json:"work,omitzero"`
 	// Failure describes the last failed attempt, or is nil.
 	Failure *Failure `json:"failure,omitempty"`
-	// Settled is the time at which the workflow stops polling the health of the applied objects, even if they are
-	// not healthy yet.
+	// Settled is the time at which a run before version 7 stops polling the health of the applied objects, even if
+	// they are not healthy yet.
 	Settled time.Time `json:"settled,omitzero"`
 	// Holds is set while the plan or an uninstall is held. The workflow polls until it changes.
 	Holds *wire.AddonHolds `json:"holds,omitempty"`

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// settleTimeout is how long the workflow polls applied objects until they are healthy. After that, the periodic
-// add-on sweep checks their health.
+// settleTimeout is how long a run before version 7 polls applied objects until they are healthy. After that, the
+// periodic add-on sweep checks their health.
 const settleTimeout = time.Hour
 
 // sleep waits for a signal, the next retry, or a change in the holds or the health of the applied objects. It also
@@ -25,7 +25,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 		timer := workflow.NewTimerWithOptions(wait, f.Until.Sub(now), workflow.TimerOptions{Summary: "wait before retrying"})
 		selector.AddFuture(timer, func(workflow.Future) { r.dirty = true })
 	}
-	if until := r.healthPollDeadline(); until.After(now) {
+	if until := r.healthPollDeadline(); until.After(now) && r.state.Version < 7 {
 		in := wire.AddonSettleInput{Addon: r.addon, Inventory: r.state.Stored.Sets.Inventory, Told: r.state.Stored.Health}
 		health := workflow.ExecuteActivity(withSettleOptions(wait, until.Sub(now)), wire.ActivityAddonSettle, in)
 		selector.AddFuture(health, func(f workflow.Future) {
@@ -54,6 +54,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 // publishHealth writes the health change that the sleep method received to the Addon's status. It does nothing if
 // a reconcile is due (r.dirty), because the reconcile publishes the health.
 func (r *run) publishHealth(ctx workflow.Context) error {
+	r.readHealth(ctx)
 	health := r.health
 	r.health = nil
 	if health == nil || r.dirty {
@@ -68,6 +69,21 @@ func (r *run) publishHealth(ctx workflow.Context) error {
 	}
 	r.dirty = r.dirty || r.deferredPruneDue() || r.state.testsDue()
 	return nil
+}
+
+// readHealth sets r.health if a signal has reported a change. It ignores a failure, because the signal repeats while
+// the status is outdated.
+func (r *run) readHealth(ctx workflow.Context) {
+	signalled := r.healthChanged
+	r.healthChanged = false
+	if !signalled || r.dirty || r.state.Stored.Sets.Inventory == "" {
+		return
+	}
+	in := wire.AddonSettleInput{Addon: r.addon, Inventory: r.state.Stored.Sets.Inventory, Told: r.state.Stored.Health, Once: true}
+	var now wire.AddonHealth
+	if err := workflow.ExecuteActivity(withHealthOptions(ctx), wire.ActivityAddonSettle, in).Get(ctx, &now); err == nil {
+		r.health = &now
+	}
 }
 
 // healthPollDeadline returns when to stop polling the health of the applied objects, or zero for no poll.

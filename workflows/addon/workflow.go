@@ -83,6 +83,8 @@ type run struct {
 	drifted []string
 	// health is a change in the objects' health that polling has found, and that is not published yet.
 	health *wire.AddonHealth
+	// healthChanged is true if a signal has reported a change in the objects' health, which is not read yet.
+	healthChanged bool
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
@@ -130,7 +132,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 // finished reports whether the run should continue as new. A held plan stays in its run, so that the Temporal UI
 // shows the wait together with the sync that ends it.
 func (r *run) finished(ctx workflow.Context) bool {
-	return !r.dirty && r.state.Holds == nil || r.historyFull(ctx)
+	return !r.dirty && !r.healthChanged && r.state.Holds == nil || r.historyFull(ctx)
 }
 
 // historyFull reports whether Temporal suggests continuing as new.

@@ -52,6 +52,10 @@ func wake(env *testsuite.TestWorkflowEnvironment) {
 	env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Second)
 }
 
+func signalHealth(env *testsuite.TestWorkflowEnvironment) {
+	env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, wire.AddonDrift{Health: true}) }, time.Second)
+}
+
 func (o *fake) expectCalls(t *testing.T, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, o.calls); diff != "" {
@@ -260,13 +264,13 @@ func TestGates(t *testing.T) {
 	}
 }
 
-func TestHealthIsPolledInTheNextRun(t *testing.T) {
+func TestHealthSignalPublishesWithoutAPreview(t *testing.T) {
 	o := newFake()
 	o.health = wire.AddonHealth{Status: "Progressing", Message: "Deployment a: 0 of 1"}
 	state := o.runOnce(t, nil, nil)
 	o.expectCalls(t, claimed, previewed, published, applied+wire.PartAll, published)
-	o.healsAfter = 3 // the objects become healthy at the third poll
-	state = o.runOnce(t, state, nil)
+	o.health = wire.AddonHealth{Status: wire.Healthy}
+	state = o.runOnce(t, state, signalHealth)
 	o.expectCalls(t, published)
 	if got := o.claim.Stored.Health.Status; got != wire.Healthy || state == nil {
 		t.Errorf("health = %s, want Healthy", got)
@@ -282,7 +286,7 @@ func TestHealthIsWatchedWhileTheSourceFails(t *testing.T) {
 	o.expectPhase(t, wire.AddonError)
 	stored := o.claim.Stored
 	o.calls, o.health = nil, wire.AddonHealth{Status: "Missing", Message: "Service a: does not exist"}
-	o.runOnce(t, state, nil)
+	o.runOnce(t, state, signalHealth)
 	o.expectCalls(t, published)
 	stored.Health, stored.Sequence = o.health, stored.Sequence+1
 	if diff := cmp.Diff(stored, o.claim.Stored); diff != "" {

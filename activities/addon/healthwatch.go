@@ -1,0 +1,159 @@
+package addon
+
+import (
+	"context"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/setstore"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	checkHealthEvery     = time.Second
+	parallelHealthChecks = 8
+	// messageChecks and messageBurst limit the checks per second that only look for a new message, so that many unhealthy
+	// add-ons do not slow down the others.
+	messageChecks, messageBurst = 1, 20
+)
+
+// healthPeriod identifies a period in which an add-on has one health status, and is not synced.
+type healthPeriod struct {
+	uid       types.UID
+	status    addons.HealthStatus
+	inventory string
+	synced    int64
+}
+
+// healthPoll is the state of the checks in one healthPeriod. While running is true, the check owns the other fields.
+type healthPoll struct {
+	running      atomic.Bool
+	started, due time.Time
+	inventory    kept.Inventory
+	// checked holds the versions that the watches had before the last check. It is zero if they lacked one, or the
+	// check failed.
+	checked healthKey
+}
+
+// watchedAndOld reports whether a check that is due can find only a new message.
+func (p *healthPoll) watchedAndOld() bool {
+	return p.checked != (healthKey{}) && time.Since(p.started) >= messageDelay
+}
+
+// watchHealth signals the add-ons that await a change of health when it happens, until ctx ends.
+//
+// The status depends only on the add-on's objects, so it is checked when the watches report a change. The message also
+// depends on pods, which are not watched, so a full check is due whenever the period has grown by half.
+func (a *Activities) watchHealth(ctx context.Context) {
+	var checks errgroup.Group
+	checks.SetLimit(parallelHealthChecks)
+	polls := map[healthPeriod]*healthPoll{}
+	messages := rate.NewLimiter(messageChecks, messageBurst)
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		var all addons.AddonList
+		if err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+			return // the cache is starting or stopping
+		}
+		current := map[healthPeriod]*healthPoll{}
+		for i := range all.Items {
+			o := &all.Items[i]
+			if !awaitsHealth(o) {
+				continue
+			}
+			period := healthPeriodOf(o)
+			p := polls[period]
+			if p == nil {
+				p = &healthPoll{started: time.Now()}
+			}
+			current[period] = p
+			if p.running.Load() {
+				continue
+			}
+			due := !time.Now().Before(p.due) && (!p.watchedAndOld() || messages.Allow())
+			changed := p.checked != (healthKey{}) && a.watchedHealthKey(o, p.inventory) != p.checked
+			if !due && !changed {
+				continue
+			}
+			p.running.Store(true)
+			checks.Go(func() error {
+				defer p.running.Store(false)
+				if err := a.checkHealth(ctx, o, p, due); err != nil {
+					a.Log.DebugContext(ctx, "failed to check the health; retrying", slog.String("addon", o.Name), slog.Any("error", err))
+					p.checked = healthKey{}
+					p.due = time.Now().Add(min(time.Since(p.started)/2, time.Minute))
+				}
+				return nil
+			})
+		}
+		polls = current
+	}, checkHealthEvery)
+	_ = checks.Wait() // the checks return no errors
+}
+
+// awaitsHealth reports whether the add-on is not healthy, or waits to retry a sync, which does not update its health.
+// The sweep checks the health of the others.
+func awaitsHealth(o *addons.Addon) bool {
+	s := &o.Status
+	if s.Health == nil || s.Sets == nil || s.Sets.Inventory == "" || !sweepable(o) {
+		return false
+	}
+	return s.Phase == addons.PhaseError && s.NextTry != nil || look.Settled(o) && s.Health.Status != addons.HealthHealthy
+}
+
+func healthPeriodOf(o *addons.Addon) healthPeriod {
+	period := healthPeriod{uid: o.UID, status: o.Status.Health.Status, inventory: o.Status.Sets.Inventory}
+	if o.Status.LastSynced != nil {
+		period.synced = o.Status.LastSynced.Unix()
+	}
+	return period
+}
+
+func (a *Activities) watchedHealthKey(o *addons.Addon, inventory kept.Inventory) healthKey {
+	return healthKeyOf(o, inventory, string(o.Status.Health.Status), a.Drift.version)
+}
+
+// checkHealth signals the workflow if the add-on's health differs from its status. If the check was due, and not caused
+// by a change, it schedules the next one.
+func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *healthPoll, due bool) (err error) {
+	ctx, cancel := context.WithTimeout(account.With(ctx, o), checkTimeout)
+	defer cancel()
+	if p.inventory == nil {
+		p.inventory, err = a.Look.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory))
+	}
+	p.checked = a.watchedHealthKey(o, p.inventory)
+	if err != nil {
+		return err
+	}
+	age := time.Since(p.started)
+	if due {
+		delay := age / 2
+		if p.checked == (healthKey{}) { // no watch reports a change
+			delay = min(delay, time.Minute)
+		}
+		p.due = time.Now().Add(delay)
+	}
+	published := healthOf(*o.Status.Health)
+	withMessage := due && age >= messageDelay
+	if !withMessage && a.hasHealthStatus(ctx, o, p.inventory, published.Status) {
+		return nil
+	}
+	_, changed, err := a.healthChange(ctx, o, p.inventory, published, withMessage)
+	if !changed || err != nil {
+		return err
+	}
+	if a.Drift == nil {
+		return a.Workflows.AddonChanged(ctx, addonRef(o))
+	}
+	return a.Drift.Signal(ctx, wire.AddonDrift{Addon: addonRef(o), Health: true})
+}
