@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/util/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/look"
@@ -55,9 +56,16 @@ type Sweep struct {
 	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, or whose plan waits, so that
 	// its objects are still compared with its stored render.
 	CheckDrift func(addon string)
+	// Unchanged, if set, renders each add-on first. The sweep then skips the dry runs and health checks of one that
+	// matched its status before, if its Addon, its render and the versions of its objects are unchanged.
+	Unchanged *look.Looker
 	// Parallel is how many add-ons are checked concurrently.
 	Parallel int
 	Log      *slog.Logger
+
+	once sync.Once
+	// matched holds the fingerprints of the add-ons that matched their status, by UID.
+	matched *cache.Expiring
 }
 
 // SweepAddons checks every add-on once. A failed check does not stop the others, and is reported in the
@@ -75,6 +83,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	}
 	var t tally
 	t.count(false, false, s.KeepKey(ctx))
+	fingerprintOf := s.newFingerprinter(ctx)
 	var group errgroup.Group
 	group.SetLimit(s.Parallel)
 	for i := range all.Items {
@@ -83,7 +92,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 			continue // the Addon is being deleted and Fairlead's finalizer is gone, so it needs no workflow
 		}
 		group.Go(func() error {
-			t.count(s.visit(ctx, a, running[wire.AddonID(addonRef(a))]))
+			t.count(s.visit(ctx, a, running[wire.AddonID(addonRef(a))], fingerprintOf))
 			return nil
 		})
 	}
@@ -101,7 +110,7 @@ func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name
 
 // visit starts the Addon's workflow if it is not running. Otherwise it checks the add-on, and signals the workflow
 // if necessary. `listed` is true if ListAddonsRunning returned the workflow. That list may be stale.
-func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (started, woken bool, err error) {
+func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool, fingerprintOf fingerprinter) (started, woken bool, err error) {
 	if !listed {
 		running, err := s.Workflows.AddonRunning(ctx, addonRef(a))
 		if err != nil {
@@ -118,12 +127,17 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 	if !sweepable(a) {
 		return false, false, nil
 	}
+	inputs := fingerprintOf(ctx, a)
+	if s.matchedBefore(a, inputs) {
+		return false, false, nil
+	}
 	observed, checkErr := s.check(ctx, a)
 	if ctx.Err() != nil {
 		return false, false, checkErr
 	}
 	signal, problem := s.signalFor(a, observed, checkErr)
 	if signal == nil {
+		s.recordMatch(a, inputs)
 		return false, false, nil
 	}
 	if err := signal(ctx, addonRef(a)); err != nil {

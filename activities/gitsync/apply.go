@@ -93,10 +93,13 @@ func (a *Activities) write(ctx context.Context, p *plan, w write) error {
 	// Strict, so that an outdated CRD reports a new field instead of dropping it.
 	const strict = client.FieldValidation(metav1.FieldValidationStrict)
 	if w.current == nil {
-		return a.client.Create(ctx, p.merge(w, &addons.Addon{}), kube.FieldOwner, strict)
+		created := p.merge(w, &addons.Addon{})
+		defer a.seen.record(created)
+		return a.client.Create(ctx, created, kube.FieldOwner, strict)
 	}
 	return a.withLatest(ctx, w.current, func(live *addons.Addon) error {
-		return a.client.Update(ctx, p.merge(w, live), kube.FieldOwner, strict)
+		*live = *p.merge(w, live)
+		return a.client.Update(ctx, live, kube.FieldOwner, strict)
 	})
 }
 
@@ -128,6 +131,7 @@ func (a *Activities) withLatest(ctx context.Context, planned *addons.Addon, chan
 		if err := a.client.Get(ctx, client.ObjectKeyFromObject(planned), &live); err != nil {
 			return err
 		}
+		defer a.seen.record(&live)
 		if origin(&live) != origin(planned) {
 			return errors.New("the Addon changed during the sync")
 		}

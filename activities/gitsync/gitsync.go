@@ -44,6 +44,8 @@ type Activities struct {
 	// Sources and Store render add-ons. Without them, the search for a commit that has soaked compares only sources.
 	Sources *pipeline.Sources
 	Store   kept.Store
+	// Cache holds the Addons. Without it, every plan lists them from the API server.
+	Cache client.Reader
 
 	client  client.Client
 	source  *checkout.Source
@@ -52,12 +54,14 @@ type Activities struct {
 	plans *lru.Cache
 	// predictions caches what the commits that wait would render.
 	predictions *cache.Expiring
+	seen        *seenVersion
 }
 
 // New returns the activities. The client must not read from a cache.
 func New(c client.Client, source *checkout.Source) *Activities {
 	return &Activities{
 		client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans), predictions: cache.NewExpiring(), Clock: clock.RealClock{},
+		seen: &seenVersion{},
 	}
 }
 

@@ -33,7 +33,7 @@ func (a *Activities) holdPrunes(ctx context.Context, p *plan) {
 	unapplied := p.skippedFiles()
 	if len(p.writes) > 1 {
 		// Only a dry run shows in time which definitions the API server rejects.
-		trial, dry := *p, Activities{client: client.NewDryRunClient(a.client)}
+		trial, dry := *p, Activities{client: client.NewDryRunClient(a.client), seen: &seenVersion{}}
 		trial.invalid = slices.Clone(p.invalid)
 		dry.writeAll(ctx, &trial, p.writes, map[string]bool{})
 		unapplied = trial.unappliedFiles()

@@ -95,21 +95,19 @@ type write struct {
 	suspension string
 }
 
-// plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
-// be read completely, the plan has an error and no changes.
-func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
+// planFrom compares the tip of the branch with the given Addons. They are read before git, so none of them comes from
+// a newer commit than the tip. They may be shared with the cache, so a plan must not modify them.
+func (a *Activities) planFrom(ctx context.Context, g *addons.GitSync, all []addons.Addon) *plan {
 	p := &plan{sync: g, source: a.source, digests: a.digests, now: a.Clock.Now()}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	p.followed = a.followedReports(ctx, p)
 	p.predictor = follow.Predictor{Reader: follow.Reader{Sources: a.Sources, Store: a.Store}, Cache: a.predictions}
-	// Addons are read before git, so none of them comes from a newer commit than the tip.
-	var all addons.AddonList
 	var syncs addons.GitSyncList
-	if err := errors.Join(a.client.List(ctx, &all), a.client.List(ctx, &syncs)); err != nil {
+	if err := a.client.List(ctx, &syncs); err != nil {
 		return &plan{sync: g, reason: reasonApplyFailed, err: err}
 	}
-	for i := range all.Items {
-		p.existing[all.Items[i].Name] = &all.Items[i]
+	for i := range all {
+		p.existing[all[i].Name] = &all[i]
 	}
 	for i := range syncs.Items {
 		p.syncs[syncs.Items[i].Name] = &syncs.Items[i]
@@ -215,11 +213,12 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 		w = p.preferSoaked(ctx, w)
 	}
 	if current != nil {
-		want := p.merge(w, current)
+		want := w.spec
+		want.Approve, want.SyncRequest = current.Spec.Approve, current.Spec.SyncRequest
 		// Do not update the Addon only to record a newer commit in its annotations, because every write triggers a
 		// reconcile.
 		if file, _ := current.DefinedIn(); file == f.Path && p.owns(current) && current.Annotations[addons.AnnotationNewerWaits] == w.newerWaits &&
-			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(want.Spec, current.Spec) {
+			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(&want, &current.Spec) {
 			return nil
 		}
 		w.unchangedSince = p.unchangedSince(ctx, w)

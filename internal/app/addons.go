@@ -148,7 +148,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		},
 		Sweep: &addon.Sweep{
 			Client: r.mgr.GetClient(), Look: looker, Workflows: workflows, KeepKey: store.KeepKey, CheckDrift: drift.Check,
-			Parallel: sweepConcurrency, Log: r.log,
+			Unchanged: looker, Parallel: sweepConcurrency, Log: r.log,
 		},
 	}, nil
 }

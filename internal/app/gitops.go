@@ -79,6 +79,7 @@ func (r *runner) gitSyncQueue(sources *source.Sources, store kept.Store) worker.
 		acts.Events = recorder
 		acts.Sources = sources
 		acts.Store = store
+		acts.Cache = r.mgr.GetClient()
 		registry.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
 		registry.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})
 		registry.RegisterActivityWithOptions(acts.Apply, activity.RegisterOptions{Name: wire.ActivityGitApply})

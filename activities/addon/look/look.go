@@ -117,6 +117,28 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	return out, nil
 }
 
+// Inputs renders an add-on as Look does, but reads none of its objects. It returns a text that changes with the render
+// and the stored sets, and the objects that Look would compare.
+func (l *Looker) Inputs(ctx context.Context, a *addons.Addon) (inputs string, objects []manifest.ID, err error) {
+	ctx = account.With(ctx, a)
+	before, err := l.stored(ctx, a)
+	if err != nil {
+		return "", nil, err
+	}
+	rendered, err := l.desired(ctx, a, before, &Look{})
+	if err != nil {
+		return "", nil, err
+	}
+	digest, err := l.Store.RenderDigest(a.Name, rendered.Render)
+	for _, o := range rendered.Set.Objects {
+		objects = append(objects, o.ID())
+	}
+	for _, o := range before.inventory {
+		objects = append(objects, o.ID)
+	}
+	return fmt.Sprintln(digest, before.digests, rendered.Definition, rendered.Warning, rendered.Partial, rendered.Unread), objects, err
+}
+
 // Planner returns a planner for the cluster.
 func (l *Looker) Planner() plan.Planner {
 	return plan.Planner{Client: l.Cluster.Dynamic, Mapper: l.Cluster.Mapper, Hash: l.Store.Hash}

@@ -63,6 +63,9 @@ type Checkout struct {
 	Unread []Unread
 
 	guesses, parsed *lru.Cache
+	// byPath and byName hold indexes into Files.
+	byPath map[string]int
+	byName map[string][]int
 }
 
 // File is a definition file.
@@ -115,12 +118,12 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 // the Addon was last synced from. That file is preferred, unless it is valid and defines a different add-on.
 // Otherwise Find returns the first valid file that defines the add-on, or else the first invalid one.
 func (c *Checkout) Find(name, current string) *File {
+	if i, ok := c.byPath[current]; ok && (c.Files[i].Name == name || c.Files[i].Err != nil) {
+		return &c.Files[i]
+	}
 	var found *File
-	for i := range c.Files {
-		switch f := &c.Files[i]; {
-		case f.Path == current && (f.Name == name || f.Err != nil):
-			return f
-		case f.Name == name && (found == nil || found.Err != nil && f.Err == nil):
+	for _, i := range c.byName[name] {
+		if f := &c.Files[i]; found == nil || found.Err != nil && f.Err == nil {
 			found = f
 		}
 	}
@@ -139,6 +142,7 @@ func (s *Source) access(ctx context.Context, ref *addons.SecretRef) (git.Access,
 }
 
 func (c *Checkout) read() error {
+	c.byPath, c.byName = map[string]int{}, map[string][]int{}
 	_, err := fs.ReadDir(c.FS, c.Folder)
 	if c.FolderMissing = errors.Is(err, fs.ErrNotExist); c.FolderMissing {
 		return nil
@@ -194,6 +198,8 @@ func (c *Checkout) add(file string, e fs.DirEntry) error {
 	if !ok && inGit {
 		c.parsed.Add(key, f)
 	}
+	c.byPath[f.Path] = len(c.Files)
+	c.byName[f.Name] = append(c.byName[f.Name], len(c.Files))
 	c.Files = append(c.Files, f.clone())
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -21,6 +22,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
+// remapEvery is how often a watch is checked for a change of its kind's API version.
+const remapEvery = 5 * time.Second
+
 // Kinds runs one watch per kind. Its methods, except Version, must be called from a single goroutine.
 type Kinds struct {
 	Client metadata.Interface
@@ -32,6 +36,9 @@ type Kinds struct {
 
 	running map[schema.GroupVersionResource]*informer
 	group   sync.WaitGroup
+	// synced holds the kinds whose watch is ready, and mapped is when their API versions were resolved.
+	synced sets.Set[schema.GroupKind]
+	mapped time.Time
 	// stores holds the cache.Store of each running watch, by schema.GroupKind.
 	stores sync.Map
 }
@@ -48,6 +55,11 @@ type informer struct {
 // became ready since the last call. The caller should check their objects, because changes before that point
 // were not reported.
 func (k *Kinds) Follow(ctx context.Context, kinds sets.Set[schema.GroupKind]) (ready []schema.GroupKind) {
+	if kinds.Equal(k.synced) && time.Since(k.mapped) < remapEvery {
+		return nil
+	}
+	k.synced = sets.New[schema.GroupKind]()
+	k.mapped = time.Now()
 	next := map[schema.GroupVersionResource]*informer{}
 	for kind := range kinds {
 		mapping, err := k.Mapper.RESTMapping(kind)
@@ -60,6 +72,9 @@ func (k *Kinds) Follow(ctx context.Context, kinds sets.Set[schema.GroupKind]) (r
 		}
 		if !i.synced && i.HasSynced() {
 			i.synced, ready = true, append(ready, kind)
+		}
+		if i.synced {
+			k.synced.Insert(kind)
 		}
 		next[mapping.Resource] = i
 	}
