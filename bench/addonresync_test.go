@@ -16,6 +16,9 @@ import (
 const quietPeriod = 2 * time.Second
 
 // BenchmarkAddonResync reconciles 100 add-ons that are already in sync.
+//
+// It then sweeps them. writes/resync counts all API writes except dry runs and Leases. looks/s and sweep-looks/s are the
+// add-ons checked per second by the workflows and by the first sweep.
 func BenchmarkAddonResync(b *testing.B) {
 	f := newWorld(b).newAddonFleet(smallCharts(helmReleases))
 	f.sync(f.smallAddons(f.namespace, helmReleases, helmReleases)...)

@@ -41,6 +41,9 @@ type resolvedCharts struct {
 }
 
 // BenchmarkChartIndex resolves the charts of 10 add-ons against a 26 MB repository index.
+//
+// The charts are resolved concurrently from an empty cache. index-fetches includes conditional requests. MiB is the peak
+// RSS growth of a dedicated process in the worst round.
 func BenchmarkChartIndex(b *testing.B) {
 	index := writeIndex(b)
 	var fetches atomic.Int64

@@ -28,6 +28,8 @@ const (
 
 // BenchmarkCreateLatency measures the time from a Proxy's create request to the provider's Create call, one
 // Proxy at a time. It compares Fairlead with a bare reconciler that calls the same provider directly.
+//
+// That reconciler has no finalizer, instance record or retries. The runs alternate, and x-bare is the ratio of the medians.
 func BenchmarkCreateLatency(b *testing.B) {
 	w := newWorld(b)
 	file, _ := w.providersFile("process")

@@ -51,6 +51,8 @@ var stalledSample = flag.Int("stalled-sample", 12, "number of proxies that Bench
 // on 3 providers are rotated, no replacement becomes Ready, and latencies are noisy. The workflows and
 // activities are real. The day's probe reports come from the probe engine on a fake clock, and the delays
 // between activity retries are skipped.
+//
+// It counts as BenchmarkFleetDay does. Only -stalled-sample proxies run, and their Actions are scaled to 100.
 func BenchmarkStalledDay(b *testing.B) {
 	w, clock := newWorld(b), &skippingClock{}
 	heartbeats := w.countHeartbeats(clock)

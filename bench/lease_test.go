@@ -20,6 +20,9 @@ const (
 )
 
 // BenchmarkLease measures an in-process grant from fleets of 1,000 and 100,000 proxies.
+//
+// 64 clients acquire 6,400 leases per round, without a disk. ns/lease is the median round's wall time per lease with 1,000
+// proxies, and x-growth is the time with 100,000 divided by that.
 func BenchmarkLease(b *testing.B) {
 	small, large := openEngine(b, discard{}, leaseFleet(1_000)), openEngine(b, discard{}, leaseFleet(100_000))
 	var ofSmall, ofLarge []time.Duration

@@ -29,6 +29,8 @@ const (
 
 // BenchmarkLeaseWaiters queues 10,000 requests from 100 clients for 100 proxies, with a bbolt journal, and
 // measures the time from a proxy's release to its next grant.
+//
+// A lease is held for 50 ms on average. max/min-grants compares the best-served client with the worst-served.
 func BenchmarkLeaseWaiters(b *testing.B) {
 	fleet := leaseFleet(waitProxies)
 	for i := range fleet {
