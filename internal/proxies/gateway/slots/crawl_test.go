@@ -1,8 +1,10 @@
 package slots_test
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -56,6 +58,21 @@ func (c *crawlRun) limitAddresses(perSecond float64, burst int) {
 	c.serves = func(proxy string) bool {
 		bucket, _ := buckets.LoadOrStore(proxy, rate.NewLimiter(rate.Limit(perSecond), burst))
 		return bucket.(*rate.Limiter).Allow()
+	}
+}
+
+// dice returns a function that draws a number below n for a proxy. Each proxy has its own sequence, because the order
+// in which the clients run differs between runs, and would otherwise decide which proxy draws which number.
+func dice() func(proxy string, n int) int {
+	var mu sync.Mutex
+	sequences := map[string]*rand.Rand{}
+	return func(proxy string, n int) int {
+		mu.Lock()
+		defer mu.Unlock()
+		if sequences[proxy] == nil {
+			sequences[proxy] = rand.New(rand.NewChaCha8(sha256.Sum256([]byte(proxy))))
+		}
+		return sequences[proxy].IntN(n)
 	}
 }
 
@@ -117,11 +134,12 @@ func TestEqualProxiesTakeTurns(t *testing.T) {
 		t.Run(fmt.Sprint(clients, " clients"), func(t *testing.T) {
 			inCrawl(t, 10, 1, func(_ *testing.T, c *crawlRun) {
 				// One page in twenty is slow, through any proxy.
-				c.delay = func(string) time.Duration {
-					if c.intN(20) == 0 {
+				roll := dice()
+				c.delay = func(proxy string) time.Duration {
+					if roll(proxy, 20) == 0 {
 						return time.Second
 					}
-					return c.between(0, latency)
+					return time.Duration(roll(proxy, int(latency)))
 				}
 				c.run(int64(500+50*clients), clients)
 				c.expectEvenShares()
@@ -213,10 +231,13 @@ func TestRateOfAnAddressIsLearned(t *testing.T) {
 func TestRandomRefusalsDoNotStallACrawl(t *testing.T) {
 	inCrawl(t, 10, 1, func(t *testing.T, c *crawlRun) {
 		c.run(100, 10)
-		c.serves = func(string) bool { return c.intN(100) > 0 }
-		// Without refusals, this takes 30 s.
-		if took := c.run(4000, 10); took > 90*time.Second {
-			t.Errorf("the crawl took %s, want at most 90 s", took)
+		roll := dice()
+		c.serves = func(proxy string) bool { return roll(proxy, 100) > 0 }
+		// Without refusals, these take 120 s and 30 s. The first includes finding out that there is no limit.
+		first := c.run(16000, 10)
+		second := c.run(4000, 10)
+		if first > 180*time.Second || second > 35*time.Second {
+			t.Errorf("the crawls took %s and %s, want at most 180 s and 35 s", first, second)
 		}
 	})
 }

@@ -134,7 +134,7 @@ func (e *evidence) observe(r Request, s *Slot, o Outcome, now time.Time) (Verdic
 		a.lastServed = now
 		a.errors = 0
 		if !now.Add(-o.Took).Before(a.noticedAt) {
-			a.served++
+			t.rate.countServed(&a, now)
 		}
 		e.addresses.Set(addressKey{t, s.proxy}, a)
 	} else if o.Status >= http.StatusInternalServerError && !s.Proxy.Rotating {

@@ -12,8 +12,11 @@ import (
 // site serves until it refuses the address again is therefore its rate, however large a burst it allowed at first.
 //
 // The first refusal starts a search: every address gets searchRate, which grows quickly. A second refusal soon after
-// the first measures the rate. A refusal that has another cause is rarely followed by a second, and so costs little.
-// Each gateway learns for itself, and thus finds the rate that the other clients leave to it.
+// the first measures the rate. Each gateway learns for itself, and thus finds the rate that the other clients leave
+// to it.
+//
+// A site that refuses some requests at random also yields measurements, but it later serves far more than they allow.
+// It then counts as noisy, and only refusals that come close together are taken for a limit.
 const (
 	// searchRate, per second, doubles every searchDoubling, until searchFor has passed without a refusal.
 	searchRate     = 4
@@ -37,6 +40,14 @@ const (
 	maxPause   = 4 * time.Second
 	// An address's rate can explain a refusal only if it was served within usedWithin, or has other requests in progress.
 	usedWithin = 10 * time.Second
+	// A site is noisy for noisyFor once an address has sustained refutedAt times the measured rate. A lower factor
+	// would mistake another gateway's changing share for noise.
+	refutedAt = 3
+	noisyFor  = 10 * time.Minute
+	// On a noisy site, up to maxExcess refusals of an address are repeated without a pause. Each run of
+	// servedPerRefusal served requests makes up for one of them.
+	maxExcess        = 2
+	servedPerRefusal = 10
 )
 
 // rate is what the gateway has learned about a site's limit for one address.
@@ -48,6 +59,9 @@ type rate struct {
 	// served and seconds are the sums of the current measurements.
 	served, seconds float64
 	growth          time.Duration
+	// measured is the latest measurement per second, or 0. It outlasts a search.
+	measured   float64
+	noisyUntil time.Time
 }
 
 // address is a site's recent treatment of one proxy.
@@ -60,6 +74,8 @@ type address struct {
 	served               int
 	refusedAt, noticedAt time.Time
 	pause                time.Duration
+	// excess counts the refusals that served requests have not made up for.
+	excess float64
 	// next is the time of the address's next turn.
 	next time.Time
 }
@@ -86,7 +102,7 @@ func (r *rate) search(now time.Time) {
 	if current > 0 && !r.searching && now.Sub(r.since) < settleFor {
 		return
 	}
-	*r = rate{base: cmp.Or(current, searchRate), since: now, searching: true}
+	*r = rate{base: cmp.Or(current, searchRate), since: now, searching: true, measured: r.measured, noisyUntil: r.noisyUntil}
 }
 
 func (r *rate) measure(served int, took time.Duration, now time.Time) {
@@ -97,16 +113,34 @@ func (r *rate) measure(served int, took time.Duration, now time.Time) {
 	}
 	r.served += float64(served)
 	r.seconds += took.Seconds()
-	measured := safetyMargin * r.served / r.seconds
+	r.measured = r.served / r.seconds
+	base := safetyMargin * r.measured
 	switch {
 	case r.searching || r.growth == 0:
 		r.growth = minGrowth
-	case first && measured < r.base*1.25:
+	case first && base < r.base*1.25:
 		r.growth = min(growthStep*r.growth, maxGrowth)
 	}
-	r.base = measured
+	r.base = base
 	r.since = now
 	r.searching = false
+}
+
+// countServed counts a request that the site has served to a, and drops a measured rate that the address has refuted.
+func (r *rate) countServed(a *address, now time.Time) {
+	a.served++
+	a.excess = max(a.excess-1.0/servedPerRefusal, 0)
+	// The address had no allowance left at refusedAt, so a burst cannot explain what it was served since.
+	if r.measured > 0 && float64(a.served-fewRequests) > refutedAt*r.measured*now.Sub(a.refusedAt).Seconds() {
+		*r = rate{noisyUntil: now.Add(noisyFor)}
+	}
+}
+
+// isNoise reports whether a refusal of a says nothing about the rate. A Retry-After always counts, because the pause
+// that it requires keeps the refusals of a real limit far apart.
+func (r *rate) isNoise(a address, o Outcome, now time.Time) bool {
+	stillRefused := a.served == 0 && !a.noticedAt.IsZero()
+	return now.Before(r.noisyUntil) && o.RetryAfter == 0 && !stillRefused && a.excess+1 <= maxExcess
 }
 
 // learn applies a rate limit that the site t imposed on a request through p, and reports whether the rate of that
@@ -119,6 +153,11 @@ func (e *evidence) learn(t *site, p *proxy, o Outcome, now time.Time) (explained
 	}
 	if now.Sub(a.lastServed) > usedWithin && now.Sub(a.noticedAt) > usedWithin && p.load() <= 1 {
 		return false
+	}
+	if t.rate.isNoise(a, o, now) {
+		a.excess++
+		e.addresses.Set(addressKey{t, p}, a)
+		return true
 	}
 	soon := now.Sub(a.noticedAt) < max(a.pause, o.RetryAfter)+measureWithin
 	switch recent := now.Sub(a.noticedAt) < max(2*time.Minute, 3*t.rate.growth); {
