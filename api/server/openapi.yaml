@@ -447,6 +447,7 @@ paths:
     get:
       operationId: getAddon
       summary: Get an add-on
+      description: The response includes every change that finished before the request. While Kubernetes is unavailable, it is the last known state.
       responses:
         "200": {description: The add-on., content: {application/json: {schema: {$ref: "#/components/schemas/AddonDetails"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}

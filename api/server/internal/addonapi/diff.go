@@ -16,7 +16,7 @@ import (
 
 // compareReleases serves the difference between two stored releases. It writes nothing.
 func (h inspection) compareReleases(w http.ResponseWriter, r *http.Request) error {
-	addon, err := h.store.cachedAddon(r)
+	addon, err := h.store.currentAddon(r)
 	if err != nil {
 		return err
 	}

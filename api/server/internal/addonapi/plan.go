@@ -46,7 +46,7 @@ func (h plans) getPlan(w http.ResponseWriter, r *http.Request) error {
 	if query.Err != nil {
 		return query.Err
 	}
-	addon, err := h.store.cachedAddon(r)
+	addon, err := h.store.currentAddon(r)
 	if err == nil && addon.Suspended() && addon.DeletionTimestamp.IsZero() && h.suspended != nil {
 		addon, err = h.planSuspended(w, r, addon)
 	}

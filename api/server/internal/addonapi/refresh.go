@@ -24,7 +24,7 @@ func (s store) refreshAddon(w http.ResponseWriter, r *http.Request) error {
 	if err := httpapi.OperatorOnly(r, "refresh add-ons"); err != nil {
 		return err
 	}
-	before, err := s.cachedAddon(r)
+	before, err := s.currentAddon(r)
 	if err != nil {
 		return err
 	}

@@ -8,10 +8,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/resourceversion"
 	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/addons/remove"
@@ -22,6 +25,9 @@ import (
 
 // errUnknownAddon means that the Addon in the path does not exist.
 var errUnknownAddon = errors.New("there is no such add-on")
+
+// catchUpTimeout bounds what an unavailable Kubernetes API or a lagging cache adds to a read.
+const catchUpTimeout = 2 * time.Second
 
 // store reads and annotates Addons.
 type store struct {
@@ -45,6 +51,30 @@ func (s store) list(ctx context.Context) ([]addons.Addon, error) {
 
 // cachedAddon returns the Addon in the path from the cache.
 func (s store) cachedAddon(r *http.Request) (*addons.Addon, error) { return readAddon(r, s.cache) }
+
+// currentAddon returns the Addon in the path, with every write that finished before the request, such as the caller's
+// own approval. While Kubernetes is unavailable, it returns the cached Addon.
+func (s store) currentAddon(r *http.Request) (*addons.Addon, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), catchUpTimeout)
+	defer cancel()
+	live, err := readAddon(r.WithContext(ctx), s.objects)
+	if err != nil {
+		return s.cachedAddon(r)
+	}
+	// Wait for the cache, so that the caller's next request, such as for the list, does not show an older state.
+	_ = wait.PollUntilContextCancel(ctx, 10*time.Millisecond, true, func(ctx context.Context) (bool, error) {
+		cached, err := s.cachedAddon(r.WithContext(ctx))
+		if errors.Is(err, errUnknownAddon) {
+			return false, nil
+		}
+		if err != nil {
+			return false, err
+		}
+		order, err := resourceversion.CompareResourceVersion(cached.ResourceVersion, live.ResourceVersion)
+		return order >= 0, err
+	})
+	return live, nil
+}
 
 // getter is a cached or uncached object reader.
 type getter interface {

@@ -132,7 +132,7 @@ func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
 	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/addons/{name}"); err != nil {
 		return err
 	}
-	addon, err := h.store.cachedAddon(r)
+	addon, err := h.store.currentAddon(r)
 	if err != nil {
 		return err
 	}
