@@ -29,13 +29,14 @@ func (c *laggingCache) Get(ctx context.Context, key client.ObjectKey, o client.O
 }
 
 func TestAddonIsReadWithEveryEarlierWrite(t *testing.T) {
+	const forever = 1 << 30
 	for name, tt := range map[string]struct {
 		path       string
 		staleReads int32
 	}{
 		"the add-on":               {"/v1/addons/demo", 3},
 		"its plan":                 {"/v1/addons/demo/plan", 3},
-		"a cache that stays stale": {"/v1/addons/demo", 1 << 30},
+		"a cache that stays stale": {"/v1/addons/demo", forever},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -56,7 +57,21 @@ func TestAddonIsReadWithEveryEarlierWrite(t *testing.T) {
 			if r := w.do(http.MethodGet, tt.path, ""); r.code != http.StatusOK || !strings.Contains(r.text, planHash) {
 				t.Errorf("%d %s, want the pending plan", r.code, r.text)
 			}
+			if left := cache.reads.Load(); left > 0 && tt.staleReads != forever {
+				t.Errorf("the cache was %d reads behind the response, want none", left)
+			}
 		})
+	}
+}
+
+func TestDeletedAddonIsNotReadFromTheCache(t *testing.T) {
+	w, _ := withAddons(t)
+	cache := &laggingCache{Reader: w.cluster, old: addon("demo")}
+	cache.reads.Store(3)
+	w.options.Addons.Cache = cache
+	w.build()
+	if r := w.do(http.MethodGet, "/v1/addons/demo", ""); r.code != http.StatusNotFound || cache.reads.Load() > 0 {
+		t.Errorf("status %d with the cache %d reads behind, want 404 and none", r.code, cache.reads.Load())
 	}
 }
 

@@ -58,22 +58,19 @@ func (s store) currentAddon(r *http.Request) (*addons.Addon, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), catchUpTimeout)
 	defer cancel()
 	live, err := readAddon(r.WithContext(ctx), s.objects)
-	if err != nil {
+	if err != nil && !errors.Is(err, errUnknownAddon) {
 		return s.cachedAddon(r)
 	}
 	// Wait for the cache, so that the caller's next request, such as for the list, does not show an older state.
 	_ = wait.PollUntilContextCancel(ctx, 10*time.Millisecond, true, func(ctx context.Context) (bool, error) {
-		cached, err := s.cachedAddon(r.WithContext(ctx))
-		if errors.Is(err, errUnknownAddon) {
-			return false, nil
-		}
-		if err != nil {
-			return false, err
+		cached, _ := s.cachedAddon(r.WithContext(ctx)) // it is nil after an error
+		if cached == nil || live == nil {
+			return cached == nil && live == nil, nil
 		}
 		order, err := resourceversion.CompareResourceVersion(cached.ResourceVersion, live.ResourceVersion)
 		return order >= 0, err
 	})
-	return live, nil
+	return live, err
 }
 
 // getter is a cached or uncached object reader.
