@@ -48,6 +48,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
+          fetch-depth: 0 # lint compares the code with a release
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:

@@ -1,11 +1,14 @@
 #!/bin/bash
 # lint.sh: runs the static checks of the main module. lint.sh DIR runs golangci-lint on the module in DIR instead.
+# lint.sh --style [--fix] [DIR...] runs only the checks of new and changed lines, in the given directories or everywhere.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 # The analysers spend much of their time in the garbage collector at its default setting.
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 lint_dir=${cache%/*}/lint
 export GOLANGCI_LINT_CACHE=$lint_dir/cache
+# The style checks apply to the lines that have changed since this commit, release 0.6.0.
+style_base=b3c5607e
 
 # The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
 if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
@@ -13,8 +16,6 @@ if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
 else
   "$here/build.sh" golangci-lint
 fi
-"$here/build.sh" workflowcheck
-"$here/setup.sh" lint
 failed=()
 
 # check WHAT COMMAND...: continues after a failure, so that one run reports everything.
@@ -34,6 +35,36 @@ in_module() (
   ln -sfn "$root" "$lint_dir/checkout"
   cd "$lint_dir/checkout/$1"
   "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" ./...
+)
+
+# style [--fix] [DIR...]: --fix inserts the missing blank lines.
+style() (
+  local flags=(--new-from-rev "$style_base") files file packages code=0
+  if [ "${1:-}" = --fix ]; then
+    flags+=(--fix)
+    shift
+  fi
+
+  cd "$root"
+  if ! git cat-file -e "$style_base" 2> /dev/null; then
+    echo "lint: the style was not checked: $style_base is not in this clone; run git fetch --unshallow"
+    exit
+  fi
+
+  files=$({ git diff --name-only --diff-filter=d "$style_base" -- "${@%...}"; git ls-files --others --exclude-standard -- "${@%...}"; } |
+    grep '\.go$' | grep -vE 'zz_generated|testdata/') || exit 0
+
+  # Loading only the changed packages keeps this run short.
+  packages=$(grep -v '^temporal/devserver/' <<< "$files" | xargs -r dirname | sort -u | sed 's|^|./|')
+
+  # Through the link of in_module, --new-from-rev would drop every finding. So each checkout has a cache of its own.
+  export GOLANGCI_LINT_CACHE=$root/.bin/style-cache
+  [ -z "$packages" ] || "$bin/golangci-lint" run --allow-parallel-runners --config .golangci-style.yaml "${flags[@]}" $packages || code=1
+
+  {
+    git diff --no-color --no-ext-diff --src-prefix=a/ --dst-prefix=b/ -U0 "$style_base" -- $files
+    for file in $(git ls-files --others -- $files); do git diff --no-color --no-index -U0 /dev/null "$file" || true; done
+  } | awk -f "$here/assignments.awk" && exit $code
 )
 
 workflows() (
@@ -81,11 +112,18 @@ untagged_tests() (
   go list -test -export -f ' ' $(go list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' ./...) > /dev/null
 )
 
-if [ $# -gt 0 ]; then
+if [ "${1:-}" = --style ]; then
+  style "${@:2}"
+  exit
+elif [ $# -gt 0 ]; then
   in_module "$1"
   exit
 fi
+
+"$here/build.sh" workflowcheck
+"$here/setup.sh" lint
 check 'the module' in_module .
+check 'the style of new and changed lines' style
 check 'no additions to the frozen API' go -C "$root" run ./internal/tools/apilint
 check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
 check 'determinism of workflows/' workflows
