@@ -28,7 +28,7 @@ jobs:
         with:
           cache: soak
       - run: make soak
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: test-reports

@@ -23,7 +23,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false # build releases from source
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: make dist VERSION="$GITHUB_REF_NAME"

@@ -24,7 +24,7 @@ jobs:
         with:
           cache: test
       - run: make test
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: test-reports
@@ -54,7 +54,7 @@ jobs:
         with:
           cache: verify
       - run: make verify
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v6
         if: failure()
         with:
           name: verify-reports
