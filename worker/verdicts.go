@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/probe"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/probestate"
 )
@@ -56,7 +57,7 @@ func (p *prober) verdicts(members []probedProxy, stored probestate.Verdicts) (la
 		// written that result.
 		verdict := stored.Of(m.proxy)
 		switch t, ok := p.engine.Latest(*m.target); {
-		case ok && t.Healthy:
+		case ok && t.Healthy && t.Verdict != probe.LeaksClient:
 			verdict = probestate.Passed
 		case ok:
 			verdict = cmp.Or(verdictReason(t.Verdict), string(crawl.PhaseUnhealthy))

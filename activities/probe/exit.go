@@ -25,6 +25,8 @@ type echoed struct {
 	exit netip.Addr
 	// leak is the header that revealed the client's address, if any.
 	leak string
+	// failed is true if the target did not answer with 200, so a leak could not have been seen.
+	failed bool
 }
 
 // checkExit adds the exit address (the address that targets see) to a passing result. It fails the result if that
@@ -45,6 +47,9 @@ func checkExit(ctx context.Context, t Target, r Result, attempts []attempt) Resu
 		r.Verdict, r.Message = WrongExit, fmt.Sprintf("exit address is %s, expected %s (healthCheck.exit.expect)", seen.exit, x.Expect)
 	case seen.leak != "":
 		r.Verdict, r.Message = LeaksClient, "the proxy reveals its client's address to targets in the "+seen.leak+" header; configure it to omit the header (Squid: forwarded_for delete)"
+	case seen.failed && t.Published.Verdict == LeaksClient:
+		r.Verdict = LeaksClient
+		r.Message = "the proxy revealed its client's address to targets in an earlier probe; " + r.Message
 	}
 	return r
 }
@@ -64,7 +69,7 @@ func findExit(ctx context.Context, t Target, attempts []attempt) (seen echoed, w
 	for _, a := range attempts {
 		if a.Verdict.OK() {
 			e := a.response.echoed()
-			seen = echoed{cmp.Or(seen.exit, e.exit), cmp.Or(seen.leak, e.leak)}
+			seen = echoed{exit: cmp.Or(seen.exit, e.exit), leak: cmp.Or(seen.leak, e.leak)}
 		}
 	}
 	return seen, "exit address unknown: " + remedy
@@ -72,7 +77,7 @@ func findExit(ctx context.Context, t Target, attempts []attempt) (seen echoed, w
 
 func (resp response) echoed() (e echoed) {
 	if resp.err != nil || resp.status != http.StatusOK {
-		return e
+		return echoed{failed: true}
 	}
 	fields := parseFields(strings.TrimSpace(strings.TrimPrefix(string(resp.body), "\ufeff")))
 	for _, name := range addressFields {

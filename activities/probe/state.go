@@ -178,6 +178,12 @@ func (s *state) recordInconclusive(r Result, now time.Time) {
 	if s.target.Rotating && s.health.healthy && s.inconclusive < rotatingInconclusive {
 		return
 	}
+
+	// The gateway would send plain HTTP through the proxy again if another reason replaced this one.
+	if s.evidence.Verdict == LeaksClient && r.Verdict != Misconfigured {
+		return
+	}
+
 	r.Latency, r.ExitIP = s.evidence.Latency, s.evidence.ExitIP
 	s.evidence, s.evidenceAt = r, now
 }

@@ -16,7 +16,7 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return Grant{}, fmt.Errorf("acquire a lease: %w", err)
 	}
-	req.Selector = withOnly(withSchemes(req.Selector, req.Schemes), req.Only)
+	req.Selector = withConceal(withOnly(withSchemes(req.Selector, req.Schemes), req.Only), req.Conceal)
 	now, err := e.begin()
 	if err != nil {
 		return Grant{}, err

@@ -195,6 +195,7 @@ func (c Candidate) State() reservation.Proxy {
 	return reservation.Proxy{
 		UID: c.UID, Name: c.Key, Address: net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port))), Attributes: c.Attributes,
 		Placeholders: c.Placeholders, MaxLeases: c.MaxLeases, Rotating: c.Rotating, Managed: c.Managed, Available: true,
+		RevealsClient: c.RevealsClient,
 	}
 }
 

@@ -105,6 +105,8 @@ func (c Candidate) matches(s map[string]string) bool {
 		switch k {
 		case schemesKey:
 			ok = slices.Contains(strings.Split(v, ","), c.Scheme)
+		case concealKey:
+			ok = !c.RevealsClient
 		case uidKey:
 			ok = c.UID == v
 		default:

@@ -64,6 +64,8 @@ type Candidate struct {
 	// ProviderExitIP is the exit address according to a Managed proxy's provider, if that differs from Host. Bans
 	// cross namespaces only for those two addresses.
 	ProviderExitIP string
+	// RevealsClient is true if the proxy is known to add its client's address to plain HTTP requests.
+	RevealsClient bool
 }
 
 // Quota limits one client's concurrent usage. Zero means unlimited.
@@ -118,6 +120,8 @@ type Request struct {
 	From string
 	// Only, if set, is the UID of the one proxy to consider.
 	Only string
+	// Conceal rules out the proxies with Candidate.RevealsClient. A session leaves such a proxy for Target.
+	Conceal bool
 	// Exclude lists the UIDs of proxies to skip. It is not supported with Session.
 	Exclude []string
 	// Waited is how long the caller waited in earlier calls for the same request. It preserves the request's

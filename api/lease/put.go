@@ -128,7 +128,8 @@ func (e *Engine) put(c Candidate, now instant) {
 // restricts compares c with the proxy's previous state. It reports whether the update may exclude a request that
 // the proxy could serve before.
 func (c Candidate) restricts(was Candidate) bool {
-	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
+	return c.MaxLeases < was.MaxLeases || c.RevealsClient != was.RevealsClient ||
+		!maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }
 
 // reevaluateWaiters re-evaluates the waiting requests that depend on p. These are the batches (requests for

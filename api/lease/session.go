@@ -96,6 +96,11 @@ func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 	if p, moved = e.boundProxy(s); p != nil && p.coolingDown(req.Target) {
 		return nil, MovedCooldown
 	}
+
+	if p != nil && p.RevealsClient && req.Conceal {
+		return nil, MovedUnhealthy
+	}
+
 	return p, moved
 }
 

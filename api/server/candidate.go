@@ -18,7 +18,7 @@ func candidateOf(p *crawl.Proxy) lease.Candidate {
 		Host: host, Port: port, Scheme: string(p.Scheme()), ExitIP: exitOf(p), ProviderExitIP: p.Status.ProviderExitIP,
 		Attributes: p.Spec.Attributes, MaxLeases: maxLeasesOf(p),
 		Healthy: serving(p), Draining: draining(p), LatencyMillis: p.Status.LatencyMillis,
-		Bans: lease.BanLimit{Count: bans, Window: window},
+		Bans: lease.BanLimit{Count: bans, Window: window}, RevealsClient: probestate.RevealsClient(p),
 	}
 }
 

@@ -118,7 +118,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	req = lease.Request{
 		Target: target, TTL: ttl, Client: who.Client, Quota: who.Quota, Session: order.Session,
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
-		Waited: time.Duration(order.WaitedMillis) * time.Millisecond,
+		Waited: time.Duration(order.WaitedMillis) * time.Millisecond, Conceal: order.Conceal,
 	}
 	req.Gateway, req.Prepaid = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderFromShare) != ""
 	if grace, err := strconv.ParseUint(r.Header.Get(reservation.HeaderGrace), 10, 16); err == nil {

@@ -45,6 +45,7 @@ func TestBulkMemberFollowsTheProberUntilItsStatusHasAVerdict(t *testing.T) {
 		{"passed in another namespace", func() { publish("other", probestate.Passed) }, false},
 		{"passed", func() { publish("ns", probestate.Passed) }, true},
 		{"failed", func() { publish("ns", "Dead") }, false},
+		{"passed with a leak", func() { publish("ns", "LeaksClientAddress") }, true},
 		{"recovered", func() { publish("ns", probestate.Passed) }, true},
 		{"first status", func() { setHealthy(metav1.ConditionUnknown) }, true},
 		{"unhealthy status", func() { setHealthy(metav1.ConditionFalse) }, false},

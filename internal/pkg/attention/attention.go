@@ -35,6 +35,7 @@ const (
 const (
 	NotificationFailing = "notification-failing"
 	RequestsRefused     = "requests-refused"
+	AddressRevealed     = "address-revealed"
 )
 
 // Kinds of subject.

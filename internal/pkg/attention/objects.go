@@ -55,7 +55,10 @@ func (o Objects) observeAddons(ctx context.Context, seen Observation, now time.T
 func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.Time) error {
 	// A pool's member has no finding of its own, but may explain that of its pool.
 	stuck := map[Subject]*crawl.Proxy{}
+	revealing := revealingProxies{}
 	proxyErr := visit(ctx, seen, o.Proxies, KindProxy, &crawl.ProxyList{}, o.Namespaces, func(s Subject, p *crawl.Proxy) {
+		revealing.add(p)
+
 		pool := Subject{KindPool, p.Namespace, p.Labels[crawl.LabelPool]}
 		switch {
 		case pool.Name != "":
@@ -70,6 +73,11 @@ func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.
 			seen.Add(s)
 		}
 	})
+
+	for s, proxies := range revealing {
+		seen.Add(s, revealingFinding(s, proxies))
+	}
+
 	poolErr := visit(ctx, seen, o.Live, KindPool, &crawl.ProxyPoolList{}, o.Namespaces, func(s Subject, p *crawl.ProxyPool) {
 		seen.Add(s, poolFindings(p, stuck[s])...)
 	})

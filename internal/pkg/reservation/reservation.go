@@ -61,6 +61,9 @@ type Order struct {
 	SkipBusy int `json:"skipBusy,omitempty"`
 	// WaitedMillis is how long the client has waited so far. It is set only for a target with limits.
 	WaitedMillis int64 `json:"waitedMillis,omitempty"`
+	// Conceal rules out the proxies that reveal their client's address. An API of release 0.6.0 rejects this field, so a
+	// gateway sets it only if the feed has marked such a proxy.
+	Conceal bool `json:"conceal,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`
 	// FromShare is sent as HeaderFromShare.
@@ -248,6 +251,8 @@ type Proxy struct {
 	Rotating     bool              `json:"rotating,omitempty"`
 	// Managed is true if Fairlead runs the proxy. Unlike a vendor's proxy, it does not limit open connections.
 	Managed bool `json:"managed,omitempty"`
+	// RevealsClient is true if the proxy is known to add its client's address to plain HTTP requests.
+	RevealsClient bool `json:"revealsClient,omitempty"`
 	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
 	Available bool                `json:"available,omitempty"`
 	Cooldowns map[string]Cooldown `json:"cooldowns,omitempty"`

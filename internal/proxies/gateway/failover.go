@@ -146,7 +146,11 @@ func (f *failover) getPreferred(ctx context.Context, r slots.Request) (slots.Use
 
 func (f *failover) slotRequest() slots.Request {
 	l := f.login
-	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Tunnel: f.opaque, Client: f.peer}
+
+	return slots.Request{
+		Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Tunnel: f.opaque, Client: f.peer,
+		Plain: !f.opaque && !f.target.secure,
+	}
 }
 
 // markTried excludes the attempt's proxy from further attempts, although f.next may still reuse a rotating proxy.

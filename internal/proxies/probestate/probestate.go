@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/temporal/wire"
 )
 
 // These annotations deliberately do not use the prefix crawl.example.com/. Annotations with that prefix are hashed
@@ -52,6 +53,17 @@ func Override(p *crawl.Proxy) *Result {
 		return nil
 	}
 	return &r
+}
+
+// RevealsClient reports whether the prober has found that p passes its client's address to sites.
+func RevealsClient(p *crawl.Proxy) bool {
+	if r := Override(p); r != nil {
+		return r.Reason == wire.ReasonLeaksClient
+	}
+
+	c := p.Status.Condition(crawl.ConditionHealthy)
+
+	return c != nil && c.Reason == wire.ReasonLeaksClient
 }
 
 // Contradicts reports whether the status of p has the opposite verdict on the same instance.

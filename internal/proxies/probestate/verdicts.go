@@ -9,13 +9,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/temporal/wire"
 )
 
 const (
 	// LabelVerdicts marks the Secret that holds a pool's Verdicts.
 	LabelVerdicts = "probe.crawl.example.com/verdicts"
-	// Passed is the verdict on a healthy member of a pool. Any other verdict is the reason for the probe's
-	// failure.
+	// Passed is the verdict on a healthy member of a pool. One that reveals its client's address has the verdict
+	// wire.ReasonLeaksClient instead. Any other verdict is the reason for the probe's failure.
 	Passed = "Healthy"
 
 	// idLength is how many trailing characters of a UID identify a member. 20,000 such IDs take 260 KB.
@@ -80,11 +81,13 @@ func (v Verdicts) Apply(p *crawl.Proxy) *crawl.Proxy {
 	}
 	predicted := *p
 	phase, healthy := crawl.PhaseReady, metav1.Condition{Type: crawl.ConditionHealthy, Status: metav1.ConditionTrue, Reason: verdict}
-	if verdict != Passed {
+	if verdict != Passed && verdict != wire.ReasonLeaksClient {
 		phase, healthy.Status, healthy.Message = crawl.PhaseUnhealthy, metav1.ConditionFalse, "its probes fail with reason "+verdict
 	}
 	ready := healthy
-	if ready.Type = crawl.ConditionReady; verdict == Passed {
+	ready.Type = crawl.ConditionReady
+
+	if phase == crawl.PhaseReady {
 		ready.Reason = string(phase)
 	}
 	predicted.Status.Phase, predicted.Status.Conditions = phase, []metav1.Condition{healthy, ready}

@@ -65,11 +65,15 @@ type Request struct {
 	Hurry bool
 	// Tunnel means that the slot is for an opaque tunnel, which may carry many requests.
 	Tunnel bool
+	// Plain means that the request is not encrypted, so a proxy can add headers to it.
+	Plain bool
 	// Client, if set, is polled for a disconnect while the request waits.
 	Client interface{ Gone() bool }
 
 	// only restricts the request to the proxy with this UID.
 	only string
+	// conceal is the latest result of fleet.mustConceal.
+	conceal bool
 }
 
 // Use is one use of a slot.
@@ -137,6 +141,7 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		return Use{}, err
 	}
 	if len(r.Selection.pools) > 0 {
+		r.conceal = b.fleet.mustConceal(&r, b.clock.Now())
 		r.Selection = b.fleet.remainingPools(a, r)
 	}
 	r.Selection = a.confine(r.Selection)
@@ -271,6 +276,8 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		return
 	}
 	w.lastResort, w.exceeded = false, ""
+	w.conceal = b.fleet.mustConceal(&w.Request, now)
+
 	if b.link.down {
 		b.prepareOffline(w, now)
 	}

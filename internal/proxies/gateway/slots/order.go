@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
@@ -43,6 +44,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait, fromShare bool) {
 	order := reservation.Order{
 		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Only: w.only, Wait: wait,
 		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
+		Conceal: w.conceal && slices.ContainsFunc(b.fleet.ring(w.Selection), revealsClient),
 	}
 	sent := b.clock.Now()
 	order.SkipBusy, order.FromShare = w.skipBusy, fromShare && b.fleet.limited(w.Host)

@@ -173,6 +173,10 @@ func (f *fleet) suits(w *waiter, p *proxy, now time.Time) bool {
 }
 
 func (w *waiter) allows(p *proxy) bool {
+	if w.conceal && p.RevealsClient {
+		return false
+	}
+
 	cooldown := p.Cooldowns[w.Host]
 	return p.Available && (cooldown == "" || cooldown == reservation.TrialDue) && !slices.Contains(w.Exclude, p.UID) &&
 		(w.only == "" || w.only == p.UID)

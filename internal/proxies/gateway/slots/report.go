@@ -146,6 +146,8 @@ func (b *Broker) IsLast(r Request, s *Slot) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r.Exclude = []string{s.Proxy.UID}
+	r.conceal = b.fleet.mustConceal(&r, b.clock.Now())
+
 	return b.fleet.isOutOfProxies(&waiter{Request: r})
 }
 
