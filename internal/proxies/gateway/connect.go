@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -63,6 +64,7 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 		x.moveIfDetoured(ctx, &r.attempt, x.body != nil)
 	}
 	x.final = nil
+	x.err = nil // it may hold another proxy's whole refusal
 	x.latest = r.attempt
 	return r, nil
 }
@@ -70,6 +72,9 @@ func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 // serveTunnel sends the client the reply that accepts its tunnel, and relays until the tunnel ends. If the proxy
 // returns nothing for a ClientHello, the tunnel moves to another proxy, which the client does not notice.
 func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
+	// The reply has what the client gets of this head, and the tunnel may stay open for hours.
+	r.conn.Established = http1.Head{}
+
 	m := x.newMonitor(ctx, false)
 	_, _ = x.conn.Write(reply) // if this fails, so does the relay
 	x.body = x.awaitHello(r.conn)

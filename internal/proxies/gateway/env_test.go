@@ -73,6 +73,12 @@ func newTestEnv(t *testing.T, edits ...func(*Options)) *testEnv {
 // newTestEnvWith is like newTestEnv, and gives the API a targets file with the content targetsFile.
 func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *testEnv {
 	t.Parallel()
+
+	return newSerialTestEnv(t, targetsFile, edits...)
+}
+
+// newSerialTestEnv is like newTestEnvWith, for a test that must not run beside others.
+func newSerialTestEnv(t *testing.T, targetsFile string, edits ...func(*Options)) *testEnv {
 	log := slog.New(slog.DiscardHandler)
 	w := &testEnv{t: t, secrets: fake.NewFakeClient(), clock: clocktesting.NewFakeClock(time.Now()), metrics: prometheus.NewRegistry()}
 	tokens := filepath.Join(t.TempDir(), "tokens.yaml")

@@ -43,7 +43,11 @@ func (p *peer) authenticate() (err error) {
 	if p.login != nil && header == p.authorization {
 		return nil
 	}
-	p.authorization, p.login = header, nil
+
+	// As a substring, the header would retain the request's whole head.
+	p.authorization = strings.Clone(header)
+	p.login = nil
+
 	scheme, encoded, _ := strings.Cut(header, " ")
 	decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))
 	if header != "" && (err != nil || !strings.EqualFold(scheme, "Basic") || len(header) > maxLoginBytes) {

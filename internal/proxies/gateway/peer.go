@@ -101,6 +101,9 @@ func (p *peer) serveHTTP(ctx context.Context) {
 		if err != nil || !p.handle(ctx) || p.closing() {
 			return
 		}
+
+		p.forgetHeads()
+
 		if _, ok := p.awaitRequest(); !ok {
 			return
 		}

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"hash/maphash"
 	"net/http"
 	"net/url"
 	"slices"
@@ -33,12 +34,17 @@ const (
 type redirects struct {
 	mu sync.Mutex
 	// pending is indexed by whole URLs, and banPages by URLs without a query.
-	pending  recent.Map[link, *redirected]
-	banPages recent.Map[link, time.Time]
+	pending  recent.Map[linkKey, *redirected]
+	banPages recent.Map[linkKey, time.Time]
 }
 
 // link is a URL as one token sees it. A token thus cannot have the proxies of another's requests blamed.
 type link struct{ token, host, path string }
+
+// linkKey is the hash of a link. Only that is stored, because a site can make each URL 300 KiB long.
+type linkKey uint64
+
+var linkSeed = maphash.MakeSeed()
 
 // redirected lists the requests that were redirected to one URL.
 type redirected struct {
@@ -46,10 +52,14 @@ type redirected struct {
 	from []origin
 }
 
+// origin is a request that was redirected. Its page has no query.
 type origin struct {
 	slot *slots.Slot
-	page link
+	host string
+	page linkKey
 }
+
+func (p link) key() linkKey { return linkKey(maphash.Comparable(linkSeed, p)) }
 
 func (p link) withoutQuery() link {
 	p.path, _, _ = strings.Cut(p.path, "?")
@@ -73,7 +83,7 @@ func (x *exchange) location(r *response) (_ link, ok bool) {
 		return link{}, false
 	}
 	host, err := hostname.Normalize(u.Host)
-	return link{x.login.token, strings.Clone(host), strings.Clone(u.RequestURI())}, err == nil
+	return link{x.login.token, host, u.RequestURI()}, err == nil
 }
 
 // leadsToBanPage reports whether r is a redirect to a known ban page.
@@ -101,12 +111,11 @@ func (x *exchange) recordRedirect(r *response) {
 	entry := all.find(to, now)
 	if entry == nil {
 		entry = &redirected{}
-		all.pending.Set(to, entry)
+		all.pending.Set(to.key(), entry)
 	}
 	entry.at = now
 	if !inChain && len(entry.from) < maxRedirected {
-		from.path = strings.Clone(from.path)
-		entry.from = append(entry.from, origin{r.Slot, from})
+		entry.from = append(entry.from, origin{r.Slot, from.host, from.withoutQuery().key()})
 	}
 }
 
@@ -121,8 +130,10 @@ func (x *exchange) followsRedirect() (follows, banPage bool) {
 
 // blameRedirects reports the proxies that were redirected to the request's page, which no proxy was served.
 func (x *exchange) blameRedirects(ctx context.Context) {
-	all, now, banPage := &x.redirects, x.options.Clock.Now(), x.page().withoutQuery()
-	banPage.path = strings.Clone(banPage.path)
+	all := &x.redirects
+	now := x.options.Clock.Now()
+	banPage := x.page().withoutQuery().key()
+
 	var origins []origin
 	all.mu.Lock()
 	if entry := all.find(x.page(), now); entry != nil {
@@ -130,26 +141,26 @@ func (x *exchange) blameRedirects(ctx context.Context) {
 		entry.from = nil
 	}
 	// A page that redirects to itself with another query is not a ban page as such.
-	if !slices.ContainsFunc(origins, func(o origin) bool { return o.page.withoutQuery() == banPage }) {
+	if !slices.ContainsFunc(origins, func(o origin) bool { return o.page == banPage }) {
 		all.banPages.Set(banPage, now)
 	}
 	all.mu.Unlock()
 	for _, o := range origins {
-		x.options.Log.WarnContext(ctx, "a redirect led to a ban page", "target", o.page.host, "proxy", o.slot.Proxy.Name)
-		x.slots.Report(ctx, o.slot, client.Report{Result: client.Banned, Target: o.page.host})
+		x.options.Log.WarnContext(ctx, "a redirect led to a ban page", "target", o.host, "proxy", o.slot.Proxy.Name)
+		x.slots.Report(ctx, o.slot, client.Report{Result: client.Banned, Target: o.host})
 	}
 }
 
 // The methods below require r.mu.
 
 func (r *redirects) find(p link, now time.Time) *redirected {
-	if entry, _ := r.pending.Get(p); entry != nil && now.Sub(entry.at) < followWithin {
+	if entry, _ := r.pending.Get(p.key()); entry != nil && now.Sub(entry.at) < followWithin {
 		return entry
 	}
 	return nil
 }
 
 func (r *redirects) isBanPage(p link, now time.Time) bool {
-	since, known := r.banPages.Get(p.withoutQuery())
+	since, known := r.banPages.Get(p.withoutQuery().key())
 	return known && now.Sub(since) < banPageFor
 }

@@ -20,6 +20,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 			x.recordRequest(r)
 			m := x.newMonitor(ctx, true)
 			_, _ = x.conn.Write(append(appendUpgrade(b, &r.head), "\r\n"...)) // if this fails, so does the relay
+			r.head = http1.Head{}                                             // the relay may last for hours
 			m.relay(r, nil)
 		}
 		return false

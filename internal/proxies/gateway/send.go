@@ -86,6 +86,12 @@ func (x *exchange) pollDial(ctx context.Context, r *response, timeout time.Durat
 		x.finish(r)
 		return true
 	}
+
+	// Only the reply to a client's CONNECT needs the proxy's, which the connection would retain for as long as it is open.
+	if !x.opaque || x.body != nil {
+		r.conn.Established = http1.Head{}
+	}
+
 	r.latency = time.Since(r.started)
 	x.write(ctx, r)
 	return true

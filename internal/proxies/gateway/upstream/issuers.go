@@ -92,12 +92,25 @@ func (p *Pool) completeChain(ctx context.Context, proxy *reservation.Proxy, r Ro
 		chain = slices.Concat(chain, issuers)
 		if valid, err := p.buildChain(r.ServerName, chain); err == nil {
 			p.mu.Lock()
-			p.issuers.Set(issuerKey(valid[0]), valid[1:])
+			p.issuers.Set(issuerKey(valid[0]), detached(valid[1:]))
 			p.mu.Unlock()
 			return true
 		}
 	}
 	return false
+}
+
+// detached copies certificates. A parsed one points into the handshake or download that it came from, which the
+// target can pad.
+func detached(certificates []*x509.Certificate) []*x509.Certificate {
+	var der []byte
+	for _, c := range certificates {
+		der = append(der, c.Raw...)
+	}
+
+	copies, _ := x509.ParseCertificates(der) // they were parsed before
+
+	return copies
 }
 
 // download returns the certificates at an http URL, or the URL that it redirects to. After a failure it returns

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -19,6 +20,10 @@ const (
 	keepIdle        = 30 * time.Second
 	maxIdle         = 2048
 	maxIdlePerProxy = 256
+	// A TLS connection retains the peer's certificates, which can take 256 KiB. So only maxIdleLarge idle connections may
+	// have received more than largeHandshake bytes in their handshakes. An ordinary site sends about 5 KiB.
+	largeHandshake = 16 << 10
+	maxIdleLarge   = 32
 	// maxRoots limits the cache of parsed CA bundles.
 	maxRoots = 64
 )
@@ -38,8 +43,9 @@ type Pool struct {
 
 	mu      sync.Mutex
 	proxies map[string]*connections
-	idle    int
-	roots   recent.Map[string, *x509.CertPool]
+	// idle counts all idle connections, and idleLarge those with a large handshake.
+	idle, idleLarge int
+	roots           recent.Map[string, *x509.CertPool]
 	// issuers caches downloaded intermediate certificates by issuerKey.
 	issuers recent.Map[string, []*x509.Certificate]
 }
@@ -62,6 +68,8 @@ type Conn struct {
 	uid       string
 	route     Route
 	idleSince time.Time
+	// large is true if the handshakes received more than largeHandshake bytes.
+	large bool
 }
 
 // NewPool returns an empty Pool.
@@ -89,6 +97,10 @@ func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route, mete
 	if err != nil {
 		return nil, err
 	}
+
+	// The target may be a substring of a request's head, which the connection must not retain.
+	r.Target = strings.Clone(r.Target)
+
 	c := &Conn{TCP: tcp, wire: wire{Conn: http1.Direct(tcp), tcp: tcp, meter: meter}, uid: proxy.UID, route: r}
 	c.Conn = http1.NewConn(&c.wire, p.options.IdleTimeout)
 	p.mu.Lock()
@@ -106,6 +118,9 @@ func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route, mete
 		p.Discard(c)
 		return nil, err
 	}
+
+	c.large = c.wire.totalReceived() > largeHandshake
+
 	return c, nil
 }
 
@@ -163,6 +178,11 @@ func (p *Pool) take(all *connections, i int) *Conn {
 	c := all.idle[i]
 	all.idle = slices.Delete(all.idle, i, i+1)
 	p.idle--
+
+	if c.large {
+		p.idleLarge--
+	}
+
 	return c
 }
 
@@ -184,10 +204,14 @@ func (p *Pool) Put(c *Conn) {
 	c.wire.flush()
 	p.mu.Lock()
 	all := p.proxies[c.uid]
-	pooled := !c.Buffered() && p.idle < maxIdle && len(all.idle) < maxIdlePerProxy
+	pooled := !c.Buffered() && p.idle < maxIdle && len(all.idle) < maxIdlePerProxy && (!c.large || p.idleLarge < maxIdleLarge)
 	if pooled {
 		c.idleSince, all.idle = time.Now(), append(all.idle, c)
 		p.idle++
+
+		if c.large {
+			p.idleLarge++
+		}
 	}
 	p.mu.Unlock()
 	if !pooled {

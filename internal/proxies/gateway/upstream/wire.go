@@ -20,6 +20,8 @@ type wire struct {
 	mu sync.Mutex
 	// meter belongs to the connection's current user. It may be nil.
 	meter Meter
+	// flushed is the sum of the received bytes that flush has taken.
+	flushed int64
 }
 
 func (w *wire) Read(p []byte) (int, error) {
@@ -48,9 +50,18 @@ func (w *wire) flush() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	sent, received := w.sent.Swap(0), w.received.Swap(0)
+	w.flushed += received
+
 	if w.meter != nil && sent+received > 0 {
 		w.meter(sent, received)
 	}
+}
+
+func (w *wire) totalReceived() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+
+	return w.flushed + w.received.Load()
 }
 
 // flushAll reports the bytes of the connections in use, so that long tunnels and downloads are counted as they go.
