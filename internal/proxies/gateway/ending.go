@@ -14,15 +14,14 @@ import (
 // A busy client sends its next request as soon as it has a response, and some clients do not repeat a request that a
 // closed connection has swallowed. So a tunnel cannot simply be closed after a response. Instead, the gateway withholds
 // what may be the end of the response until the target has stayed silent, and then sends it together with the close.
+//
+// That cuts off a response that pauses for longer, so a site's rate never ends a tunnel. The next request waits instead.
 
 const (
 	// minEndQuiet is the shortest silence that is taken for the end of a response. A tunnel whose responses pause for so
 	// long that the silence would have to exceed maxEndQuiet ends only when it is idle.
 	minEndQuiet = 250 * time.Millisecond
 	maxEndQuiet = 4 * time.Second
-	// maxBacklog is the longest wait for a turn that a tunnel stays open for. Many servers close a connection after 5
-	// idle seconds, which would lose the waiting request, whereas a CONNECT can wait safely.
-	maxBacklog = 4 * time.Second
 	// minRotated is how many requests show that a tunnel carries pages, and how long their responses pause.
 	minRotated = 3
 )

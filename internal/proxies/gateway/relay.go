@@ -38,9 +38,9 @@ type monitor struct {
 	// reached is true once the target has sent a byte, and served once it has answered a request. Only the direction
 	// from the target may access these and opening.
 	reached, served bool
-	// checked is the number of the latest request for whose response the backlog was checked.
-	checked int
-	closed  atomic.Bool
+	closed          atomic.Bool
+	// withheld is true once data has waited in vain for a turn or a slot, so that the target cannot have answered it.
+	withheld atomic.Bool
 }
 
 // newMonitor returns the monitor of a tunnel that opens now. While the tunnel is idle, the broker may take its slot for
@@ -88,7 +88,7 @@ func (m *monitor) conclude(targetEnded bool) {
 	waited, unanswered := m.unanswered()
 	hungUp := targetEnded && !m.served && (unanswered || !m.reached)
 	switch {
-	case m.pinned:
+	case m.pinned, m.withheld.Load():
 	case hungUp || unanswered && waited > f.overdueAfter():
 		m.usage.result = traffic.TunnelFailed
 		m.hold.Conclude(slots.Result{Host: f.target.host, Failed: true})
@@ -164,12 +164,6 @@ func (m *monitor) beforeResponse(seen observation) {
 	if f.rules.RequestsPerTunnel > 0 && seen.total >= f.rules.RequestsPerTunnel {
 		m.endAfterResponse(minEndQuiet)
 	}
-	if f.rules.Budgeted && !seen.multiplexed && seen.total > m.checked {
-		m.checked = seen.total
-		if m.hold.Backlog() > maxBacklog {
-			m.endAfterResponse(maxBacklog / 2)
-		}
-	}
 	m.finishIfComplete(seen)
 }
 
@@ -190,6 +184,7 @@ func (m *monitor) afterWait(waited time.Duration, err error) {
 		_ = f.refusalOf(err, f) // only counts it: an open tunnel cannot carry an error
 	}
 	if err != nil {
+		m.withheld.Store(true)
 		m.Abort()
 	}
 }

@@ -5,23 +5,30 @@ import (
 	"bytes"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/proxies/traffic"
 )
 
 // opaqueTunnel is a keep-alive HTTPS connection that, like httpx's, never repeats a request.
@@ -80,41 +87,102 @@ func TestRequestsInATunnelSpendTheBudget(t *testing.T) {
 	}
 }
 
+// newSiteWithOneTurn returns a site whose limit allows one request during a test. The site answers it with a whole
+// page, and passes the connection to afterwards.
+func newSiteWithOneTurn(t *testing.T, afterwards func(io.Reader)) *site {
+	return newSite(t, "targets: [{target: example.com, perMinute: 0.1}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+		conn, buffered, err := http.NewResponseController(w).Hijack()
+		check(err)
+
+		defer func() { _ = conn.Close() }()
+
+		must(fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%-*s", maxHeadOnly, maxHeadOnly, "page"))
+		afterwards(buffered)
+	})
+}
+
+// sendWaitingRequest fetches a page, and sends a further request, which waits for its turn.
+func (w *testEnv) sendWaitingRequest() *opaqueTunnel {
+	tunnel := w.openOpaque(anyProxy)
+	equal(w.t, "first page", tunnel.get(), "page")
+
+	must(io.WriteString(tunnel, "GET /second HTTP/1.1\r\nHost: example.com\r\n\r\n"))
+	eventually.Until(w.t, "the request waits", func() bool { return w.gauge("fairlead_gateway_waiting_requests") == 1 })
+
+	return tunnel
+}
+
 func TestRequestThatGivesUpInATunnelNeverReachesTheSite(t *testing.T) {
 	// further has what the site received after the first request, once the tunnel has ended.
 	further := make(chan string, 1)
-	// The site's response never seems complete, so the tunnel stays open although its next turn is far away.
-	s := newSite(t, "targets: [{target: example.com, perMinute: 0.1}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
-		conn, buffered, err := http.NewResponseController(w).Hijack()
-		check(err)
-		var writing sync.WaitGroup
-		writing.Go(func() {
-			for err == nil {
-				_, err = conn.Write(make([]byte, 1<<10))
-			}
-		})
-		rest, _ := io.ReadAll(buffered)
-		_ = conn.Close()
-		writing.Wait()
+	s := newSiteWithOneTurn(t, func(conn io.Reader) {
+		rest, _ := io.ReadAll(conn)
 		further <- string(rest)
 	})
-	tunnel := s.openOpaque(anyProxy)
-	must(io.WriteString(tunnel, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n"))
-	must(tunnel.reader.ReadByte())
-	must(io.WriteString(tunnel, "GET /second HTTP/1.1\r\nHost: example.com\r\n\r\n"))
-	waiting := func() float64 { return s.gauge("fairlead_gateway_waiting_requests") }
-	// If this process stalls, the gateway takes the response for complete, and ends the tunnel instead.
-	eventually.Until(t, "the request waits", func() bool { return waiting() == 1 || len(further) > 0 })
-	_ = tunnel.CloseWrite()
-	eventually.Until(t, "the request has left the queue", func() bool { return waiting() == 0 })
-	_ = tunnel.Close()
+
+	tunnel := s.sendWaitingRequest()
+	check(tunnel.CloseWrite())
+	eventually.Until(t, "the request has left the queue", func() bool { return s.gauge("fairlead_gateway_waiting_requests") == 0 })
 	equal(t, "further requests", <-further, "")
 }
 
-func TestTunnelEndsIfItsNextTurnIsFarAway(t *testing.T) {
-	tunnel := newSite(t, "targets: [{target: example.com, perMinute: 1}]", nameProxy).openOpaque(anyProxy)
-	equal(t, "page", tunnel.get(), "a")
+// Sites close idle connections after as little as 5 s. The client must learn of that at once, so that it reconnects.
+func TestSiteThatClosesWhileARequestWaitsIsNotAFailureOfTheProxy(t *testing.T) {
+	idle := make(chan struct{})
+	s := newSiteWithOneTurn(t, func(io.Reader) { <-idle })
+	timeOut := sync.OnceFunc(func() { close(idle) })
+	t.Cleanup(timeOut)
+
+	path := filepath.Join(t.TempDir(), "access.log")
+	log := must(accesslog.Open(path, slog.New(slog.DiscardHandler)))
+	registry := prometheus.NewRegistry()
+	g := s.replica(func(o *Options) {
+		o.AccessLog = log
+		o.Metrics = registry
+	})
+	g.metrics = registry
+
+	// By the gateway's clock, a response would be overdue if the request had been sent.
+	tunnel := g.sendWaitingRequest()
+	s.clock.Step(g.gateway.options.HedgeAfter + time.Second)
+	timeOut()
 	tunnel.expectEnd(t)
+
+	eventually.Until(t, "the tunnel has ended", func() bool { return g.gauge("fairlead_gateway_connections") == 0 })
+	log.Close()
+
+	var entry struct{ Result traffic.Result }
+
+	check(json.Unmarshal(must(os.ReadFile(path)), &entry))
+	equal(t, "the tunnel's result", entry.Result, traffic.Tunnel)
+}
+
+func TestLimitDoesNotCutAResponseThatPauses(t *testing.T) {
+	const half = 5000
+
+	received := make(chan struct{})
+	s := newSite(t, "targets: [{target: example.com, perMinute: 0.1}]", func(w http.ResponseWriter, r *http.Request, _ string) {
+		w.Header().Set("Content-Length", fmt.Sprint(2*half))
+		must(w.Write(make([]byte, half)))
+		check(http.NewResponseController(w).Flush())
+
+		// The pause lasts for as long as the gateway withholds any of the first half.
+		select {
+		case <-received:
+			_, _ = w.Write(make([]byte, half))
+		case <-r.Context().Done():
+		}
+	})
+
+	tunnel := s.openOpaque(anyProxy)
+	must(io.WriteString(tunnel, "GET / HTTP/1.1\r\nHost: example.com\r\n\r\n"))
+	body := must(http.ReadResponse(tunnel.reader, nil)).Body
+	must(io.ReadFull(body, make([]byte, half)))
+	close(received)
+
+	if rest, err := io.ReadAll(body); len(rest) != half || err != nil {
+		t.Errorf("after the pause, got %d bytes and the error %v, want %d bytes", len(rest), err, half)
+	}
 }
 
 func TestRequestsPerTunnel(t *testing.T) {
