@@ -37,7 +37,7 @@ const (
 	maxTicket     = 2 << 10
 	// alert13 is the size of a TLS 1.3 alert, such as the one that announces a close.
 	alert13 = overhead13 + 2
-	// maxSettings bounds the record with which an HTTP/2 server opens a connection.
+	// maxSettings bounds a record that has only the SETTINGS with which an HTTP/2 server opens a connection.
 	maxSettings = 96
 )
 
@@ -63,8 +63,10 @@ type activity struct {
 	// encrypted is true once the client has sent an applicationData record. requested is true once the client
 	// has sent a request.
 	encrypted, requested bool
-	ticketsDone, greeted bool
-	// answered is true once the server has answered a request, and multiplexed once it has opened HTTP/2.
+	ticketsDone          bool
+	// greeting is the size of the record that was taken for the server's SETTINGS, or 0.
+	greeting int
+	// answered is true once the server has answered a request, and multiplexed once the client has used HTTP/2.
 	answered, multiplexed bool
 	// clientClosed is true once the client has sent an alert, and targetClosed if the server sent one before that.
 	clientClosed, targetClosed bool
@@ -171,7 +173,7 @@ func (a *activity) reply(next phase) {
 	a.phase = next
 	if !a.requested {
 		a.phase = phaseUnsure
-	} else if a.total == 0 && !a.multiplexed { // what could have been the preface of HTTP/2 was a request
+	} else if a.total == 0 && a.answered { // the preface of HTTP/2 shared its record with a request
 		a.total = 1
 	}
 }
@@ -185,8 +187,28 @@ func (a *activity) clientRecord(kind byte, size int) {
 	case kind != applicationData:
 	case a.tls13 && !a.encrypted: // the client's first encrypted record is its Finished message
 		a.encrypted, a.previousSize = true, 0
-	case !a.requested || !a.isControl(size) || a.resemblesRequest(size):
+	default:
 		a.encrypted = true
+		a.clientData(size)
+	}
+}
+
+// clientData takes a tunnel for HTTP/1 until the client does what only HTTP/2 allows: it sends a control frame, or
+// does not wait for a response. The server's records cannot show that, because SETTINGS may share one with a response.
+func (a *activity) clientData(size int) {
+	control := a.requested && a.isControl(size) && !a.resemblesRequest(size)
+	overlaps := a.requested && !a.replied && max(size, a.lastSize) < smallRecord
+
+	if a.offersH2 && !a.multiplexed && (control || overlaps) {
+		a.multiplexed = true
+
+		// What was counted as the first request was only the preface.
+		if a.total == 1 && !a.answered && a.requestSize <= maxPreface {
+			a.total = 0
+		}
+	}
+
+	if !control {
 		a.request(size)
 	}
 }
@@ -216,7 +238,7 @@ func (a *activity) serverData(size int) {
 		a.ticketsDone = true
 		a.reply(phaseUnsure)
 	default:
-		a.ticketsDone, a.greeted = true, true
+		a.ticketsDone = true
 		a.reply(phaseAnswered)
 	}
 }
@@ -251,12 +273,22 @@ func (a *activity) isAlert(kind byte, size int) bool {
 }
 
 // isGreeting reports whether a record is probably the SETTINGS frame with which an HTTP/2 server starts: the
-// server's first small record, if the client offered HTTP/2. It returns true at most once.
+// server's first small record, if the client offered HTTP/2. Such a record is not a response.
 func (a *activity) isGreeting(size int) bool {
-	greeting := a.offersH2 && !a.greeted && size <= maxSettings
-	a.greeted = a.greeted || greeting
-	a.multiplexed = a.multiplexed || greeting
-	return greeting
+	switch {
+	case !a.offersH2 || a.answered || size > maxSettings:
+		return false
+	case a.greeting == 0:
+		a.greeting = size
+	case size == a.greeting && a.tls13 && !a.ticketsDone:
+		// Both were session tickets, which are this small if the server stores its sessions, as Certbot configures.
+		a.ticketsDone = true
+		a.greeting = 0
+	default:
+		return false
+	}
+
+	return true
 }
 
 // isControl reports whether a record has the size of an HTTP/2 settings acknowledgement (9 bytes), window update

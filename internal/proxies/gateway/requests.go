@@ -49,11 +49,9 @@ type observation struct {
 // exact for HTTP/1. An HTTP/2 client usually writes each request's headers as one record, but so it does with a small
 // body, which therefore counts too. It requires a.mu.
 func (a *activity) beginsRequest(size int) bool {
-	switch mayMultiplex := a.multiplexed || a.offersH2 && !a.greeted; {
-	case !mayMultiplex:
+	switch {
+	case !a.multiplexed:
 		return a.replied || a.total == 0
-	case !a.requested && size <= maxPreface:
-		return false
 	case a.total == 0 || size < smallRecord:
 		return true
 	}

@@ -168,17 +168,46 @@ func TestActivityFollowsRealTLSConnections(t *testing.T) {
 	}
 }
 
+// The record sizes are those of curl and of nginx with Certbot's settings, whose tickets are as small as SETTINGS.
+func TestOpeningOfHTTP2IsNeitherARequestNorAResponse(t *testing.T) {
+	t.Parallel()
+
+	a := &activity{clock: clocktesting.NewFakeClock(time.Now()), started: true, tls: true, offersH2: true}
+	expect := func(what string, requests int, answered bool) {
+		t.Helper()
+		equal(t, "requests "+what, a.total, requests)
+		equal(t, "answered "+what, a.answered, answered)
+	}
+
+	a.feed(false, tlsHandshake, 187)
+	a.feed(false, applicationData, 32, 874, 281, 69)
+	a.feed(true, applicationData, 69, 81)
+	a.feed(false, applicationData, 74, 74, 57, 26)
+	a.feed(true, applicationData, 26)
+	expect("after the settings", 0, false)
+
+	a.feed(true, applicationData, 76)
+	expect("after the request", 1, false)
+
+	a.feed(false, applicationData, 74)
+	expect("after a response without a body", 1, true)
+}
+
+// feed shows the activity records of the given sizes, and returns its phase.
+func (a *activity) feed(toTarget bool, kind byte, sizes ...int) phase {
+	for _, size := range sizes {
+		a.observe(toTarget, append([]byte{kind, 3, 3, byte(size >> 8), byte(size)}, make([]byte, size)...))
+		a.Written()
+	}
+
+	return a.phase
+}
+
 // The record sizes are those of Python's ssl module on OpenSSL 3, as client and as server.
 func TestSessionTicketsAreNotAResponse(t *testing.T) {
 	t.Parallel()
 	a := &activity{clock: clocktesting.NewFakeClock(time.Now())}
-	send := func(toTarget bool, kind byte, sizes ...int) phase {
-		for _, size := range sizes {
-			a.observe(toTarget, append([]byte{kind, 3, 3, byte(size >> 8), byte(size)}, make([]byte, size)...))
-			a.Written()
-		}
-		return a.phase
-	}
+	send := a.feed
 	send(true, tlsHandshake, 512)
 	send(false, tlsHandshake, 122)
 	send(false, applicationData, 23, 811, 281, 69)
