@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -39,13 +40,18 @@ var clients = []client{
 }
 
 type job struct {
-	proxy              *url.URL
-	caFile, dir        string
-	pages, concurrency int
+	// proxy is nil if wrapper is set, which is a command that runs the client and configures its proxy.
+	proxy        *url.URL
+	wrapper, env []string
+	caFile, dir  string
+	// Only curl and Scrapy support a method other than GET.
+	host, method                 string
+	pages, pageSize, concurrency int
 }
 
 // tally is what the client saw of a crawl.
 type tally struct {
+	started time.Time
 	elapsed time.Duration
 	// repeated counts the pages that arrived only after the client's own retries.
 	lost, repeated int
@@ -65,23 +71,23 @@ func (c client) crawl(ctx context.Context, j job) tally {
 	if err := cmd.Start(); err != nil {
 		return tally{err: fmt.Errorf("start %s: %w; run `deploy/tools/setup.sh bench`", c.name, err)}
 	}
-	t := tally{lost: j.pages, errors: map[string]int{}}
-	start := time.Now()
+	t := tally{lost: j.pages, errors: map[string]int{}, started: time.Now()}
 	var reported int
 	for lines.Scan() {
 		if lines.Text() == "start" {
-			start = time.Now()
+			t.started = time.Now()
 			continue
 		}
 		reported++
-		t.elapsed = time.Since(start)
-		t.count(lines.Text())
+		t.elapsed = time.Since(t.started)
+		t.count(lines.Text(), j.pageSize)
 	}
 	// The exit status is not enough: curl's is that of a failed page.
 	switch err := cmd.Wait(); {
 	case reported == j.pages:
 	case ctx.Err() != nil:
-		t.errors["not fetched within "+crawlTimeout.String()] = j.pages - reported
+		t.elapsed = time.Since(t.started)
+		t.errors["not fetched in time"] = j.pages - reported
 	default:
 		t.err = fmt.Errorf("%s reported %d of %d pages (exit: %s):\n%s", c.name, reported, j.pages, fmt.Sprint(err), &stderr)
 	}
@@ -97,19 +103,29 @@ func (c client) prepare(ctx context.Context, j job) *exec.Cmd {
 	if strings.Contains(program, "/") {
 		program = filepath.Join(bin, program)
 	}
-	cmd := exec.CommandContext(ctx, program, c.command[1:]...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+
+	// The client gets a process group, so that a timeout also stops it under a wrapper.
+	command := slices.Concat(j.wrapper, []string{program}, c.command[1:])
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+
 	// The caller's own proxy settings must not reach the client.
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + j.dir, "TMPDIR=" + j.dir, "BIN=" + bin, "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1",
-		"https_proxy=" + j.proxy.String(), "SSL_CERT_FILE=" + j.caFile, "NODE_EXTRA_CA_CERTS=" + j.caFile,
-		"SITE=https://" + siteHost, "PAGES=" + strconv.Itoa(j.pages), "CONCURRENCY=" + strconv.Itoa(j.concurrency),
+		"SITE=https://" + j.host, "METHOD=" + j.method, "PAGES=" + strconv.Itoa(j.pages), "CONCURRENCY=" + strconv.Itoa(j.concurrency),
 	}
+	cmd.Env = append(cmd.Env, j.env...)
+
+	if j.proxy != nil {
+		cmd.Env = append(cmd.Env, "https_proxy="+j.proxy.String(), "SSL_CERT_FILE="+j.caFile, "NODE_EXTRA_CA_CERTS="+j.caFile)
+	}
+
 	return cmd
 }
 
 // count adds a line of the client's output.
-func (t *tally) count(line string) {
+func (t *tally) count(line string, pageSize int) {
 	fields := strings.Fields(line)
 	switch {
 	case len(fields) < 3:

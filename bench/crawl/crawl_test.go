@@ -131,7 +131,9 @@ func runCrawl(ctx context.Context, s scenario, c client, f front, seed uint64) r
 	site := r.startSite(s.limited, seed)
 	exits := r.startExits(s.exits, site.address, seed)
 	proxy, caFile := r.startFront(f, s, exits, site.caFile)
-	fetched := c.crawl(ctx, job{proxy: proxy, caFile: caFile, dir: r.dir, pages: cmp.Or(*pagesFlag, c.pages), concurrency: s.concurrency})
+	fetched := c.crawl(ctx, job{
+		proxy: proxy, caFile: caFile, dir: r.dir, host: siteHost, pages: cmp.Or(*pagesFlag, c.pages), pageSize: pageSize, concurrency: s.concurrency,
+	})
 	return result{fetched, site.visitsFrom(exits)}
 }
 

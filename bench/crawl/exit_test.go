@@ -3,12 +3,15 @@ package crawl
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -26,9 +29,13 @@ const (
 	narrowBytesPerSecond = 64_000
 	// narrowChunk makes the connections of a narrow exit take short turns.
 	narrowChunk = 4096
+
+	// probePath marks a health probe, which an exit answers with its source address, as an echo service would.
+	probePath = "/probe"
 )
 
-// exit is a CONNECT proxy with a loopback address of its own. It refuses every target but the site.
+// exit is a CONNECT proxy with a loopback address of its own. It connects every host under .test to the site,
+// and refuses all others.
 type exit struct {
 	address *net.TCPAddr
 	site    string
@@ -36,14 +43,34 @@ type exit struct {
 	// delay applies to each direction.
 	delay     time.Duration
 	bandwidth *rate.Limiter
+	// rotating gives each connection another source address.
+	rotating bool
+	// maxTunnels, if set, is how many tunnels may be open. A further CONNECT gets 429, and counts as refused.
+	maxTunnels                 int32
+	connections, open, refused atomic.Int32
+}
+
+func newExit(site string) *exit {
+	return &exit{site: site, bandwidth: rate.NewLimiter(rate.Inf, 32<<10)}
+}
+
+func (e *exit) narrowTo(bytesPerSecond rate.Limit) {
+	e.bandwidth = rate.NewLimiter(bytesPerSecond, narrowChunk)
+}
+
+func addressesOf(exits []*exit) (addresses []string) {
+	for _, e := range exits {
+		addresses = append(addresses, e.address.String())
+	}
+
+	return addresses
 }
 
 // startExits starts n exits, of which every third has a fault.
 func (r *rig) startExits(n int, site string, seed uint64) []*exit {
 	var exits []*exit
 	for i := range n {
-		l := listen(net.IPv4(127, 0, 1, byte(i+1)))
-		e := &exit{address: l.Addr().(*net.TCPAddr), site: site, bandwidth: rate.NewLimiter(rate.Inf, 32<<10)}
+		e := newExit(site)
 		if i%3 == 2 {
 			e.fault = []fault{slow, flaky, narrow}[i/3%3]
 		}
@@ -51,12 +78,21 @@ func (r *rig) startExits(n int, site string, seed uint64) []*exit {
 		case slow:
 			e.delay = slowRoundTrip / 2
 		case narrow:
-			e.bandwidth = rate.NewLimiter(narrowBytesPerSecond, narrowChunk)
+			e.narrowTo(narrowBytesPerSecond)
 		}
-		r.run(func(ctx context.Context) { e.serve(ctx, l, rand.New(rand.NewPCG(seed, uint64(i)))) })
+
+		r.startExit(e, net.IPv4(127, 0, 1, byte(i+1)), seed)
 		exits = append(exits, e)
 	}
 	return exits
+}
+
+func (r *rig) startExit(e *exit, ip net.IP, seed uint64) {
+	l := listen(ip)
+	e.address = l.Addr().(*net.TCPAddr)
+	random := rand.New(rand.NewPCG(seed, uint64(ip.To4()[3]-1)))
+
+	r.run(func(ctx context.Context) { e.serve(ctx, l, random) })
 }
 
 func (e *exit) serve(ctx context.Context, l net.Listener, random *rand.Rand) {
@@ -85,12 +121,30 @@ func (e *exit) tunnel(ctx context.Context, front net.Conn) {
 	if err != nil {
 		return
 	}
-	if request.Method != http.MethodConnect || request.Host != siteHost+":443" {
-		_, _ = io.WriteString(front, "HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
+
+	if request.URL.Path == probePath {
+		respond(front, http.StatusOK, e.nextSource().String())
+
 		return
 	}
+
+	if request.Method != http.MethodConnect || !strings.HasSuffix(request.Host, ".test:443") {
+		respond(front, http.StatusForbidden, "")
+
+		return
+	}
+
+	if open := e.open.Add(1); e.maxTunnels > 0 && open > e.maxTunnels {
+		e.open.Add(-1)
+		e.refused.Add(1)
+		respond(front, http.StatusTooManyRequests, "")
+
+		return
+	}
+	defer e.open.Add(-1)
+
 	time.Sleep(2 * e.delay)
-	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: e.address.IP}}
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: e.nextSource()}}
 	site, err := dialer.DialContext(ctx, "tcp", e.site)
 	if err != nil {
 		return
@@ -103,6 +157,21 @@ func (e *exit) tunnel(ctx context.Context, front net.Conn) {
 	directions.Go(func() { e.relay(ctx, cancel, site, fromFront) })
 	directions.Go(func() { e.relay(ctx, cancel, front, site) })
 	directions.Wait()
+}
+
+// nextSource returns the source address of a new connection. Those of a rotating exit share its first two bytes.
+func (e *exit) nextSource() net.IP {
+	if !e.rotating {
+		return e.address.IP
+	}
+
+	n := e.connections.Add(1)
+
+	return net.IPv4(127, e.address.IP.To4()[1], byte(1+n/250), byte(1+n%250))
+}
+
+func respond(front io.Writer, status int, body string) {
+	_, _ = fmt.Fprintf(front, "HTTP/1.1 %d %s\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s", status, http.StatusText(status), len(body), body)
 }
 
 // relay copies one direction of a tunnel, and then calls closeTunnel. It reads ahead, so that the delays of

@@ -67,12 +67,8 @@ func (r *rig) startFront(f front, s scenario, exits []*exit, siteCA string) (pro
 	caFile = siteCA
 	var replicas []string
 	if f == haproxy {
-		var servers []string
-		for _, e := range exits {
-			servers = append(servers, e.address.String())
-		}
 		for range s.replicas {
-			replicas = append(replicas, r.startHAProxy(haproxyRotation, servers))
+			replicas = append(replicas, r.startHAProxy(haproxyRotation, addressesOf(exits)))
 		}
 	} else {
 		targets := "targets: []"

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"example.com/fairlead/internal/proxies/gateway/authority"
 )
 
 const (
@@ -54,18 +56,27 @@ type visits struct {
 
 func (r *rig) startSite(limited bool, seed uint64) *site {
 	ca, caFile := r.newCA("site-ca")
+	s := &site{caFile: caFile, limited: limited, seed: seed, visitors: map[string]*visitor{}}
+	s.address = r.serveTLS(ca, s)
+
+	return s
+}
+
+// serveTLS serves every host name with a certificate of ca, and returns its address.
+func (r *rig) serveTLS(ca *authority.Authority, handler http.Handler) string {
 	l := listen(loopback())
-	s := &site{address: l.Addr().String(), caFile: caFile, limited: limited, seed: seed, visitors: map[string]*visitor{}}
+	certificate := func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return ca.Certificate(hello.ServerName) }
 	server := &http.Server{
-		Handler:   s,
-		TLSConfig: &tls.Config{Certificates: []tls.Certificate{*must(ca.Certificate(siteHost))}},
+		Handler:   handler,
+		TLSConfig: &tls.Config{GetCertificate: certificate},
 		ErrorLog:  log.New(io.Discard, "", 0),
 	}
 	r.run(func(ctx context.Context) {
 		context.AfterFunc(ctx, func() { _ = server.Close() })
 		_ = server.ServeTLS(l, "", "")
 	})
-	return s
+
+	return l.Addr().String()
 }
 
 func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {

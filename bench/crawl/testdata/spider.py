@@ -19,8 +19,9 @@ class Pages(scrapy.Spider):
 
     async def start(self):
         print("start")
+        post = {"method": "POST", "body": "query=shoes"} if os.environ["METHOD"] == "POST" else {}
         for page in range(1, int(os.environ["PAGES"]) + 1):
-            yield scrapy.Request(f"{os.environ['SITE']}/{page}", errback=self.failed)
+            yield scrapy.Request(f"{os.environ['SITE']}/{page}", errback=self.failed, **post)
 
     def parse(self, response):
         print(response.status, len(response.body), response.meta.get("retry_times", 0))
