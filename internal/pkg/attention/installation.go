@@ -64,7 +64,7 @@ func (o Observation) AddCertificates(certificates []expiry.Certificate, now time
 		f := Finding{Type: CertificateExpiring, Active: c.Due(now), Message: c.Describe(now), Remedy: c.Remedy, Since: c.NotAfter, Title: "Certificate expired"}
 		if left := c.NotAfter.Sub(now); left > 0 {
 			f.Warning, f.Title, f.Since = true, "Certificate expires soon", time.Time{}
-			// cert-manager renews a certificate of 90 days just as the warning begins.
+			// An issuer that renews a long-lived certificate 30 days ahead does so just as the warning begins.
 			if f.Active && left > expiry.Notice-time.Hour {
 				f.Grace = time.Hour
 			}

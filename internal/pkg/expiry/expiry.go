@@ -14,8 +14,11 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 )
 
-// Notice is how long before its expiry a certificate needs attention.
+// Notice is how long before its expiry a certificate needs attention, unless its lifetime is short.
 const Notice = 30 * 24 * time.Hour
+
+// notBeforeSuffix forms the key of a certificate's start date in Header. Version 0.6.0 neither sends nor reads it.
+const notBeforeSuffix = ".not-before"
 
 // Header carries a gateway's certificates to the API, as the result of Encode.
 const Header = "Fairlead-Certificates"
@@ -25,7 +28,8 @@ type Certificate struct {
 	Name string
 	// What names it in a sentence, and Effect says what fails once it has expired.
 	What, Effect, Remedy string
-	NotAfter             time.Time
+	// NotBefore is zero if it is unknown.
+	NotBefore, NotAfter time.Time
 }
 
 // The certificates of a gateway, without their dates.
@@ -44,6 +48,7 @@ var (
 func (c Certificate) Of(chain [][]byte) []Certificate {
 	for _, der := range chain {
 		if parsed, err := x509.ParseCertificate(der); err == nil && (c.NotAfter.IsZero() || parsed.NotAfter.Before(c.NotAfter)) {
+			c.NotBefore = parsed.NotBefore
 			c.NotAfter = parsed.NotAfter
 		}
 	}
@@ -62,8 +67,12 @@ func (c Certificate) OfPEM(text []byte) []Certificate {
 	return c.Of(chain)
 }
 
-// Due reports whether c has expired, or expires within Notice.
-func (c Certificate) Due(now time.Time) bool { return c.NotAfter.Sub(now) < Notice }
+// Due reports whether c has expired, or expires within both Notice and a quarter of its lifetime. Certbot and
+// cert-manager renew when a third is left, so a renewal that is on schedule raises no alert.
+func (c Certificate) Due(now time.Time) bool {
+	lifetime := max(0, c.NotAfter.Sub(c.NotBefore))
+	return c.NotAfter.Sub(now) < min(Notice, lifetime/4)
+}
 
 // Describe says when c expires, and with what effect.
 func (c Certificate) Describe(now time.Time) string {
@@ -82,6 +91,7 @@ func Encode(certificates []Certificate) string {
 	values := url.Values{}
 	for _, c := range certificates {
 		values.Set(c.Name, c.NotAfter.UTC().Format(time.RFC3339))
+		values.Set(c.Name+notBeforeSuffix, c.NotBefore.UTC().Format(time.RFC3339))
 	}
 	return values.Encode()
 }
@@ -108,6 +118,7 @@ func (r *Reports) Add(header string, now time.Time) {
 	}
 	for _, c := range []Certificate{GatewayCA, GatewayTLS} {
 		var err error
+		c.NotBefore, _ = time.Parse(time.RFC3339, values.Get(c.Name+notBeforeSuffix)) // without it, the full Notice applies
 		c.NotAfter, err = time.Parse(time.RFC3339, values.Get(c.Name))
 		switch stale := now.Sub(r.received[c.Name]) > reportLasts; {
 		case err == nil && (stale || !c.NotAfter.After(r.certificates[c.Name].NotAfter)):
