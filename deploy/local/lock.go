@@ -16,6 +16,10 @@ import (
 
 const lockName = "lock"
 
+// restoredMarker is a directory that every backup of a server has. It identifies a state directory that
+// `fairlead restore --files-only` has filled, whose other files can have any name.
+const restoredMarker = "last-valid"
+
 // configuration matches what an operator may put into a state directory before its first use, or copy from a backup.
 var configuration = regexp.MustCompile(`\.(yaml|pem|crt|key|token|backup)$|^backups$`)
 
@@ -49,7 +53,8 @@ func (e *AlreadyRunningError) Error() string {
 
 // lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
 // directory that has files but no lock file, because that is not a state directory. Otherwise Options.Clean, which
-// empties the state directory, could delete unrelated files. If configured is set, it accepts configuration files.
+// empties the state directory, could delete unrelated files. If configured is set, it accepts configuration files,
+// and a restored directory.
 func lock(dir string, configured bool, self owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)
@@ -64,7 +69,9 @@ func lock(dir string, configured bool, self owner) (*os.File, error) {
 		entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
 			return e.Name() == "lost+found" || configured && configuration.MatchString(e.Name())
 		})
-		if len(entries) > 0 {
+
+		restored := configured && slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.IsDir() && e.Name() == restoredMarker })
+		if len(entries) > 0 && !restored {
 			return nil, fmt.Errorf("%s contains unrelated files (%s, …): choose an empty or new state directory", dir, entries[0].Name())
 		}
 	}

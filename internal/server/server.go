@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"os"
@@ -180,6 +181,10 @@ func (o *serverOptions) clientURL(addressFlag, certFlag, keyFlag string) (string
 	}
 	if o.flag(certFlag) != "" {
 		pair, err := reload.OpenFiles("certificate", o.flag(certFlag), o.flag(keyFlag), tls.LoadX509KeyPair, slog.Default(), clock.RealClock{})
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%w\nIf it was lost with the state directory, run: fairlead restore BACKUP --files-only --state-dir %s", err, o.StateDir)
+		}
+
 		if err != nil {
 			return "", fmt.Errorf("load the certificate (--%s, --%s): %w", certFlag, keyFlag, err)
 		}

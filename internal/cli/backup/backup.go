@@ -39,7 +39,7 @@ type servers struct {
 
 func (s *servers) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, ~/.kube/config or the in-cluster configuration)")
-	f.StringVar(&s.stateDir, "state-dir", "", "state `directory` of the running fairlead server whose files are included (default: that of the server with this kubeconfig)")
+	f.StringVar(&s.stateDir, "state-dir", "", "state `directory` of the fairlead server whose files are included (default: that of the running server with this kubeconfig)")
 	s.api.AddFlags(f)
 	s.api.Patience = apiRetries
 }
@@ -121,13 +121,16 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 		return fmt.Errorf("back up %s: %w", host, err)
 	}
 	f.ClusterID = cmp.Or(o.clusterID, f.ClusterID)
+
+	f.Server, err = o.collectServer()
+	if err != nil {
+		return err
+	}
+
 	if o.periodic {
 		if err := f.protectEarlier(path); err != nil {
 			return err
 		}
-	}
-	if f.Server, err = o.collectServer(); err != nil {
-		return err
 	}
 	for _, id := range dangling {
 		cmd.PrintErrf("warning: %s is referenced but does not exist\n", id)

@@ -34,7 +34,7 @@ type restoreOptions struct {
 	only                      []string
 	maxSize                   uint32
 	yes, dryRun, newInstances bool
-	overwrite                 bool
+	overwrite, filesOnly      bool
 }
 
 // RestoreCommand returns the restore command.
@@ -61,6 +61,8 @@ With --only, it restores the selected objects and what they need, and ignores th
 				return errors.New("name either the FILE to restore or --" + flagClusterID)
 			case len(args) == 0:
 				return o.takeOver(cmd)
+			case o.filesOnly:
+				return o.restoreFilesOnly(cmd, args[0])
 			}
 			return o.restore(cmd, args[0])
 		},
@@ -74,9 +76,10 @@ With --only, it restores the selected objects and what they need, and ignores th
 	f.Uint32Var(&o.maxSize, flagMaxSize, defaultMaxSize, "refuse a file that expands to more than this many `MiB`")
 	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
 	f.BoolVar(&o.overwrite, flagOverwrite, false, "also overwrite files in the state directory that are newer than the backup, which --yes does not")
+	f.BoolVar(&o.filesOnly, flagFilesOnly, false, "only write the files into the --state-dir of a stopped fairlead server that cannot start without them")
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the file and the cluster, print the plan, and write nothing")
-	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "new-instances")
-	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "only")
+	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "new-instances", flagFilesOnly)
+	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "only", flagFilesOnly)
 	return cmd
 }
 

@@ -3,8 +3,10 @@ package backup
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,25 +93,107 @@ func TestBackupCannotNameOtherFiles(t *testing.T) {
 }
 
 func TestPeriodicBackupDisplacesNoBetterOne(t *testing.T) {
+	const yesterday, today = "fairlead-2026-03-04.backup", "fairlead-2026-03-05.backup"
+
 	pool := &object{}
 	pool.SetGroupVersionKind(kindPool)
 	pool.SetName("vendor")
-	of := func(cluster string, objects ...*object) *file {
-		return &file{header: header{formatName, formatVersion}, ClusterID: cluster, Objects: objects}
+
+	stateDir := t.TempDir()
+	putFiles(t, stateDir, savedAt, `{"tokens.yaml": "2026-03-05T12:00:00Z"}`, localserver.GeneratedFile)
+
+	initial := &serverState{StateDir: stateDir, Files: []stateFile{{Name: "tokens.yaml", Modified: savedAt}, {Name: "fullchain.pem"}}}
+	edited := &serverState{StateDir: stateDir, Files: []stateFile{{Name: "tokens.yaml", Modified: savedAt.Add(time.Minute)}}}
+	of := func(cluster string, server *serverState, objects ...*object) *file {
+		return &file{header: header{formatName, formatVersion}, Created: savedAt, ClusterID: cluster, Server: server, Objects: objects}
 	}
+
+	for _, tt := range []struct {
+		name         string
+		latest, next *file
+		refusal      error
+		// want is a pattern for the name of the latest backup afterwards.
+		want string
+	}{
+		{"first start", nil, of("new", initial), localserver.ErrEmpty, today},
+		{"first token", nil, of("new", edited), nil, today},
+		{"first pool", nil, of("new", initial, pool), nil, today},
+		{"no change", of("old", edited, pool), of("old", edited, pool), nil, yesterday},
+		{"last pool deleted", of("old", initial, pool), of("old", initial), nil, "before-emptied-2026-03-05T120000Z.backup"},
+		{"still without a pool", of("old", initial), of("old", initial), nil, yesterday},
+		{"etcd lost", of("old", edited, pool), of("new", edited), localserver.ErrLost, yesterday},
+		{"etcd lost and filled again", of("old", edited, pool), of("new", edited, pool), nil, "fairlead-2026-03-04-*.backup"},
+		{"empty etcd lost", of("old", edited), of("new", edited), nil, "fairlead-2026-03-04-*.backup"},
+		{"empty etcd and files lost", of("old", edited), of("new", initial), localserver.ErrEmpty, yesterday},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			dir := t.TempDir()
+
+			// Version 0.5.0 wrote backups with neither objects nor files, which must not hide an earlier one.
+			err := of("new", nil).write(filepath.Join(dir, today), nil)
+			if tt.latest != nil {
+				err = errors.Join(err, tt.latest.write(filepath.Join(dir, yesterday), nil))
+			}
+
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if err := tt.next.protectEarlier(filepath.Join(dir, today)); !errors.Is(err, tt.refusal) {
+				t.Errorf("error = %v, want %v", err, tt.refusal)
+			}
+
+			if found, _ := filepath.Glob(filepath.Join(dir, tt.want)); len(found) != 1 {
+				t.Errorf("files named %s = %v, want one", tt.want, found)
+			}
+		})
+	}
+}
+
+func TestFilesOnlyRestoresIntoAStoppedServer(t *testing.T) {
 	dir := t.TempDir()
-	yesterday, today := filepath.Join(dir, "fairlead-2026-03-04.backup"), filepath.Join(dir, "fairlead-2026-03-05.backup")
-	// Version 0.5.0 wrote empty backups.
-	if err := errors.Join(of("old", pool).write(yesterday, nil), of("new").write(today, nil)); err != nil {
-		t.Fatal(err)
+	putFiles(t, dir, savedAt, "newer", "tokens.yaml")
+
+	running := t.TempDir()
+	putFiles(t, running, savedAt, fmt.Sprintf(`{"pid": %d}`, os.Getpid()), "server.json")
+
+	save := func(server *serverState) string {
+		name := filepath.Join(t.TempDir(), "backup")
+		if err := (&file{header: header{formatName, formatVersion}, ClusterID: "old", Server: server}).write(name, nil); err != nil {
+			t.Fatal(err)
+		}
+
+		return name
 	}
-	if err := of("new").protectEarlier(today); !errors.Is(err, localserver.ErrEmpty) {
-		t.Errorf("an empty backup: error = %v, want ErrEmpty", err)
-	}
-	for want, cluster := range []string{"old", "new"} {
-		err := of(cluster, pool).protectEarlier(today)
-		if aside, _ := filepath.Glob(filepath.Join(dir, "fairlead-2026-03-04-*.backup")); err != nil || len(aside) != want {
-			t.Errorf("a backup of cluster %s: error = %v, set aside = %v; want %d", cluster, err, aside, want)
+	backup := save(&serverState{StateDir: dir, Files: []stateFile{{Name: "fullchain.pem", Data: []byte("saved")}, {Name: "tokens.yaml", Data: []byte("saved")}}})
+
+	for _, step := range []struct {
+		args []string
+		// output is a part of the output or error, and files has the content of the certificate and the tokens.
+		output, files string
+	}{
+		{[]string{backup}, "requires the --state-dir", " newer"},
+		{[]string{backup, "--state-dir", running}, "of a stopped server", " newer"},
+		{[]string{backup, "--state-dir", dir + "/typo"}, "create the state directory", " newer"},
+		{[]string{save(nil), "--state-dir", dir}, "has no files", " newer"},
+		{[]string{backup, "--state-dir", dir, "--only=usage"}, "none of the others", " newer"},
+		{[]string{backup, "--state-dir", dir, "--dry-run"}, "nothing was written", " newer"},
+		{[]string{backup, "--state-dir", dir}, "Retained the newer tokens.yaml", "saved newer"},
+		{[]string{backup, "--state-dir", dir, "--overwrite-newer"}, "Start the server", "saved saved"},
+	} {
+		var out strings.Builder
+		cmd := RestoreCommand()
+		cmd.SetArgs(append(step.args, "--files-only", "--yes"))
+		cmd.SetOut(&out)
+		cmd.SetErr(&out)
+		cmd.SilenceUsage = true
+		_ = cmd.ExecuteContext(t.Context()) // the command prints its error
+
+		certificate, _ := os.ReadFile(filepath.Join(dir, "fullchain.pem"))
+		tokens, _ := os.ReadFile(filepath.Join(dir, "tokens.yaml"))
+
+		if got := string(certificate) + " " + string(tokens); got != step.files || !strings.Contains(out.String(), step.output) {
+			t.Errorf("%v: files = %q, want %q and the output %q:\n%s", step.args, got, step.files, step.output, &out)
 		}
 	}
 }

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -24,6 +26,7 @@ import (
 
 const (
 	flagOverwrite = "overwrite-newer"
+	flagFilesOnly = "files-only"
 	notifySetting = "--notify="
 )
 
@@ -33,6 +36,50 @@ type filePlan struct {
 	// write are the files that are missing, older, or as the first start generated them.
 	write, newer []stateFile
 	warnings     []string
+}
+
+// restoreFilesOnly writes the files of a backup without a running server, for one that cannot start because its flags
+// name some of them, such as a TLS certificate.
+func (o *restoreOptions) restoreFilesOnly(cmd *cobra.Command, backup string) error {
+	if _, running := localserver.In(o.stateDir); running || o.stateDir == "" {
+		return errors.New("--" + flagFilesOnly + " requires the --state-dir of a stopped server; for a running one, omit it")
+	}
+
+	f, err := o.read(backup)
+	if err != nil {
+		return err
+	}
+
+	if f.Server == nil {
+		return fmt.Errorf("%s has no files: it is the backup of a cluster, or of version 0.5.0", backup)
+	}
+
+	// Creating the directory would hide a typo, and root would create it with the wrong owner.
+	dir, err := filepath.Abs(o.stateDir)
+	if _, statErr := os.Stat(dir); err != nil || statErr != nil {
+		return fmt.Errorf("%w; create the state directory as the server's user", cmp.Or(err, statErr))
+	}
+
+	// The flags of a stopped server are unknown. The restore of the objects compares them.
+	files, err := newFilePlan(f.Server, localserver.Server{StateDir: dir, Settings: f.Server.Settings})
+	if err != nil {
+		return err
+	}
+
+	printLine(cmd, "Restoring the files of %s, a backup from %s:", backup, f.Created.Format(time.RFC3339))
+	files.announce(cmd)
+
+	if proceed, err := o.confirm(cmd, "Continue?"); !proceed {
+		return err
+	}
+
+	if err := o.applyFiles(cmd, files); err != nil {
+		return err
+	}
+
+	printLine(cmd, "The files are in place. Start the server, and restore the rest with: fairlead restore %s", backup)
+
+	return nil
 }
 
 // planFiles returns an empty plan if there is no file to restore, or no server to restore it to.
@@ -53,10 +100,7 @@ func newFilePlan(saved *serverState, server localserver.Server) (*filePlan, erro
 		return nil, err
 	}
 	defer func() { _ = root.Close() }()
-	var generated map[string]time.Time
-	if data, err := root.ReadFile(localserver.GeneratedFile); err == nil {
-		_ = json.Unmarshal(data, &generated) // without it, the initial files count as newer
-	}
+	generated := readGenerated(root.FS())
 	p := &filePlan{stateDir: server.StateDir}
 	var different []stateFile
 	newer := map[string]bool{}
@@ -78,6 +122,15 @@ func newFilePlan(saved *serverState, server localserver.Server) (*filePlan, erro
 		}
 	}
 	return p, nil
+}
+
+// readGenerated returns the content of localserver.GeneratedFile. Without it, the initial files count as the owner's.
+func readGenerated(stateDir fs.FS) (generated map[string]time.Time) {
+	if data, err := fs.ReadFile(stateDir, localserver.GeneratedFile); err == nil {
+		_ = json.Unmarshal(data, &generated)
+	}
+
+	return generated
 }
 
 // fileGroup returns the same name for files that work only together.
@@ -123,9 +176,9 @@ func (p *filePlan) announce(cmd *cobra.Command) {
 	}
 }
 
-// restoreFiles writes the files, and waits until the API accepts the operator token among them. --yes does not cover
-// newer files, because an earlier tokens file brings revoked tokens back.
-func (o *restoreOptions) restoreFiles(cmd *cobra.Command, p *filePlan) error {
+// applyFiles writes the files of a plan. --yes does not cover newer files, because an earlier tokens file brings
+// revoked tokens back.
+func (o *restoreOptions) applyFiles(cmd *cobra.Command, p *filePlan) error {
 	if len(p.newer) > 0 && (o.overwrite || !o.yes && ask(cmd, "Overwrite the newer "+names(p.newer)+"?")) {
 		p.write = append(p.write, p.newer...)
 	} else if len(p.newer) > 0 {
@@ -137,6 +190,16 @@ func (o *restoreOptions) restoreFiles(cmd *cobra.Command, p *filePlan) error {
 	if err := writeFiles(p.stateDir, p.write); err != nil {
 		return fmt.Errorf("%w; run the command again to continue", err)
 	}
+
+	return nil
+}
+
+// restoreFiles writes the files, and waits until the API accepts the operator token among them.
+func (o *restoreOptions) restoreFiles(cmd *cobra.Command, p *filePlan) error {
+	if err := o.applyFiles(cmd, p); err != nil || names(p.write) == "" {
+		return err
+	}
+
 	printLine(cmd, "Restored %s. Restart the server when this command ends, so that the CA and the receivers take effect.", names(p.write))
 	// An unusable API does not stop the restore of the objects. The steps that need it report it.
 	_ = wait.PollUntilContextTimeout(cmd.Context(), reload.Interval/4, 5*reload.Interval, true, func(context.Context) (bool, error) {

@@ -9,10 +9,13 @@ const (
 	GeneratedFile = "generated.json"
 	// ReceiversFile holds the default of --notify. A restore writes it.
 	ReceiversFile = "receivers"
+	// EmptiedPrefix begins the name of the last backup that had objects, once the owner has deleted them all.
+	EmptiedPrefix = "before-emptied-"
 )
 
 // The reasons for which a server's periodic backup is not written, so that it displaces no better one.
 var (
-	ErrEmpty     = errors.New("the installation has no pools, proxies or add-ons")
+	ErrEmpty     = errors.New("nothing has been configured yet")
+	ErrLost      = errors.New("the installation is empty, but the latest backup has the objects of an earlier one")
 	ErrRestoring = errors.New("a restore is unfinished; if it was interrupted, run it again")
 )

@@ -25,7 +25,7 @@ func (m *Maintainer) backUp(ctx context.Context, now time.Time) (message string,
 		return "", false, err
 	}
 	err = m.Backup(ctx, file)
-	if errors.Is(err, localserver.ErrEmpty) {
+	if errors.Is(err, localserver.ErrEmpty) || errors.Is(err, localserver.ErrLost) {
 		m.lastEmpty = now
 	}
 	sinceEmpty := now.Sub(m.lastEmpty)
@@ -39,5 +39,9 @@ func (m *Maintainer) backUp(ctx context.Context, now time.Time) (message string,
 	}
 	// The first backup after an import catches only its beginning, so the interval starts short and doubles.
 	m.nextBackup = now.Add(min(sinceEmpty, backupEvery))
-	return file, !existed, rotate(file, dailyPrefix+"????-??-??"+dailySuffix, m.KeepBackups)
+
+	// rotate counts today's file among those that it retains, although the second pattern does not match it.
+	return file, !existed, errors.Join(
+		rotate(file, dailyPrefix+"????-??-??"+dailySuffix, m.KeepBackups),
+		rotate(file, localserver.EmptiedPrefix+"*"+dailySuffix, m.KeepBackups+1))
 }
