@@ -135,6 +135,8 @@ type Published struct {
 	// The prober has recorded the newer verdict in an annotation of the Proxy (see package probestate), but the
 	// workflow has not written it to the status yet.
 	Overridden bool
+	// Since is when the condition's status last changed.
+	Since time.Time
 }
 
 // Secrets are the contents of the Secrets that a Proxy refers to.
@@ -209,7 +211,7 @@ func publishedBy(p *crawl.Proxy) Published {
 	}
 	return Published{
 		Known: true, Healthy: c.Status == metav1.ConditionTrue,
-		Latency: time.Duration(p.Status.LatencyMillis) * time.Millisecond, ExitIP: p.Status.ExitIP,
+		Latency: time.Duration(p.Status.LatencyMillis) * time.Millisecond, ExitIP: p.Status.ExitIP, Since: c.LastTransitionTime.Time,
 	}
 }
 

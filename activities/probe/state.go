@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"example.com/fairlead/internal/proxies/probeplan"
 )
 
 const (
@@ -116,7 +118,14 @@ func newState(t Target, now time.Time, jitter float64) *state {
 	s.health = health{known: true, healthy: p.Healthy != p.Overridden}
 	s.sent = health{known: true, healthy: p.Healthy}
 	s.evidence = s.sentResult
-	s.dueAt = now.Add(time.Duration(jitter * float64(t.Check.Interval)))
+
+	spread := t.Check.Interval
+	if !s.health.healthy {
+		spread = min(spread, DefaultInterval)
+	}
+
+	s.dueAt = now.Add(time.Duration(jitter * float64(spread)))
+
 	return s
 }
 
@@ -136,6 +145,8 @@ func (s *state) interval() time.Duration {
 	switch {
 	case !s.health.known && s.inconclusive < startupInconclusive:
 		return min(c.Interval, startupEvery)
+	case !s.health.healthy && c.Interval > DefaultInterval:
+		return s.retryInterval()
 	case !s.health.healthy || s.failures == 0 || s.inconclusive > 0:
 		return c.Interval
 	case s.confirming:
@@ -145,6 +156,26 @@ func (s *state) interval() time.Duration {
 	// is marked unhealthy as quickly as one that refuses connections. A timeout adds the probe's duration to
 	// that time. FailureThreshold-1 more probes follow the first failure, so each of them makes up an equal part.
 	return c.Interval - s.lastFailure.Sub(s.lastProbe)/time.Duration(max(1, c.FailureThreshold-1))
+}
+
+// retryInterval replaces a long interval while the proxy cannot be leased. That interval is meant to spare working
+// proxies, and would turn a short outage into a long one.
+func (s *state) retryInterval() time.Duration {
+	if s.successes > 0 {
+		return DefaultInterval
+	}
+
+	// `fairlead status` computes the same schedule from the status, if that has caught up.
+	since := s.failingSince
+	if p := s.target.Published; p.Known && !p.Healthy && !p.Since.IsZero() {
+		since = p.Since
+	}
+
+	// A probe can start a fraction of a tick early, and must not be followed by another for the same scheduled time.
+	next := probeplan.NextRetry(since, s.lastProbe.Add(DefaultTick), s.target.Check.Interval)
+
+	// The limit matters if the clock that wrote the status is ahead.
+	return min(next.Sub(s.lastProbe), s.target.Check.Interval)
 }
 
 func (s *state) started(now time.Time) {

@@ -66,7 +66,7 @@ func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.
 				stuck[pool] = p
 			}
 		case isStuck(p, now):
-			seen.Add(s, proxyFinding(p))
+			seen.Add(s, proxyFinding(p, false, now))
 		case p.Status.Phase == crawl.PhaseReady:
 			seen.Add(s, Finding{Type: ProxyFailing, Message: "Ready"})
 		default:
@@ -79,7 +79,7 @@ func (o Objects) observeProxies(ctx context.Context, seen Observation, now time.
 	}
 
 	poolErr := visit(ctx, seen, o.Live, KindPool, &crawl.ProxyPoolList{}, o.Namespaces, func(s Subject, p *crawl.ProxyPool) {
-		seen.Add(s, poolFindings(p, stuck[s])...)
+		seen.Add(s, poolFindings(p, stuck[s], now)...)
 	})
 	return errors.Join(proxyErr, poolErr, visit(ctx, seen, o.Live, KindProvider, &crawl.ProviderHealthList{}, nil, func(s Subject, h *crawl.ProviderHealth) {
 		seen.Add(s, providerFindings(h)...)

@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/proxies/probeplan"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -23,7 +24,7 @@ var (
 )
 
 // poolFindings judges a pool. stuck is the member that explains why it is not ready, or nil.
-func poolFindings(p *crawl.ProxyPool, stuck *crawl.Proxy) []Finding {
+func poolFindings(p *crawl.ProxyPool, stuck *crawl.Proxy, now time.Time) []Finding {
 	s := &p.Status
 	if c := meta.FindStatusCondition(s.Conditions, crawl.ConditionListLoaded); c != nil && c.Status == metav1.ConditionFalse {
 		return []Finding{{
@@ -41,11 +42,11 @@ func poolFindings(p *crawl.ProxyPool, stuck *crawl.Proxy) []Finding {
 		// each quarter of the list is an episode of its own. Otherwise those entries would hide a later outage.
 		f.Active, f.Warning, f.Grace, f.Episode = true, true, healingGrace, fmt.Sprint(4*s.ReadyReplicas/s.DesiredReplicas)
 	}
-	return explainPool(f, p, ready.Reason, stuck)
+	return explainPool(f, p, ready.Reason, stuck, now)
 }
 
 // explainPool completes the finding of a pool whose Ready condition has the given reason.
-func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Proxy) []Finding {
+func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Proxy, now time.Time) []Finding {
 	s := &p.Status
 	ofMembers := stuck != nil && s.ReadyReplicas < s.DesiredReplicas && !slices.Contains(notOfMembers, reason)
 	switch changing := slices.Contains(inProgress, reason); {
@@ -57,9 +58,10 @@ func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Prox
 	f.Retry, f.Remedy = "when the pool or a member changes", fmt.Sprintf("`kubectl -n %s describe proxypool %s` shows its events", p.Namespace, p.Name)
 	if ofMembers {
 		// The pool's own message is not rewritten when only its member's message changes, as it does with each attempt.
-		member := proxyFinding(stuck)
+		member := proxyFinding(stuck, probeplan.Metered(p), now)
 		f.Message = fmt.Sprintf("%d of %d proxies are Ready; %s is %s", s.ReadyReplicas, s.DesiredReplicas, stuck.Name, member.Message)
 		f.Since, f.Retry, f.Workflow, f.Remedy = cmp.Or(f.Since, member.Since), member.Retry, member.Workflow, member.Remedy
+		f.NextAttempt = member.NextAttempt
 	}
 	return []Finding{f}
 }
@@ -84,8 +86,8 @@ func explainsBetter(p, than *crawl.Proxy) bool {
 	return p.Name < than.Name
 }
 
-// proxyFinding describes a proxy for which isStuck is true.
-func proxyFinding(p *crawl.Proxy) Finding {
+// proxyFinding describes a proxy for which isStuck is true. metered says whether its pool is.
+func proxyFinding(p *crawl.Proxy, metered bool, now time.Time) Finding {
 	c, name := p.Status.Condition(crawl.ConditionReady), p.Namespace+"/"+p.Name
 	f := Finding{
 		Type: ProxyFailing, Active: true, Warning: !p.Stalled() && p.Status.Phase != crawl.PhaseFailed, Grace: healingGrace, Since: c.LastTransitionTime.Time,
@@ -98,7 +100,8 @@ func proxyFinding(p *crawl.Proxy) Finding {
 	case p.Status.Phase == crawl.PhaseFailed:
 		f.Retry = "when the Proxy or its Secret changes"
 	case p.Status.Phase == crawl.PhaseUnhealthy:
-		f.Retry = "at the next probe"
+		f.Retry, f.NextAttempt = nextProbe(p, metered, now)
+		f.Remedy = "remove the cause if it persists, and the next probe restores the proxy; `fairlead status " + name + "` shows it"
 	default:
 		f.Retry, f.Workflow = "within 5 minutes", wire.ProxyID(ref.Of(p))
 	}
@@ -109,6 +112,21 @@ func proxyFinding(p *crawl.Proxy) Finding {
 		f.Remedy = "allow more zones or locations, or choose another machine type"
 	}
 	return f
+}
+
+// nextProbe returns when an unhealthy proxy is probed again. The time is zero if only the prober knows it.
+func nextProbe(p *crawl.Proxy, metered bool, now time.Time) (retry string, at time.Time) {
+	check := cmp.Or(p.Spec.HealthCheck, &crawl.HealthCheck{})
+	interval := crawl.DurationOr(check.Interval, probeplan.DefaultInterval)
+
+	switch c := p.Status.Condition(crawl.ConditionHealthy); {
+	case metered && check.Interval == nil:
+		interval = probeplan.SparingInterval
+	case interval > probeplan.DefaultInterval && c != nil:
+		return "at the next probe", probeplan.NextRetry(c.LastTransitionTime.Time, now, interval)
+	}
+
+	return "at the next probe, within " + interval.String(), time.Time{}
 }
 
 func providerFindings(h *crawl.ProviderHealth) []Finding {
