@@ -34,7 +34,7 @@ func (s *server) configurationRoutes(r chi.Router) {
 		if spec.ReplaceCredential {
 			return spec.Name, "replaced the credential"
 		}
-		return spec.Name, "added"
+		return spec.Name, "added" + describeDestinations(spec.AllowDestinations)
 	})
 	collectionRoutes(s, r, "receivers", attention.KindReceiver, s.Installation.Receivers, func(spec api.ReceiverSpec) (name, action string) { return spec.Name, "added" })
 }
