@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"regexp"
+	"strconv"
 	"strings"
 
 	"cloud.google.com/go/compute/apiv1/computepb"
@@ -11,6 +13,13 @@ import (
 	"google.golang.org/api/iterator"
 
 	"example.com/fairlead/activities/provider"
+)
+
+// The oauth2 package has no error types for an unreachable service, nor for the replies of Workload Identity Federation,
+// so these match its messages.
+var (
+	tokenStatus      = regexp.MustCompile(`oauth2/google\S*: status code (\d{3})`)
+	tokenUnreachable = regexp.MustCompile(`cannot fetch token|: invalid response (from|when)|unable to (generate access token|read body)`)
 )
 
 // Check tests access to the Compute Engine API by listing one instance. It returns a single status, named after
@@ -32,7 +41,9 @@ func reason(err error) string {
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return "Timeout"
-	case e.status == http.StatusUnauthorized || badCredentials(err):
+	case errors.Is(err, errCredentials):
+		return tokenReason(err)
+	case e.status == http.StatusUnauthorized:
 		return "InvalidCredentials"
 	case e.code == "accessNotConfigured":
 		return "APIDisabled"
@@ -46,12 +57,27 @@ func reason(err error) string {
 	return "Unreachable"
 }
 
-// badCredentials reports whether err means that the credentials are missing or were rejected, as opposed to the
-// token endpoint being unavailable. The oauth2 package has no error type for an unreachable endpoint, so that case
-// is recognized by its message.
-func badCredentials(err error) bool {
+// tokenReason returns the reason for a failure to obtain an access token.
+func tokenReason(err error) string {
+	message := err.Error()
+
+	var status int
 	if reply, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return reply.Response.StatusCode < http.StatusInternalServerError
+		status = reply.Response.StatusCode
+	} else if match := tokenStatus.FindStringSubmatch(message); match != nil {
+		status, _ = strconv.Atoi(match[1]) // it has three digits
 	}
-	return errors.Is(err, errCredentials) && !strings.Contains(err.Error(), "cannot fetch token")
+
+	switch {
+	case status >= http.StatusInternalServerError, status == 0 && tokenUnreachable.MatchString(message):
+		return "Unreachable"
+	case status == http.StatusTooManyRequests:
+		return "RateLimited"
+	case strings.Contains(message, "SERVICE_DISABLED"):
+		return "APIDisabled"
+	case strings.Contains(message, "PERMISSION_DENIED"): // the identity is valid, but may not act as the service account
+		return "PermissionDenied"
+	}
+
+	return "InvalidCredentials"
 }
