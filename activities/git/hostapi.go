@@ -17,6 +17,15 @@ import (
 // start of the body. A password is sent as a token unless basic is true. If the host limits the rate of requests, the
 // result is an error and the time that the host gives, if any.
 func (r *Repo) PostJSON(ctx context.Context, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
+	return r.callAPI(ctx, http.MethodPost, to, body, basic)
+}
+
+// GetJSON is like PostJSON for a GET request. A password is sent as a token.
+func (r *Repo) GetJSON(ctx context.Context, from *url.URL) (status int, reply []byte, retryAt time.Time, err error) {
+	return r.callAPI(ctx, http.MethodGet, from, nil, false)
+}
+
+func (r *Repo) callAPI(ctx context.Context, method string, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
 	c := *r.credentials
 	if c.Token == "" && !basic {
 		c = Credentials{Token: c.Password}
@@ -28,7 +37,7 @@ func (r *Repo) PostJSON(ctx context.Context, to *url.URL, body []byte, basic boo
 	if err = errors.Join(err, c.Check(to)); err != nil {
 		return 0, nil, retryAt, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, to.String(), bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, to.String(), bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, retryAt, err
 	}

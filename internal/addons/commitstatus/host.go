@@ -37,7 +37,8 @@ type host struct {
 	repo *git.Repo
 	// address is the repository's, as git uses it.
 	address, consoleURL string
-	branch              string
+	// tip is the newest commit of the branch that the GitSync has read.
+	branch, tip string
 }
 
 type payload struct {
@@ -45,7 +46,7 @@ type payload struct {
 	Context     string `json:"context"`
 	Description string `json:"description"`
 	TargetURL   string `json:"target_url,omitempty"`
-	// Without these two, GitLab chooses the commit's newest pipeline, on any branch or tag.
+	// Without one of these, GitLab chooses the commit's newest pipeline, on any branch or tag.
 	Ref      string `json:"ref,omitempty"`
 	Pipeline int64  `json:"pipeline_id,omitempty"`
 }
@@ -56,7 +57,18 @@ func (h host) post(ctx context.Context, s *credit.Status) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	body, err := json.Marshal(h.payloadOf(*s))
+
+	p := h.payloadOf(*s)
+	if h.Provider == gitlab && s.Pipeline == 0 {
+		var retryAt time.Time
+
+		p.Ref, retryAt, err = h.pipelineRef(ctx, to, s.Commit)
+		if err != nil {
+			return retryAt, err
+		}
+	}
+
+	body, err := json.Marshal(p)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -71,7 +83,7 @@ func (h host) post(ctx context.Context, s *credit.Status) (time.Time, error) {
 		return h.post(ctx, s)
 	case err == nil:
 		var posted payload
-		_ = json.Unmarshal(reply, &posted) // without an ID, the branch selects the pipeline
+		_ = json.Unmarshal(reply, &posted) // without an ID, the ref selects the pipeline
 		s.Pipeline = cmp.Or(posted.Pipeline, s.Pipeline)
 	}
 	if err != nil {
@@ -108,7 +120,6 @@ func (h host) payloadOf(s credit.Status) payload {
 		p.TargetURL = ""
 	}
 	if h.Provider == gitlab {
-		p.Ref = h.branch
 		p.Pipeline = s.Pipeline
 	}
 	switch {

@@ -190,7 +190,13 @@ func (r *Reporter) postOne(ctx context.Context, g *addons.GitSync, s *credit.Sta
 	if err != nil {
 		return time.Time{}, err
 	}
-	return host{*g.Spec.CommitStatus, repo, giturl.Expand(g.Spec.Repo, r.Source.BaseURL), consoleURL, cmp.Or(g.Status.Branch, g.Spec.Branch)}.post(ctx, s)
+
+	h := host{
+		CommitStatus: *g.Spec.CommitStatus, repo: repo, address: giturl.Expand(g.Spec.Repo, r.Source.BaseURL), consoleURL: consoleURL,
+		branch: cmp.Or(g.Status.Branch, g.Spec.Branch), tip: g.Status.Commit,
+	}
+
+	return h.post(ctx, s)
 }
 
 func (r *Reporter) save(ctx context.Context, g *addons.GitSync, l credit.Ledger) error {

@@ -42,6 +42,8 @@ type world struct {
 	posts    []string
 	// pipelines are GitLab's, oldest first. The ID of each is its index plus one.
 	pipelines []*pipeline
+	// listOutage, if set, is the status with which GitLab answers a request for them.
+	listOutage int
 }
 
 type pipeline struct{ commit, ref, state string }
@@ -57,13 +59,47 @@ func (w *world) pipelineFor(commit, ref string, id int) int {
 	if id != 0 {
 		return 0
 	}
+
+	// Without a ref, GitLab takes the first branch that contains the commit.
+	if ref == "" {
+		ref = "main"
+	}
+
 	w.pipelines = append(w.pipelines, &pipeline{commit: commit, ref: ref})
 	return len(w.pipelines)
+}
+
+// listPipelines responds with the newest pipeline that matches the query.
+func (w *world) listPipelines(out http.ResponseWriter, r *http.Request) {
+	query := r.URL.Query()
+	if r.URL.EscapedPath() != "/api/v4/projects/acme%2Finfra/pipelines" || r.Header.Get("Authorization") != "Bearer t0ken" || query.Get("per_page") != "1" {
+		w.t.Errorf("invalid request: %s", r.URL)
+	}
+
+	if w.listOutage != 0 {
+		out.WriteHeader(w.listOutage)
+		return
+	}
+
+	for i, p := range slices.Backward(w.pipelines) {
+		if p.commit == query.Get("sha") && (!query.Has("ref") || p.ref == query.Get("ref")) {
+			_, _ = fmt.Fprintf(out, `[{"id":%d,"sha":%q,"ref":%q}]`, i+1, p.commit, p.ref)
+			return
+		}
+	}
+
+	_, _ = io.WriteString(out, "[]")
 }
 
 func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
+	if strings.HasSuffix(r.URL.Path, "/pipelines") {
+		w.listPipelines(out, r)
+		return
+	}
+
 	if r.Method == http.MethodGet { // git is not served
 		out.WriteHeader(http.StatusNotFound)
 		return
