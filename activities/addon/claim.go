@@ -45,6 +45,11 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	if err := a.addRendered(ctx, o); err != nil {
 		return wire.AddonClaim{}, err
 	}
+
+	if err := a.scrubRendered(ctx, o); err != nil {
+		return wire.AddonClaim{}, err
+	}
+
 	claim.Generation, claim.ResourceVersion = o.Generation, o.ResourceVersion
 	claim.RollbackRequest, _ = o.RollbackRequest()
 	claim.RollbackAfter, claim.LastHealthy = o.Spec.RollbackAfter(), o.Status.LastHealthy()

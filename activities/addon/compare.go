@@ -2,6 +2,7 @@ package addon
 
 import (
 	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
 )
@@ -39,7 +40,7 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
-		warningChanged(&a.Status, preview.Warning) || lacksRendered(a)
+		warningChanged(&a.Status, preview.Warning) || lacksRendered(a) || follow.NeedsScrub(a.Status.Rendered)
 }
 
 // statusSummary holds the status fields that can change without a sync.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -45,5 +46,21 @@ func (a *Activities) addRendered(ctx context.Context, o *addons.Addon) error {
 		return nil
 	}
 	o.Status = *status
+	return a.write(ctx, o, addonRef(o))
+}
+
+// scrubRendered removes after an upgrade what status.rendered must not have. It does not wait for the next status, for
+// the same reason as addRendered.
+func (a *Activities) scrubRendered(ctx context.Context, o *addons.Addon) error {
+	if !follow.NeedsScrub(o.Status.Rendered) {
+		return nil
+	}
+
+	// A failure must not stop the add-on. The next sweep tries again.
+	if err := a.gate().Reader.Scrub(ctx, o); err != nil {
+		a.Log.WarnContext(ctx, "cannot remove the digests of Secrets from status.rendered", slog.String("addon", o.Name), slog.Any("error", err))
+		return nil
+	}
+
 	return a.write(ctx, o, addonRef(o))
 }

@@ -1216,6 +1216,12 @@ spec:
                       the last record describes.
                     maxLength: 512
                     type: string
+                  format:
+                    description: |-
+                      format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
+                      removes those from a history without it.
+                    format: int32
+                    type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
                       the last record describes.
@@ -1882,6 +1888,12 @@ spec:
                       the last record describes.
                     maxLength: 512
                     type: string
+                  format:
+                    description: |-
+                      format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
+                      removes those from a history without it.
+                    format: int32
+                    type: integer
                   observedGeneration:
                     description: observedGeneration is the metadata.generation that
                       the last record describes.

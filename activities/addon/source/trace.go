@@ -38,7 +38,6 @@ func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error
 	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
 	objects := objectsAndHooks(set)
 	c := derived.Comparison{Words: t.publicWords(), Exempt: map[string]bool{}}
-	c.Public = c.Words.Among(distinct(slices.Concat(set.Sensitive, t.in.secrets)))
 	control := counterparts(objects, t.controlRender(ctx, set))
 	altered := make([][]map[string]any, len(objects))
 	for _, other := range t.alteredRenders(ctx, c.Words) {
@@ -46,6 +45,10 @@ func (t tracer) mark(ctx context.Context, set manifest.Set) (manifest.Set, error
 			altered[i] = append(altered[i], o)
 		}
 	}
+
+	// The looked-up values are complete only after those renders.
+	c.Public = c.Words.Among(distinct(slices.Concat(set.Sensitive, t.in.secrets, t.real.lookedUp)))
+
 	// The name that kustomize generates for a Secret ends in a hash of its content. Lists of objects show that name.
 	for _, o := range objects {
 		c.Exempt[o.GetName()] = derived.GeneratedSuffix.MatchString(o.GetName())

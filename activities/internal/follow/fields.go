@@ -47,6 +47,8 @@ func fieldsOf(set manifest.Set, credentials []string, hash func([]byte) string) 
 		p := part{kind: o.GetKind(), name: name, shown: o.GetKind() + "/" + r.names.Replace(o.GetName()), secrets: secrets.Without(hider.Coincidences())}
 		// Without marks, any value may have been computed from a secret.
 		p.unmarked = o.Derived == "" && len(set.Sensitive) > 0
+		// The marks omit a Secret's data, so any of it may have been computed from a secret input.
+		p.secretData = p.kind == "Secret" && (o.Derived != "" || len(set.Sensitive) > 0)
 		r.object(p, hider.Hide(o.Object), derived.InName(o.Derived))
 	}
 	for _, o := range set.Objects {
@@ -74,6 +76,8 @@ type part struct {
 	shown    string
 	secrets  mask.Mask
 	unmarked bool
+	// secretData is true if the part's data and stringData must be treated as unmarked.
+	secretData bool
 }
 
 func (r *fieldReader) object(p part, object map[string]any, secretName bool) {
@@ -86,7 +90,12 @@ func (r *fieldReader) object(p part, object map[string]any, secretName bool) {
 		case key == "kind":
 		case key == "spec" && p.kind == "CustomResourceDefinition":
 			schema, _ := json.Marshal(value) // the value was decoded from JSON
-			r.leaf(p, key, "", string(schema))
+			// The encoder escapes the mask of a derived value.
+			r.leaf(p, key, "", strings.ReplaceAll(string(schema), `\u003csecret\u003e`, derived.Masked))
+		case p.secretData && (key == "data" || key == "stringData"):
+			data := p
+			data.unmarked = true
+			r.walk(data, key, value)
 		default:
 			r.walk(p, key, value)
 		}

@@ -139,7 +139,7 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 
 // historyOfReleases returns the rendered history of an add-on that has none, from its stored releases.
 func (r Reader) historyOfReleases(ctx context.Context, a *addons.Addon, from Source, now time.Time) (*addons.ContentHistory, error) {
-	h := &addons.ContentHistory{}
+	h := &addons.ContentHistory{Format: renderedFormat}
 	for _, release := range a.Status.ReleaseHistory() {
 		if err := r.appendRender(ctx, a, h, release.Render, from, cmp.Or(release.At, &metav1.Time{Time: now}).Time); err != nil {
 			return nil, err

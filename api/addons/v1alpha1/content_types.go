@@ -40,6 +40,10 @@ type ContentHistory struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Render string `json:"render,omitempty"`
+	// format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
+	// removes those from a history without it.
+	// +optional
+	Format int32 `json:"format,omitempty"`
 	// partial is true if the add-on had content before the first record.
 	// +optional
 	Partial bool `json:"partial,omitempty"`

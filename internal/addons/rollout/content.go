@@ -3,6 +3,7 @@ package rollout
 import (
 	"encoding/base64"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"time"
 
@@ -109,6 +110,32 @@ func Narrow(h *addons.ContentHistory, credentials, current Content) {
 		}
 		return out
 	})
+}
+
+// Forget removes the digests from a history that have the name of one of the secrets, unless they are in public.
+func Forget(h *addons.ContentHistory, secrets, public Content) {
+	names := namesOf(secrets)
+	forgotten := func(d Digest, _ sets.Empty) bool { return names.Has(d.name()) && !public.Has(d) }
+
+	Rewrite(h, func(content Content) Content {
+		out := content.Clone()
+		maps.DeleteFunc(out, forgotten)
+
+		return out
+	})
+
+	// Decode would lose the order, which decides what is dropped next.
+	rejected, _ := base64.StdEncoding.DecodeString(h.Rejected) // only Fairlead writes the text
+
+	var retained []byte
+
+	for ; len(rejected) >= 8; rejected = rejected[8:] {
+		if !forgotten(Digest(binary.BigEndian.Uint64(rejected)), sets.Empty{}) {
+			retained = append(retained, rejected[:8]...)
+		}
+	}
+
+	h.Rejected = base64.StdEncoding.EncodeToString(retained)
 }
 
 func namesOf(content Content) sets.Set[uint32] {
