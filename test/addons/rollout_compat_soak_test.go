@@ -17,7 +17,7 @@ import (
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
 // nothing, and production must then read the report of a staging cluster that is newer, or older, than itself.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
-	for _, release := range []string{"9be99fe7", "d1edd719"} {
+	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e"} {
 		for _, upgraded := range []string{"staging", "production", "both"} {
 			t.Run(release+"/"+upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
 		}
@@ -38,6 +38,12 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Content; release != "9be99fe7" && (stored == nil || len(stored.Records) != 2) {
 		t.Fatalf("staging's status.content = %+v, want a record for each tag", stored)
 	}
+
+	hasRendered := release != "9be99fe7" && release != "d1edd719"
+	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Rendered; hasRendered && (stored == nil || len(stored.Records) != 2) {
+		t.Fatalf("staging's status.rendered = %+v, want a record for each tag", stored)
+	}
+
 	for _, s := range map[string][]*stage{"staging": {p.staging}, "production": {p.production}, "both": {p.staging, p.production}}[upgraded] {
 		s.upgradeWithoutChanges("shop")
 	}
@@ -82,6 +88,19 @@ func (s *stage) upgradeWithoutChanges(name string) {
 	// Release 0.4.0 stored no content.
 	if diff := cmp.Diff(before.Status.Content, after.Status.Content); before.Status.Content != nil && diff != "" {
 		s.Errorf("the upgrade changed status.content of %s (-before +after):\n%s", name, diff)
+	}
+
+	// Release 0.6.0 began to store status.rendered. Followers judge by its records. The refresh may store the same
+	// fields as a new render, so the reference to the render is not compared.
+	if before.Status.Rendered == nil {
+		return
+	}
+
+	evidence := func(h *addons.ContentHistory) addons.ContentHistory {
+		return addons.ContentHistory{Records: h.Records, Partial: h.Partial, Rejected: h.Rejected}
+	}
+	if diff := cmp.Diff(evidence(before.Status.Rendered), evidence(after.Status.Rendered)); diff != "" {
+		s.Errorf("the upgrade changed status.rendered of %s (-before +after):\n%s", name, diff)
 	}
 }
 

@@ -33,7 +33,7 @@ const (
 
 // TestSoakCompatGatewayAndAPIOneReleaseApart covers both orders of an upgrade. Only the latest release must pass.
 func TestSoakCompatGatewayAndAPIOneReleaseApart(t *testing.T) {
-	const release = "d1edd719"
+	const release = "b3c5607e"
 	t.Run(release, func(t *testing.T) {
 		released := localtest.Program(t, "fairlead-"+release)
 		t.Run("released gateway", func(t *testing.T) { checkGatewayWithAPI(t, released, program) })
@@ -61,8 +61,8 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 	for i, mode := range []struct {
 		name, user string
 		serve      func(t *testing.T, host string, h http.Handler) string
-		// counted is false if the gateway cannot see the requests.
-		counted bool
+		// refuses is false if the gateway cannot respond itself, so that a request waits for its turn.
+		refuses bool
 	}{
 		{"plain", "any", servePlainOn, true},
 		{"intercepted tunnel", "any,intercept", w.serveOn, true},
@@ -83,7 +83,7 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 				t.Errorf("%d requests used %d connections, want 1", requests, n)
 			}
 			// A request under a gateway's share may coincide with one that the API grants.
-			if took, least := time.Since(start), (requests-2)*time.Minute/mixedPerMinute; mode.counted && took < least {
+			if took, least := time.Since(start), (requests-2)*time.Minute/mixedPerMinute; took < least {
 				t.Errorf("%d requests took %s, want at least %s", requests, took, least)
 			}
 		})
@@ -91,10 +91,15 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 			store := &shop{limit: mixedPerProxy}
 			site := mode.serve(t, fmt.Sprint("127.0.21.2", i), store)
 			c := newKeepAliveClient(t, proxy, authorities)
-			c.wantPages(site, mixedPerProxy)
-			if !mode.counted {
+
+			if !mode.refuses {
+				c.wantPages(site, mixedPerProxy)
 				return
 			}
+
+			// The requests through a proxy are evenly spaced, and the interval is longer than --gateway-wait.
+			start := time.Now()
+			c.wantPages(site, mixedProxies)
 			code, body := http.StatusOK, ""
 			for code == http.StatusOK {
 				code, body = c.get(site + "/more")
@@ -102,9 +107,11 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 			if code != http.StatusServiceUnavailable || !strings.Contains(body, "perProxyPerMinute") {
 				t.Errorf("beyond the limit, the response is %d %q, want the gateway's 503 for perProxyPerMinute", code, body)
 			}
+
+			most := 1 + int(time.Since(start)*mixedPerProxy/time.Minute)
 			for _, exit := range exits {
-				if got := store.requestsFrom(exit); got < 1 || got > mixedPerProxy {
-					t.Errorf("the site got %d requests from %s, want 1 to %d", got, exit, mixedPerProxy)
+				if got := store.requestsFrom(exit); got < 1 || got > most {
+					t.Errorf("the site got %d requests from %s, want 1 to %d", got, exit, most)
 				}
 			}
 		})

@@ -25,7 +25,7 @@ import (
 func (s *stack) configure(input, command string, succeeds bool, part string) string {
 	s.t.Helper()
 	var stderr strings.Builder
-	cmd := exec.Command(program, strings.Fields(command)...) // #nosec G204 -- the program under test
+	cmd := exec.Command(s.program, strings.Fields(command)...) // #nosec G204 -- the program under test
 	cmd.Env = append(os.Environ(), "FAIRLEAD_API_URL="+s.http, "FAIRLEAD_TOKEN_FILE="+filepath.Join(s.dir, "operator.token"))
 	cmd.Stdin = strings.NewReader(input)
 	cmd.Stderr = &stderr
