@@ -37,6 +37,7 @@ func (r *Repo) callAPI(ctx context.Context, method string, to *url.URL, body []b
 	if err = errors.Join(err, c.Check(to)); err != nil {
 		return 0, nil, retryAt, err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, to.String(), bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, retryAt, err

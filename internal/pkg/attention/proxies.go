@@ -42,6 +42,7 @@ func poolFindings(p *crawl.ProxyPool, stuck *crawl.Proxy, now time.Time) []Findi
 		// each quarter of the list is an episode of its own. Otherwise those entries would hide a later outage.
 		f.Active, f.Warning, f.Grace, f.Episode = true, true, healingGrace, fmt.Sprint(4*s.ReadyReplicas/s.DesiredReplicas)
 	}
+
 	return explainPool(f, p, ready.Reason, stuck, now)
 }
 

@@ -83,6 +83,7 @@ func (x *exchange) location(r *response) (_ link, ok bool) {
 		return link{}, false
 	}
 	host, err := hostname.Normalize(u.Host)
+
 	return link{x.login.token, host, u.RequestURI()}, err == nil
 }
 

@@ -204,6 +204,7 @@ func (p *Pool) Put(c *Conn) {
 	c.wire.flush()
 	p.mu.Lock()
 	all := p.proxies[c.uid]
+
 	pooled := !c.Buffered() && p.idle < maxIdle && len(all.idle) < maxIdlePerProxy && (!c.large || p.idleLarge < maxIdleLarge)
 	if pooled {
 		c.idleSince, all.idle = time.Now(), append(all.idle, c)
