@@ -188,7 +188,7 @@ func (r listedSecrets) Get(ctx context.Context, key client.ObjectKey, obj client
 func publishedVerdict(proxy *crawl.Proxy) probe.Verdict {
 	c := proxy.Status.Condition(crawl.ConditionHealthy)
 	for _, v := range []probe.Verdict{
-		probe.Healthy, probe.Slow, probe.LeaksClient, probe.Dead, probe.Auth, probe.Forbidden,
+		probe.Healthy, probe.Slow, probe.LeaksClient, wire.VerdictExitRotates, probe.Dead, probe.Auth, probe.Forbidden,
 		probe.WrongExit, probe.Blocked, probe.TargetDown, probe.ExitUnknown, probe.RateLimited, probe.Misconfigured,
 	} {
 		if c != nil && c.Reason == verdictReason(v) {

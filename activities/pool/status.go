@@ -97,6 +97,13 @@ func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 	} else if s.source.err != nil {
 		set(crawl.ConditionListLoaded, false, reasonListUnavailable, s.source.err.Error())
 	}
+
+	if reason, message := s.unmarkedRotation(); reason != "" {
+		set(crawl.ConditionExitsRotate, true, reason, message)
+	} else {
+		meta.RemoveStatusCondition(&status.Conditions, crawl.ConditionExitsRotate)
+	}
+
 	reason, message := s.readiness(status, p, applyErr)
 	if warning := s.billingWarning(); warning != "" {
 		message += "; warning: " + warning

@@ -210,7 +210,7 @@ func (e *Engine) stateOf(t Target, now time.Time) *state {
 	case s.target.Proxy != t.Proxy: // the endpoint changed, so discard the probe history
 		t.Published = Published{}
 		s = newState(t, now, 0)
-	case s.target.Requested != t.Requested:
+	case s.target.Requested != t.Requested, s.target.Rotating != t.Rotating:
 		s.requested = true
 	}
 	return s
@@ -281,7 +281,7 @@ func (e *Engine) probe(ctx context.Context, s *state, t Target, p *pacer, full b
 	}
 	check, count := e.checkTCP, &byteCount{}
 	if full {
-		check = e.traced
+		check = e.probeForRotation
 	}
 	r := check(context.WithValue(ctx, byteCountKey{}, count), t)
 	<-e.probing

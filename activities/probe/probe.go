@@ -44,7 +44,9 @@ const (
 )
 
 // OK reports whether a proxy with verdict v works.
-func (v Verdict) OK() bool { return v == Healthy || v == Slow || v == LeaksClient }
+func (v Verdict) OK() bool {
+	return v == Healthy || v == Slow || v == LeaksClient || v == exitRotates
+}
 
 func (v Verdict) inconclusive() bool {
 	return v == Blocked || v == TargetDown || v == ExitUnknown || v == RateLimited || v == Misconfigured

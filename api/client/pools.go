@@ -27,6 +27,15 @@ type Pool struct {
 	// another tool manages.
 	Warning  string        `json:"warning,omitempty"`
 	Settings *PoolSettings `json:"settings,omitempty"`
+	// ExitsRotate is set if members change their exit address with each connection, but the pool is not marked as rotating.
+	ExitsRotate *PoolRotation `json:"exitsRotate,omitempty"`
+}
+
+// PoolRotation is a pool's ExitsRotate condition.
+type PoolRotation struct {
+	// Reason is AllProxies or SomeProxies.
+	Reason  string `json:"reason"`
+	Message string `json:"message"`
 }
 
 // PoolList describes the proxy list that a pool mirrors.

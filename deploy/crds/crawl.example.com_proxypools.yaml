@@ -941,7 +941,9 @@ spec:
             description: status is the observed state of the pool.
             properties:
               conditions:
-                description: conditions are Ready and, for a pool with a list, ListLoaded.
+                description: |-
+                  conditions are Ready and, for a pool with a list, ListLoaded. ExitsRotate is present while members rotate
+                  although the template does not say so.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

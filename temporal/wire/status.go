@@ -65,6 +65,12 @@ const (
 	ReasonHealthy   = "Healthy"
 )
 
+// A healthy proxy that is not marked as rotating has this verdict and reason if each connection has another exit address.
+const (
+	VerdictExitRotates = "exit-rotates"
+	ReasonExitRotates  = "ExitRotates"
+)
+
 // verdicts maps probe verdicts to condition reasons.
 var verdicts = []struct{ verdict, reason string }{
 	{"healthy", ReasonHealthy},
@@ -77,6 +83,7 @@ var verdicts = []struct{ verdict, reason string }{
 	{"target-down", "ProbeTargetDown"},
 	{"exit-unknown", "ExitUnknown"},
 	{"leaks-client", ReasonLeaksClient},
+	{VerdictExitRotates, ReasonExitRotates},
 	{"rate-limited", "RateLimited"},
 	{"misconfigured", "InvalidHealthCheck"},
 }

@@ -43,6 +43,7 @@ func TestPoolsAndGateway(t *testing.T) {
 	s.checkGatewayClients()
 	s.checkConnect()
 	s.checkPoolImport()
+	s.checkRotatingImport()
 	s.checkPoolCommands()
 	s.checkPoolURL()
 	s.checkPoolBulkImport()

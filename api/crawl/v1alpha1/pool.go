@@ -26,6 +26,11 @@ const (
 	ConditionListLoaded = "ListLoaded"
 	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed.
 	ReasonProxiesFailing = "ProxiesFailing"
+	// ConditionExitsRotate is present while a pool that is not marked as rotating has members whose exit address changes
+	// with each connection. Its reason says whether that is so for all Ready members.
+	ConditionExitsRotate  = "ExitsRotate"
+	ReasonAllExitsRotate  = "AllProxies"
+	ReasonSomeExitsRotate = "SomeProxies"
 )
 
 // Retired reports whether p's pool is draining it for removal. A retired proxy keeps its

@@ -275,7 +275,8 @@ type ProxyPoolStatus struct {
 	// list describes the last list that loaded successfully.
 	// +optional
 	List *PoolListStatus `json:"list,omitempty"`
-	// conditions are Ready and, for a pool with a list, ListLoaded.
+	// conditions are Ready and, for a pool with a list, ListLoaded. ExitsRotate is present while members rotate
+	// although the template does not say so.
 	// +listType=map
 	// +listMapKey=type
 	// +optional

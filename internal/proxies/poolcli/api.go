@@ -56,6 +56,10 @@ func printWarnings(ctx context.Context, api *client.Client, cmd *cobra.Command, 
 		if p.Warning != "" {
 			cmd.PrintErrf("Warning: %s/%s: %s\n", p.Namespace, p.Name, p.Warning)
 		}
+
+		if p.ExitsRotate != nil {
+			cmd.PrintErrf("Warning: %s/%s: %s\n", p.Namespace, p.Name, p.ExitsRotate.Message)
+		}
 	}
 	// A Ready pool serves nothing once it has reached a byte limit. The list is useful without the limits.
 	limits, _ := api.ByteLimits(ctx)

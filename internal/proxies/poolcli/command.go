@@ -96,7 +96,7 @@ command imports through the HTTP API.`,
 	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy; set it if the vendor limits connections (default 100)")
-	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country}")
+	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country} (default: detected for a new pool)")
 	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list, and compare it with the pool if the cluster is reachable")
 	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")
 	cmd.MarkFlagsMutuallyExclusive("kubeconfig", "api-url")
@@ -148,7 +148,12 @@ func (i *importer) importThroughKubernetes(ctx context.Context, data []byte, lis
 	i.printf("ProxyPool %s/%s reads the list from Secret %s", i.Namespace, i.Name, stored.Secret)
 	i.printf("%s", howToCrawl(i.Namespace, i.Name))
 	i.printf("%s", probeplan.Describe(stored.Pool, len(list.Entries)))
-	return i.wait(ctx, i.readinessOf(stored.Revision))
+
+	return i.finish(ctx, stored.Created, i.readinessOf(stored.Revision), func() error {
+		_, err := i.Store(ctx, i.cluster, false)
+
+		return err
+	})
 }
 
 // describeChange prints how many members the list adds and removes.

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
 // reasonReady is the reason of a pool whose Ready condition is true.
@@ -48,22 +49,38 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 		return err
 	}
 	request.DryRun = false
-	if _, err := api.ImportPool(ctx, i.Namespace, i.Name, request); err != nil {
+	store := func() error {
+		request.Rotating = i.Rotating
+		_, err := api.ImportPool(ctx, i.Namespace, i.Name, request)
+
+		return err
+	}
+
+	if err := store(); err != nil {
 		return err
 	}
 	i.printf("%s", howToCrawl(i.Namespace, i.Name))
-	return i.wait(ctx, func(ctx context.Context) (*metav1.Condition, error) {
+
+	read := func(ctx context.Context) ([]metav1.Condition, error) {
 		pool, err := i.find(ctx, api)
 		applied := preview.Added+preview.Removed == 0 || !pool.List.ReadAt.Equal(before.List.ReadAt)
 		if err != nil || !applied || pool.Reason == "" {
 			return nil, err
 		}
-		ready := &metav1.Condition{Reason: pool.Reason, Message: pool.Message}
+
+		ready := metav1.Condition{Type: crawl.ConditionReady, Reason: pool.Reason, Message: pool.Message}
 		if pool.Reason == reasonReady {
 			ready.Status = metav1.ConditionTrue
 		}
-		return ready, nil
-	})
+
+		if r := pool.ExitsRotate; r != nil {
+			return []metav1.Condition{ready, {Type: crawl.ConditionExitsRotate, Reason: r.Reason, Message: r.Message}}, nil
+		}
+
+		return []metav1.Condition{ready}, nil
+	}
+
+	return i.finish(ctx, preview.Created, read, store)
 }
 
 // find returns the pool, which is empty if it does not exist. Its List is never nil.

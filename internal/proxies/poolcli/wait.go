@@ -14,31 +14,64 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// readiness returns the pool's Ready condition, or nil if the pool has not applied the list yet.
-type readiness func(context.Context) (*metav1.Condition, error)
+// readiness returns the pool's conditions, or nil if the pool has not applied the list yet.
+type readiness func(context.Context) ([]metav1.Condition, error)
 
 // readinessOf reads the readiness for a revision of the list from Kubernetes.
 func (i *importer) readinessOf(revision string) readiness {
-	return func(ctx context.Context) (*metav1.Condition, error) {
+	return func(ctx context.Context) ([]metav1.Condition, error) {
 		var pool crawl.ProxyPool
 		err := i.cluster.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, &pool)
 		s := pool.Status
 		if err != nil || s.ObservedGeneration != pool.Generation || s.List == nil || s.List.Revision != revision {
 			return nil, err
 		}
-		return meta.FindStatusCondition(s.Conditions, crawl.ConditionReady), nil
+
+		return s.Conditions, nil
 	}
 }
 
-// wait prints progress until the pool is Ready. It fails after i.timeout, or as soon as the pool reports failing
-// proxies or an invalid health check.
-func (i *importer) wait(ctx context.Context, read readiness) error {
-	if i.timeout == 0 {
+// finish waits until the pool is Ready. If its exit addresses turn out to change with each connection, it marks the pool
+// as rotating by calling store again. It only warns if the pool is not new, or if the user has said otherwise.
+func (i *importer) finish(ctx context.Context, created bool, read readiness, store func() error) error {
+	conditions, err := i.wait(ctx, read)
+
+	rotation := meta.FindStatusCondition(conditions, crawl.ConditionExitsRotate)
+	if err != nil || rotation == nil {
+		return err
+	}
+
+	if !created || i.Rotating != nil || rotation.Reason != crawl.ReasonAllExitsRotate {
+		i.warn("Warning:", rotation.Message)
+
 		return nil
 	}
+
+	i.Rotating = new(true)
+
+	if err := store(); err != nil {
+		return fmt.Errorf("the list is imported, but needs --rotating: %w", err)
+	}
+
+	i.printf("the exit address changes with each connection, so the pool is now marked as rotating; --rotating=false undoes that")
+
+	_, err = i.wait(ctx, read)
+
+	return err
+}
+
+// wait prints progress until the pool is Ready. It fails after i.timeout, or as soon as the pool reports failing
+// proxies or an invalid health check. It returns the pool's last conditions.
+func (i *importer) wait(ctx context.Context, read readiness) (conditions []metav1.Condition, err error) {
+	if i.timeout == 0 {
+		return nil, nil
+	}
 	last := "the pool has not been reconciled; check that the starter and worker are running"
-	err := wait.PollUntilContextTimeout(ctx, 500*time.Millisecond, i.timeout, true, func(ctx context.Context) (bool, error) {
-		ready, err := read(ctx)
+
+	err = wait.PollUntilContextTimeout(ctx, 500*time.Millisecond, i.timeout, true, func(ctx context.Context) (_ bool, err error) {
+		conditions, err = read(ctx)
+
+		ready := meta.FindStatusCondition(conditions, crawl.ConditionReady)
 		if ready == nil {
 			return false, err
 		}
@@ -52,7 +85,8 @@ func (i *importer) wait(ctx context.Context, read readiness) error {
 		return ready.Status == metav1.ConditionTrue, nil
 	})
 	if wait.Interrupted(err) {
-		return fmt.Errorf("the list is imported, but the pool is not Ready yet: %s", last)
+		return nil, fmt.Errorf("the list is imported, but the pool is not Ready yet: %s", last)
 	}
-	return err
+
+	return conditions, err
 }

@@ -179,6 +179,11 @@ func poolViewOf(p *crawl.ProxyPool) apiclient.Pool {
 	if c := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionReady); c != nil {
 		v.Reason, v.Message = c.Reason, c.Message
 	}
+
+	if c := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionExitsRotate); c != nil {
+		v.ExitsRotate = &apiclient.PoolRotation{Reason: c.Reason, Message: c.Message}
+	}
+
 	if p.Spec.List == nil {
 		return v
 	}
