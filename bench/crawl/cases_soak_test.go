@@ -94,6 +94,7 @@ func rotatingWithTenTunnels(_ int, e *exit) {
 
 func threeOfTenSlow(n int, e *exit) {
 	e.narrowTo(100_000)
+
 	if n%3 == 2 {
 		e.narrowTo(10_000)
 	}

@@ -217,8 +217,7 @@ func (tr *trial) crawlThrough(ctx context.Context, r *route) {
 	var other tally
 
 	if tr.neighbour > 0 {
-		// To verify certificates, curl would parse the whole CA bundle for each connection, which takes seconds.
-		curl := client{name: "the neighbour's curl", command: []string{"sh", "testdata/curl.sh", "--http1.1", "--parallel-immediate", "--insecure"}}
+		curl := client{name: "the neighbour's curl", command: []string{"sh", "testdata/curl.sh", "--http1.1", "--parallel-immediate"}}
 		neighbour.Go(func() { other = curl.crawl(ctx, r.neighbour) })
 		time.Sleep(3 * time.Second) // the neighbour takes its places first
 	}
