@@ -83,7 +83,8 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 				t.Errorf("%d requests used %d connections, want 1", requests, n)
 			}
 			// A request under a gateway's share may coincide with one that the API grants.
-			if took, least := time.Since(start), (requests-2)*time.Minute/mixedPerMinute; took < least {
+			const least = (requests - 2) * time.Minute / mixedPerMinute
+			if took := time.Since(start); took < least {
 				t.Errorf("%d requests took %s, want at least %s", requests, took, least)
 			}
 		})
