@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/proxies/gateway/authority"
+	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -39,6 +41,9 @@ const defaultHedgeAfter = 3 * time.Second
 // Options configure a Gateway.
 type Options struct {
 	APIURL string
+	// APITransport and Dial, if set, replace the network to the API and to the proxies.
+	APITransport http.RoundTripper
+	Dial         func(ctx context.Context, network, address string) (net.Conn, error)
 	// Wait is how long a request may wait for a free proxy.
 	Wait time.Duration
 	// IdleTimeout closes connections, requests and tunnels that transfer nothing.
@@ -106,11 +111,12 @@ func New(o Options) (*Gateway, error) {
 	}
 	broker, err := slots.New(slots.Options{
 		APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Certificates: o.Certificates, Log: o.Log,
+		Transport: o.APITransport,
 	})
 	if err != nil {
 		return nil, err
 	}
-	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
+	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots, Dial: o.Dial})
 	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
 	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
 	g.slow.slowest.Limit = maxSlowHosts
@@ -156,7 +162,7 @@ func (g *Gateway) accept(ctx, work context.Context, l net.Listener) error {
 			return nil
 		}
 		conn, err := l.Accept()
-		if tcp, ok := conn.(*net.TCPConn); ok {
+		if tcp, ok := conn.(http1.Socket); ok {
 			p := g.newPeer(tcp)
 			g.goroutines.Go(&g.serving, func() {
 				defer func() { <-open }()

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -28,7 +27,7 @@ const (
 // peer is a client's connection.
 type peer struct {
 	*Gateway
-	tcp  *net.TCPConn
+	tcp  http1.Socket
 	conn *http1.Conn
 	// idle is true between requests.
 	idle atomic.Bool
@@ -53,7 +52,7 @@ type peer struct {
 	scratch  []byte
 }
 
-func (g *Gateway) newPeer(tcp *net.TCPConn) *peer {
+func (g *Gateway) newPeer(tcp http1.Socket) *peer {
 	p := &peer{Gateway: g, tcp: tcp, conn: http1.NewConn(http1.Direct(tcp), g.options.IdleTimeout)}
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"errors"
-	"net"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +27,7 @@ type monitor struct {
 	activity
 	ending
 	failover *failover
-	upstream *net.TCPConn
+	upstream http1.Socket
 	target   peekConn
 	ctx      context.Context
 	hold     *slots.Hold

@@ -15,18 +15,18 @@ import (
 //
 // A call on a non-blocking socket returns promptly, but often too late for the Go scheduler, which then hands the
 // processor to another thread. Raw system calls avoid those handoffs.
-func Direct(c *net.TCPConn) net.Conn {
+func Direct(c Socket) net.Conn {
 	raw, err := c.SyscallConn()
 	if err != nil {
 		return c
 	}
-	s := &socket{TCPConn: c, raw: raw, in: transfer{call: syscall.SYS_RECVFROM}, out: transfer{call: syscall.SYS_SENDTO}}
+	s := &socket{Socket: c, raw: raw, in: transfer{call: syscall.SYS_RECVFROM}, out: transfer{call: syscall.SYS_SENDTO}}
 	s.in.step, s.out.step = s.in.try, s.out.try
 	return s
 }
 
 type socket struct {
-	*net.TCPConn
+	Socket
 	raw     syscall.RawConn
 	in, out transfer
 }
@@ -84,7 +84,7 @@ func (t *transfer) try(fd uintptr) (done bool) {
 
 // Cork makes the kernel send the last bytes that are written to c in one segment with a following CloseWrite, so that
 // the peer cannot see those bytes without the close.
-func Cork(c *net.TCPConn) {
+func Cork(c Socket) {
 	if raw, err := c.SyscallConn(); err == nil {
 		// Without the option, the close merely follows a moment later.
 		_ = raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, 1) }) // #nosec G115 -- a descriptor
@@ -93,7 +93,7 @@ func Cork(c *net.TCPConn) {
 
 // Pending copies the bytes that wait to be read from c into p, without consuming them or blocking. closed is true if
 // there are none, and the peer has closed the connection.
-func Pending(c *net.TCPConn, p []byte) (n int, closed bool) {
+func Pending(c Socket, p []byte) (n int, closed bool) {
 	raw, err := c.SyscallConn()
 	if err == nil {
 		_ = raw.Control(func(fd uintptr) { n, _, err = syscall.Recvfrom(int(fd), p, syscall.MSG_PEEK|syscall.MSG_DONTWAIT) }) // #nosec G115 -- a descriptor

@@ -5,10 +5,10 @@ package http1
 import "net"
 
 // Direct returns c. On Linux, it returns a faster connection.
-func Direct(c *net.TCPConn) net.Conn { return c }
+func Direct(c Socket) net.Conn { return c }
 
 // Cork does nothing on this platform.
-func Cork(*net.TCPConn) {}
+func Cork(Socket) {}
 
 // Pending finds nothing on this platform.
-func Pending(*net.TCPConn, []byte) (n int, closed bool) { return 0, false }
+func Pending(Socket, []byte) (n int, closed bool) { return 0, false }

@@ -40,7 +40,7 @@ type Route struct {
 	// each connection. It makes the routes of different sessions unequal, so that they never share a connection.
 	Session string
 	// Owner, if set, is the only client connection that may use the connection.
-	Owner *net.TCPConn
+	Owner http1.Socket
 }
 
 // Authorization returns the value of the Proxy-Authorization header, or an empty string.
@@ -89,11 +89,9 @@ func (p *Pool) handshake(ctx context.Context, c *Conn) error {
 
 // dial opens a TCP connection to a proxy. A failure is an UnreachableError, unless it was caused by DNS,
 // cancellation or the gateway's own resource limits.
-func dial(ctx context.Context, address string) (*net.TCPConn, error) {
-	// Disable TCP keep-alive, which costs four system calls per connection. The gateway's idle timeouts make it
-	// unnecessary.
-	conn, err := (&net.Dialer{Timeout: dialTimeout, KeepAlive: -1}).DialContext(ctx, "tcp", address)
-	if tcp, ok := conn.(*net.TCPConn); ok {
+func (p *Pool) dial(ctx context.Context, address string) (http1.Socket, error) {
+	conn, err := p.options.Dial(ctx, "tcp", address)
+	if tcp, ok := conn.(http1.Socket); ok {
 		return tcp, nil
 	}
 	if _, lookup := errors.AsType[*net.DNSError](err); lookup {

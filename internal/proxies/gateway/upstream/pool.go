@@ -33,6 +33,8 @@ type Options struct {
 	IdleTimeout time.Duration
 	// TargetRoots verifies targets. Nil uses the system's roots.
 	TargetRoots *x509.CertPool
+	// Dial, if set, replaces the network. It must return an http1.Socket.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Pool tracks the connections to each proxy. Vendors limit the number of open connections, and Pool takes a
@@ -60,7 +62,7 @@ type connections struct {
 // Conn is a connection through a proxy. Its user must call Put or Discard.
 type Conn struct {
 	*http1.Conn
-	TCP *net.TCPConn
+	TCP http1.Socket
 	// Established is the proxy's response to CONNECT.
 	Established http1.Head
 
@@ -74,6 +76,12 @@ type Conn struct {
 
 // NewPool returns an empty Pool.
 func NewPool(o Options) *Pool {
+	if o.Dial == nil {
+		// Disable TCP keep-alive, which costs four system calls per connection. The gateway's idle timeouts make it
+		// unnecessary.
+		o.Dial = (&net.Dialer{Timeout: dialTimeout, KeepAlive: -1}).DialContext
+	}
+
 	p := &Pool{options: o, proxies: map[string]*connections{}}
 	p.roots.Limit, p.issuers.Limit = maxRoots, maxIssuers
 	return p
@@ -93,7 +101,7 @@ func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route, mete
 	for surplus := p.takeSurplus(proxy); surplus != nil; surplus = p.takeSurplus(proxy) {
 		p.Discard(surplus)
 	}
-	tcp, err := dial(ctx, r.Address)
+	tcp, err := p.dial(ctx, r.Address)
 	if err != nil {
 		return nil, err
 	}
@@ -154,7 +162,7 @@ func (p *Pool) Reuse(uid string, r *Route, check bool, meter Meter) *Conn {
 }
 
 // CloseOwned closes the idle connections to the proxy with this UID that have the given Route.Owner.
-func (p *Pool) CloseOwned(uid string, owner *net.TCPConn) {
+func (p *Pool) CloseOwned(uid string, owner http1.Socket) {
 	owned := func(c *Conn) bool { return c.route.Owner == owner }
 	for c := p.takeIdle(uid, owned); c != nil; c = p.takeIdle(uid, owned) {
 		p.Discard(c)

@@ -4,6 +4,8 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+
+	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 
 // Meter receives the bytes that a connection has exchanged with its proxy since the previous call. It is called from
@@ -14,7 +16,7 @@ type Meter func(sent, received int64)
 type wire struct {
 	// Conn hides the ReadFrom and WriteTo methods of tcp, which would bypass the counters.
 	net.Conn
-	tcp            *net.TCPConn
+	tcp            http1.Socket
 	sent, received atomic.Int64
 
 	mu sync.Mutex

@@ -1,0 +1,144 @@
+package simulation_test
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"net/http"
+	"sync"
+	"time"
+)
+
+const (
+	host     = "shop.example"
+	banText  = "unusual traffic"
+	pageText = "welcome"
+	// dropped is the share of its requests that a flaky proxy drops.
+	dropped = 0.3
+)
+
+// site answers the requests of a scenario, and records what it has seen.
+type site struct {
+	*scenario
+
+	started time.Time
+	// trace, if set, gets a line for each request.
+	trace io.Writer
+
+	mu       sync.Mutex
+	limiters limiters
+	attempts map[int]int
+	// refusals counts the limiter's refusals by proxy, and requests all requests.
+	refusals []int
+	requests int
+}
+
+type answer struct {
+	status  int
+	headers string
+	body    string
+	took    time.Duration
+}
+
+func newSite(s *scenario) *site {
+	return &site{
+		scenario: s, started: time.Now(), limiters: newLimiters(s.limit, len(s.exits)),
+		attempts: map[int]int{}, refusals: make([]int, len(s.exits)),
+	}
+}
+
+// fetch carries a request through a proxy. It returns "" if the proxy drops it.
+func (s *site) fetch(proxy, page int) string {
+	s.mu.Lock()
+	s.attempts[page]++
+	attempt := s.attempts[page]
+	s.mu.Unlock()
+
+	e := s.exits[proxy]
+	time.Sleep(time.Duration((0.8 + 0.4*s.chance(forJitter, page, attempt)) * float64(e.delay)))
+
+	if e.flaky && s.chance(forDrop, page, attempt) < dropped {
+		return ""
+	}
+
+	a := s.answer(proxy, page, attempt)
+	time.Sleep(a.took + e.delay)
+
+	return fmt.Sprintf("HTTP/1.1 %d %s\r\nDate: %s\r\n%sContent-Length: %d\r\n\r\n%s",
+		a.status, http.StatusText(a.status), time.Now().UTC().Format(http.TimeFormat), a.headers, len(a.body), a.body)
+}
+
+func (s *site) answer(proxy, page, attempt int) (a answer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := time.Since(s.started)
+	l := s.limiters[proxy]
+	s.requests++
+
+	cause := "served"
+
+	switch {
+	case s.outage.contains(now):
+		cause = "outage"
+		a = refusal(http.StatusServiceUnavailable)
+	case s.exits[proxy].banned || s.hasBanned(proxy):
+		cause = "banned"
+		a = refusal(http.StatusForbidden)
+	case l.earliest(now) > now:
+		cause = "limit"
+		s.refusals[proxy]++
+		l.refuse(now)
+		a = refusal(s.status)
+		a.headers = s.announce(l, now, true)
+	case s.chance(forNoise, page, attempt) < s.noise:
+		cause = "noise"
+		a = refusal(s.status)
+	default:
+		a = answer{status: http.StatusOK, body: pageText}
+		if s.forbidden[page] {
+			cause = "forbidden"
+			a = refusal(s.forbiddenStatus)
+		}
+
+		a.took = s.latencyOf(page)
+		l.serve(now, now+a.took)
+		a.headers = s.announce(l, now, false)
+	}
+
+	if s.trace != nil {
+		_, _ = fmt.Fprintf(s.trace, "%9.3f proxy %d page %d %s\n", now.Seconds(), proxy, page, cause)
+	}
+
+	return a
+}
+
+func (s *site) hasBanned(proxy int) bool { return s.strict && s.refusals[proxy] >= refusalsUntilBan }
+
+func refusal(status int) answer {
+	if status == banPage {
+		return answer{status: status, body: banText}
+	}
+
+	return answer{status: status, body: "refused"}
+}
+
+// announce returns the headers that describe a limiter. A limit on concurrency has no time to announce but a second.
+func (s *site) announce(l *limiter, now time.Duration, refused bool) (headers string) {
+	if s.retryAfter && refused {
+		headers = fmt.Sprintf("Retry-After: %.0f\r\n", math.Ceil((l.earliest(now) - now).Seconds()))
+	}
+
+	if !s.rateHeaders || l.kind == none || l.kind == concurrency {
+		return headers
+	}
+
+	remaining, reset := l.remaining(now)
+
+	// Some sites give the reset as a time, as GitHub does, and others as a delay.
+	if s.seed%2 == 0 {
+		return headers + fmt.Sprintf("X-RateLimit-Remaining: %d\r\nX-RateLimit-Reset: %d\r\n", remaining, s.started.Add(reset+time.Second-1).Unix())
+	}
+
+	return headers + fmt.Sprintf("RateLimit-Remaining: %d\r\nRateLimit-Reset: %.0f\r\n", remaining, math.Ceil((reset - now).Seconds()))
+}
