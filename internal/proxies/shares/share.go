@@ -33,6 +33,16 @@ const (
 // hundreds of requests per second would otherwise not be reached.
 const CatchUp = 10 * time.Millisecond
 
+// UntilNextTurn spaces requests evenly. It returns the time from a request to the next turn, given how long after its
+// own turn the request was sent.
+func UntilNextTurn(late, interval time.Duration) time.Duration {
+	if late > CatchUp {
+		return interval
+	}
+
+	return interval - max(late, 0)
+}
+
 // Limit holds the limits of a site, or an amount of them.
 type Limit struct {
 	// Site names what the hosts of a target pattern share. It is empty if each host has its own limits.

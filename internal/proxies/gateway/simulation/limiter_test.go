@@ -1,6 +1,7 @@
 package simulation_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -222,6 +223,13 @@ func (s *scenario) best() (p plan) {
 	settings := newLimiters(s.setting, len(s.exits))
 	free := make([]time.Duration, s.clients)
 
+	var fastestFirst []int
+	for i := range s.exits {
+		fastestFirst = append(fastestFirst, i)
+	}
+
+	slices.SortFunc(fastestFirst, func(i, j int) int { return cmp.Compare(s.exits[i].delay, s.exits[j].delay) })
+
 	var paused time.Duration
 
 	for page := range s.pages {
@@ -236,7 +244,12 @@ func (s *scenario) best() (p plan) {
 
 		var arrival time.Duration
 
-		for i, e := range s.exits {
+		for _, i := range fastestFirst {
+			e := s.exits[i]
+			if chosen >= 0 && start+2*e.delay >= arrival+s.exits[chosen].delay {
+				break
+			}
+
 			t := s.firstArrival(start+e.delay, limits[i], settings[i])
 			if !e.banned && (chosen < 0 || t+e.delay < arrival+s.exits[chosen].delay) {
 				chosen = i

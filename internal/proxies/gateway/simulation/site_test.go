@@ -61,18 +61,17 @@ func (s *site) fetch(proxy, page int) string {
 		return ""
 	}
 
-	a := s.answer(proxy, page, attempt)
+	a := s.answer(proxy, page, attempt, time.Since(s.started))
 	time.Sleep(a.took + e.delay)
 
 	return fmt.Sprintf("HTTP/1.1 %d %s\r\nDate: %s\r\n%sContent-Length: %d\r\n\r\n%s",
 		a.status, http.StatusText(a.status), time.Now().UTC().Format(http.TimeFormat), a.headers, len(a.body), a.body)
 }
 
-func (s *site) answer(proxy, page, attempt int) (a answer) {
+func (s *site) answer(proxy, page, attempt int, now time.Duration) (a answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	now := time.Since(s.started)
 	l := s.limiters[proxy]
 	s.requests++
 
