@@ -1,0 +1,336 @@
+package classify
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/proxies/pace"
+)
+
+const (
+	// rememberFor is how long a site is expected to mean the same by a kind of refusal. If such refusals have passed
+	// within stormFor, the next may well be one of them.
+	rememberFor = 10 * time.Minute
+	stormFor    = 5 * time.Second
+	// While refusals are known to be a limit, every controlEvery-th attempt of a request is followed by a control, because
+	// its page may be refused as well.
+	controlEvery = 5
+	// A request whose page alone is asked to wait does so by itself from its ownWaitFrom-th refusal on.
+	ownWaitFrom = 3
+	// Without a control, a request is refused at least blindAttempts times. It also waits for a response to any other
+	// request, and for up to blindFor if the site says that the refusal is temporary.
+	blindAttempts = 4
+	blindFor      = 10 * time.Second
+	// An address is banned once it has been refused for longer than common limiters block. One that has never been served
+	// is banned after banProbes further refusals.
+	banAfter  = 90 * time.Second
+	banProbes = 2
+)
+
+// Attempt is what the gateway knows of one attempt.
+type Attempt struct {
+	Outcome
+
+	// Control is true if the attempt repeated a page that the site has served, instead of the client's request.
+	Control bool `json:"control,omitempty"`
+	// NoControl is true if the gateway has no such page. NoRetry is true if it cannot repeat the client's request.
+	NoControl bool `json:"noControl,omitempty"`
+	NoRetry   bool `json:"noRetry,omitempty"`
+	// Elapsed is the time since the request's first attempt.
+	Elapsed time.Duration `json:"elapsed,omitempty"`
+	// Inquiry is that of the request's latest Verdict.
+	Inquiry Inquiry `json:"inquiry,omitzero"`
+}
+
+// Inquiry holds the evidence about one request. It is zero until the request is refused.
+type Inquiry struct {
+	// Refusal is the page's latest refusal. Refusals counts those of its kind since a control was last refused.
+	Refusal  Outcome `json:"refusal"`
+	Refusals int     `json:"refusals,omitempty"`
+	// Contradictions counts the other pages that were served where this one had just been refused.
+	Contradictions int `json:"contradictions,omitempty"`
+	// Cleared is true if a control was refused like the page.
+	Cleared bool `json:"cleared,omitempty"`
+	// Surprising is true if an address refused the page although it was working.
+	Surprising bool `json:"surprising,omitempty"`
+}
+
+// Action is a request's next step.
+type Action string
+
+// The actions.
+const (
+	// Deliver ends the request. The client gets the page, or else its refusal.
+	Deliver Action = ""
+	// Retry repeats the request at its next turn.
+	Retry Action = "retry"
+	// Control repeats a page that the site has served, at the next turn of the address that has just refused.
+	Control Action = "control"
+)
+
+// Concern is what a refusal is due to, as far as the evidence shows.
+type Concern string
+
+// The concerns.
+const (
+	Unknown Concern = ""
+	Page    Concern = "page"
+	Limit   Concern = "limit"
+	// Block means that the address has been refused for long, and Ban that other addresses are served meanwhile or that
+	// a ban rule matches.
+	Block Concern = "block"
+	Ban   Concern = "ban"
+)
+
+// Verdict is what follows from an attempt.
+type Verdict struct {
+	Action  Action  `json:"action,omitempty"`
+	Concern Concern `json:"concern,omitempty"`
+	// After is how long the request waits by itself, before it waits for a turn.
+	After time.Duration `json:"after,omitempty"`
+	// Elsewhere means that even a session should try another address.
+	Elsewhere bool    `json:"elsewhere,omitempty"`
+	Inquiry   Inquiry `json:"inquiry,omitzero"`
+}
+
+// history is what a kind of refusal has turned out to mean at a site.
+type history struct {
+	// passed is when such a refusal last proved not to concern its page, and stuck when one last did.
+	passed, stuck time.Time
+	// paused is true if such refusals have paused an address.
+	paused bool
+}
+
+func recently(t, now time.Time) bool { return now.Sub(t) < rememberFor }
+
+// Observe ends the attempt, and decides the request's next step.
+func (t Ticket) Observe(attempt Attempt, now time.Time) Verdict {
+	s := t.site
+	q := &attempt.Inquiry
+	t.end(now)
+
+	var v Verdict
+
+	switch {
+	case attempt.Status == 0:
+		v.Action = Retry
+	case attempt.Control:
+		v = t.observeControl(&attempt, now)
+	case attempt.Refused():
+		v = t.observeRefusal(&attempt, now)
+	default:
+		if q.Surprising {
+			s.history[q.Refusal.kind()].passed = now
+		}
+
+		s.served(t, attempt.Outcome, q.Refusal.Refused(), now)
+	}
+
+	if attempt.Refused() {
+		t.judgeAddress(&v, attempt.Outcome, now)
+		s.recordRefusal(attempt.Outcome, now)
+	}
+
+	if v.Concern == Page {
+		s.finding.Pages++
+	}
+
+	v.Inquiry = *q
+
+	return v
+}
+
+func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
+	s := t.site
+	a := t.address
+	o := attempt.Outcome
+	q := &attempt.Inquiry
+
+	if q.Refusal.kind() != o.kind() {
+		*q = Inquiry{}
+	}
+
+	q.Refusal = o
+	q.Refusals++
+	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
+
+	// Unless this page is suspect, the refusal counts against the lanes. One of a kind that has concerned pages does so
+	// only once the request's control has been refused too.
+	h := s.history[o.kind()]
+	suspect := q.Contradictions > 0
+	limit := !suspect && (o.Wait > 0 || q.Cleared || !recently(h.stuck, now) && (recently(h.passed, now) || o.Explicit()))
+	weight := 0.0
+
+	switch {
+	case limit && o.Wait > 0:
+		weight = certain
+	case limit, !suspect && !recently(h.stuck, now):
+		weight = 1
+	}
+
+	s.refused(t, o, weight, limit, now)
+
+	v := t.nextStep(attempt, limit, now)
+	if limit && v.Concern == Unknown {
+		v.Concern = Limit
+	}
+
+	return v
+}
+
+// nextStep decides what follows a refusal of the client's request. limit is true if that is believed to be a limit.
+func (t Ticket) nextStep(attempt *Attempt, limit bool, now time.Time) Verdict {
+	s := t.site
+	q := &attempt.Inquiry
+
+	controlDue := q.Refusals > 1
+	if limit {
+		controlDue = q.Refusals%controlEvery == controlEvery-1
+	}
+
+	// A page may be asked to wait for its own sake. It must then neither pause every address, nor be every probe.
+	waitsAlone := attempt.Wait > 0 && q.Refusals >= ownWaitFrom
+	othersServed := s.all.lastServed.After(now.Add(-attempt.Elapsed))
+
+	switch {
+	case attempt.NoRetry:
+		return Verdict{}
+	case q.Refusals > 1 && t.address.lastServed.After(t.own.Sent), waitsAlone && othersServed && q.Refusals > controlEvery:
+		return s.contradict(attempt, now)
+	case waitsAlone && q.Refusals%(2*ownWaitFrom) != 0:
+		return Verdict{Action: Retry, After: attempt.Wait}
+	case attempt.Wait > 0 && !waitsAlone, attempt.Wait == 0 && !controlDue:
+		return Verdict{Action: Retry}
+	case attempt.NoControl:
+		return s.withoutControl(attempt, now)
+	}
+
+	return Verdict{Action: Control}
+}
+
+func (t Ticket) observeControl(attempt *Attempt, now time.Time) Verdict {
+	s := t.site
+	a := t.address
+	o := attempt.Outcome
+	q := &attempt.Inquiry
+
+	if !o.Refused() {
+		// The page's own refusals may have paused the lanes, and are no measurement.
+		if a.kind == q.Refusal.kind() && a.PausedFor(now) < stormFor {
+			a.proven = false
+			s.all.proven = false
+		}
+
+		s.served(t, o, false, now)
+
+		return s.contradict(attempt, now)
+	}
+
+	// An address that has never been served says nothing about the page.
+	known := a.Known() || s.Rotating
+	if known {
+		s.history[o.kind()].passed = now
+	}
+
+	s.refused(t, o, 2, known, now)
+
+	// A limiter that refuses the control in another way has let the page through.
+	if known && o.kind() != q.Refusal.kind() {
+		return s.contradict(attempt, now)
+	}
+
+	*q = Inquiry{Refusal: q.Refusal, Cleared: known, Surprising: q.Surprising}
+
+	return Verdict{Action: Retry, Concern: Limit}
+}
+
+// contradict counts evidence that the refusal concerns the page. The more often such refusals have passed, the more
+// evidence it takes.
+func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
+	q := &attempt.Inquiry
+	h := &s.history[q.Refusal.kind()]
+	q.Contradictions++
+	q.Cleared = false
+
+	needed := 2
+
+	switch {
+	case now.Sub(h.passed) < stormFor:
+		needed = 5
+	case recently(h.passed, now):
+		needed = 3
+	case recently(h.stuck, now):
+		needed = 1
+	}
+
+	if q.Contradictions >= needed {
+		h.stuck = now
+
+		return Verdict{Concern: Page}
+	}
+
+	// A limiter that this page keeps meeting just too early gives way after a rest.
+	after := q.Refusal.Wait
+	if !recently(h.stuck, now) {
+		after = max(after, pace.Backoff(attempt.Elapsed)/4)
+	}
+
+	return Verdict{Action: Retry, After: after}
+}
+
+// withoutControl decides for a request that no other page can be compared with.
+func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
+	k := attempt.kind()
+	h := &s.history[k]
+	temporary := k == explicit || k == unavailable
+
+	var leastWait time.Duration
+
+	switch {
+	case recently(h.stuck, now) && !recently(h.passed, now):
+		return Verdict{Concern: Page}
+	case s.works() && (temporary || recently(h.passed, now)), attempt.Inquiry.Refusals < blindAttempts:
+		return Verdict{Action: Retry}
+	case temporary, s.all.Pending() > 0 && !s.works():
+		leastWait = blindFor
+	case s.Shared, s.works():
+		leastWait = idleAfter
+	}
+
+	if attempt.Elapsed < leastWait {
+		return Verdict{Action: Retry}
+	}
+
+	// Later requests get the site's answer at once, as they would without the gateway.
+	h.stuck = now
+	s.all.Release()
+	s.wakeFrom = time.Time{}
+	s.wakeUntil = now
+
+	return Verdict{Concern: Page}
+}
+
+// judgeAddress adds what a refusal says about its address.
+func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
+	s := t.site
+	a := t.address
+	pausedFor := a.PausedFor(now)
+
+	if !a.Paused() || v.Concern == Page {
+		return
+	}
+
+	v.Elsewhere = !s.all.Paused() && (!a.Known() || a.Probes() > 0 || o.Wait > idleAfter)
+
+	if k := o.kind(); k != forbidden && k != banPage {
+		return
+	}
+
+	alone := !s.all.Paused() && s.all.lastServed.After(now.Add(-pausedFor))
+
+	switch {
+	case alone && !a.Known() && a.Probes() >= banProbes && !a.withSite, pausedFor >= banAfter && (alone || o.Rule):
+		v.Concern = Ban
+	case pausedFor >= banAfter/2:
+		v.Concern = Block
+	}
+}

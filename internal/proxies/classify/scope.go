@@ -1,0 +1,243 @@
+package classify
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/proxies/pace"
+)
+
+// Each refusal adds its weight to the excess of its address and of the site, and each response takes some off. A lane
+// pauses when its excess passes a threshold.
+const (
+	// certain is a weight that pauses a lane by itself.
+	certain = 10
+	// minOwnRun is how many responses an address's run needs to be a measurement, if the whole site was refused with it.
+	// A limit of the site would leave each address a share that is too small to count.
+	minOwnRun = 4
+	// A refusal is lone if no other comes within loneAfter responses. A site that sends such refusals is noisy for the
+	// next noisyFor responses. Under a learned limit they also come from slight overshoots, so it takes two within
+	// twoLoneWithin.
+	loneAfter     = 25
+	noisyFor      = 300
+	twoLoneWithin = 200
+)
+
+// stream is a lane with the evidence for its pause.
+type stream struct {
+	pace.Lane
+
+	excess float64
+	// lastServed is when the latest request that was served had been sent.
+	lastServed time.Time
+
+	// kind is that of the pause's first refusal. It is novel if only other kinds have paused the site before, as when an
+	// outage interrupts a limited crawl. proven is true if the refusals are known not to concern their pages.
+	kind          kind
+	novel, proven bool
+}
+
+// chance recognizes a site that refuses some requests at any rate. Its fields are counts of the site's responses.
+type chance struct {
+	served int
+	// loneAt is when the latest refusal will turn out to be lone, or 0.
+	loneAt                 int
+	noisyUntil, doubtUntil int
+}
+
+// tolerance returns the excess above which a lane pauses, and how much each response takes off.
+func (s *Site) tolerance() (threshold, credit float64) {
+	switch {
+	case s.Rotating: // many of its addresses may be banned
+		return 7, 1
+	case s.chance.noisy():
+		return 2.5, 0.12
+	case s.each.Active() || s.whole.Active():
+		return 1, 1.0 / loneAfter
+	}
+
+	return 1, 0.1
+}
+
+func (c *chance) noisy() bool { return c.served < c.noisyUntil }
+
+// served applies a response that is not a refusal. retried is true if its page had been refused before.
+func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
+	a := t.address
+
+	if !a.Known() {
+		s.working++
+	}
+
+	if s.all.IsProbe(t.whole) {
+		s.wakeFrom = now.Add(-s.all.PausedFor(now) - idleAfter)
+		s.wakeUntil = t.whole.Sent
+	}
+
+	if a.IsProbe(t.own) {
+		s.nextProbe = now
+		s.history[a.kind].paused = s.history[a.kind].paused || a.Known() && (a.proven || retried)
+	}
+
+	ownRun := !a.withSite || a.Served() >= minOwnRun
+	s.each.Served(&a.Lane, t.own, s.causeOf(&a.stream, retried, ownRun), now)
+	s.whole.Served(&s.all.Lane, t.whole, s.causeOf(&s.all, retried, true), now)
+	s.countChance()
+
+	_, credit := s.tolerance()
+	a.countServed(t.own.Sent, credit)
+	s.all.countServed(t.own.Sent, credit)
+
+	// An earlier request's response may arrive later, with an older count.
+	if t.own.Sent.Equal(a.lastServed) {
+		a.believe(o, t.own.Sent)
+	}
+}
+
+func (s *Site) causeOf(m *stream, retried, own bool) pace.Cause {
+	switch {
+	case s.NoSlowDown, !m.proven && !retried:
+		return pace.NoLimit
+	case m.novel, !own:
+		return pace.AnyLimit
+	}
+
+	return pace.OwnLimit
+}
+
+func (s *Site) countChance() {
+	c := &s.chance
+	c.served++
+
+	if c.served != c.loneAt {
+		return
+	}
+
+	limited := s.each.Active() || s.whole.Active()
+	if limited && !c.noisy() && c.served < c.doubtUntil {
+		s.each.Doubt()
+		s.whole.Doubt()
+	}
+
+	if !limited || c.noisy() || c.served < c.doubtUntil {
+		c.noisyUntil = c.served + noisyFor
+	}
+
+	c.doubtUntil = c.served + twoLoneWithin
+}
+
+func (m *stream) countServed(sent time.Time, credit float64) {
+	m.excess = max(m.excess-credit, 0)
+	m.lastServed = pace.Later(m.lastServed, sent)
+}
+
+// believe applies the allowance that a served response has announced.
+func (a *Address) believe(o Outcome, sent time.Time) {
+	if o.Reset <= minReset || o.Reset > maxReset {
+		a.Allow(0)
+
+		return
+	}
+
+	a.Allow(max(o.Remaining, 1))
+
+	if o.Remaining == 0 {
+		a.Announce(sent.Add(o.Reset))
+	}
+}
+
+// refused applies a refusal of the given weight. proven is true if it is known not to concern its page.
+func (s *Site) refused(t Ticket, o Outcome, weight float64, proven bool, now time.Time) {
+	a := t.address
+	wasPaused := a.Paused()
+	threshold, _ := s.tolerance()
+
+	if a.IsProbe(t.own) && !s.all.Paused() {
+		s.nextProbe = now.Add(pace.Backoff(a.PausedFor(now)) / time.Duration(s.spread()))
+	}
+
+	own, whole := s.apportion(t, o, weight, proven)
+	a.excess += own
+	a.refused = now
+	s.all.excess += whole
+
+	if weight > 0 && a.Known() && !wasPaused {
+		s.chance.loneAt = s.chance.served + loneAfter
+	}
+
+	// A site that asks a fresh address to wait, after others were refused, means all of them.
+	if o.Wait > 0 && (s.PauseSite || s.all.IsProbe(t.whole) && !wasPaused) {
+		s.all.Announce(now.Add(o.Wait))
+		s.all.excess = certain
+	}
+
+	sitePauses := s.all.Paused() || s.all.excess > threshold
+	if !s.Rotating && (wasPaused || a.excess > threshold || sitePauses && weight > 0) {
+		a.withSite = sitePauses || wasPaused && a.withSite
+		s.pause(&a.stream, o, proven)
+		s.each.Refused(&a.Lane, t.own, 1, now)
+		a.Announce(now.Add(o.Wait))
+	}
+
+	if sitePauses {
+		s.pause(&s.all, o, proven)
+		s.whole.Refused(&s.all.Lane, t.whole, s.spread(), now)
+	}
+}
+
+// apportion returns how much a refusal counts against its address, and against the whole site.
+func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own, whole float64) {
+	a := t.address
+	expected := proven && weight > 0 && !s.chance.noisy()
+
+	// An address that is still refused adds nothing, unless it should have recovered: its announced wait is over, or the
+	// rest of the site has recovered since.
+	recovered := a.IsProbe(t.own) && (o.Wait > 0 || a.refused.Before(s.wakeUntil))
+
+	switch {
+	case !a.Known() && s.works() && !s.Rotating && !proven: // it may have been banned all along
+		return certain, 0
+	case a.Paused() && !recovered, s.NoSlowDown:
+		return weight, 0
+	}
+
+	own = weight
+	if expected && s.each.Expects(t.own) {
+		own = certain
+	}
+
+	if expected && s.whole.Expects(t.whole) {
+		return own, certain
+	}
+
+	// One address alone says nothing about the others.
+	if s.lastRefused == a && !s.Rotating && !s.whole.Active() {
+		return own, 0
+	}
+
+	s.lastRefused = a
+
+	return own, min(weight, 1)
+}
+
+// pause records the evidence for a pause that is about to begin or to be extended.
+func (s *Site) pause(m *stream, o Outcome, proven bool) {
+	if !m.Paused() {
+		m.kind = o.kind()
+		m.novel = s.isNovel(m.kind)
+		m.proven = false
+		s.chance.loneAt = 0
+	}
+
+	m.excess = 0
+	m.proven = m.proven || proven
+}
+
+func (s *Site) isNovel(k kind) bool {
+	for _, h := range s.history {
+		if h.paused {
+			return !s.history[k].paused
+		}
+	}
+
+	return false
+}
