@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -27,7 +28,53 @@ type SiteSlowdown struct {
 	Next time.Time `json:"next"`
 }
 
-// Notes describes the site's limits, settings, ban rules and slowdowns for people, in one sentence each.
+// SiteFinding says what limits the crawl of a site through one pool now, and on what evidence.
+type SiteFinding struct {
+	Namespace string `json:"namespace"`
+	Pool      string `json:"pool,omitempty"`
+	// Scope is "address" or "site", or empty if the refusals have shown no limit. The limit is PerMinute or Concurrent.
+	Scope      string  `json:"scope,omitempty"`
+	PerMinute  float64 `json:"perMinute,omitempty"`
+	Concurrent int     `json:"concurrent,omitempty"`
+	// PausedUntil is set while the site refuses all addresses. It is the time of the next attempt.
+	PausedUntil time.Time `json:"pausedUntil,omitzero"`
+	// Refusals counts the refused attempts, of which the latest had Status. Pages counts the pages that were passed on as
+	// refused for their own sake.
+	Refusals int `json:"refusals"`
+	Status   int `json:"status"`
+	Pages    int `json:"pages,omitempty"`
+}
+
+func (f SiteFinding) describe() string {
+	proxies := "pool " + f.Pool
+	if f.Pool == "" {
+		proxies = "namespace " + f.Namespace
+	}
+
+	scope := "all addresses of " + proxies + " together"
+	if f.Scope == "address" {
+		scope = "each address of " + proxies
+	}
+
+	var state string
+
+	switch {
+	case !f.PausedUntil.IsZero():
+		state = fmt.Sprintf("The site refuses every address of %s, and is tried again at %s UTC", proxies, f.PausedUntil.UTC().Format(time.TimeOnly))
+	case f.Concurrent > 0:
+		state = fmt.Sprintf("The site limits %s, so the gateway sends %d at a time", scope, f.Concurrent)
+	case f.PerMinute > 0:
+		state = fmt.Sprintf("The site limits %s, so the gateway sends %.0f requests per minute", scope, f.PerMinute)
+	case f.Pages > 0:
+		state = fmt.Sprintf("No limit of the site slows down %s, but %d of its pages are refused from addresses that get others", proxies, f.Pages)
+	default:
+		state = "No limit of the site slows down " + proxies + " now"
+	}
+
+	return fmt.Sprintf("%s (refused attempts: %d; the latest had status %d).", state, f.Refusals, f.Status)
+}
+
+// Notes describes the site's limits, settings, ban rules and findings for people, in one sentence each.
 func (s SiteDetails) Notes() (notes []string) {
 	if l := s.Limits; l != nil {
 		notes = append(notes, fmt.Sprintf("Limits of %s: %s.", describeTarget(l.Target, l.IncludeSubdomains), l.describe()))
@@ -39,7 +86,13 @@ func (s SiteDetails) Notes() (notes []string) {
 	if s.Entry != nil {
 		notes = append(notes, s.Entry.notes(s.Limits != nil)...)
 	}
+	for _, f := range s.Findings {
+		notes = append(notes, f.describe())
+	}
 	for _, slow := range s.Slowdowns {
+		if slices.ContainsFunc(s.Findings, func(f SiteFinding) bool { return f.Namespace == slow.Namespace }) {
+			continue
+		}
 		state := fmt.Sprintf("It accepts requests again, at %.0f per minute and rising.", slow.PerMinute)
 		if slow.Refusing {
 			state = "The next request is sent at " + slow.Next.UTC().Format(time.TimeOnly) + " UTC."

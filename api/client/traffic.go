@@ -183,6 +183,8 @@ type SiteDetails struct {
 	// Limits is nil unless the targets file limits the site.
 	Limits    *SiteLimits    `json:"limits,omitempty"`
 	Slowdowns []SiteSlowdown `json:"slowdowns,omitempty"`
+	// Findings say what the gateways have learned of the site's own limits, for each pool that has met one.
+	Findings []SiteFinding `json:"findings,omitempty"`
 	// Entry is nil unless the targets file has an entry for the site.
 	Entry *SiteEntry `json:"entry,omitempty"`
 	// Moves lists the sessions that moved within the window, newest first, and at most 20 for each namespace.

@@ -22,7 +22,12 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 		return Grant{}, err
 	}
 	w := newWaiter(&req, now)
-	e.tryOrEnqueue(w, now)
+	if req.EarlyTrial {
+		e.tryEarlyTrial(w, now)
+	}
+	if !w.done {
+		e.tryOrEnqueue(w, now)
+	}
 	switch {
 	case w.done:
 	case w.queue == nil:

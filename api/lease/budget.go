@@ -79,8 +79,8 @@ func (u *proxyUsage) nextTurn(s *site) instant {
 
 func (u *proxyUsage) takeTurn(s *site, p *proxy, now instant) {
 	turn := now
-	if u.proxy != nil && now-u.nextTurn(s) <= shares.CatchUp {
-		turn = min(now, u.nextTurn(s))
+	if u.proxy != nil {
+		turn += shares.UntilNextTurn(now-u.nextTurn(s), 0)
 	}
 	u.proxy = p
 	u.lastTurn = turn

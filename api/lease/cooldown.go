@@ -38,6 +38,8 @@ type cooldown struct {
 	inherited bool
 	// trial is the ID of the active trial lease, if any.
 	trial string
+	// early is true if the latest trial began before the deadline. It is not journaled.
+	early bool
 	// blocking is true while the proxy must not be leased for the target: before the deadline in the `until`
 	// field, and during a trial.
 	blocking bool
@@ -91,7 +93,7 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 }
 
 // ClearTarget ends the cooldowns of all proxies and remembered addresses for a target, and returns how many it
-// ended. It also ends the target's slowdowns.
+// ended. It also ends the target's slowdowns, and makes the gateways forget what they have learned about it.
 func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err error) {
 	now, err := e.begin()
 	if err != nil {
@@ -114,6 +116,7 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 	for _, s := range slices.Clone(e.slowdowns[target]) {
 		e.endSlowdown(s, now)
 	}
+	e.feed.record(feedEntry{host: target, cleared: true})
 	return cleared, e.finish()
 }
 
@@ -125,6 +128,7 @@ func (e *Engine) coolDown(p *proxy, target string, d time.Duration, now instant)
 		c.result = ResultRateLimited
 	}
 	c.guessed = false
+	c.early = false
 	e.coolDownUntil(p, c, max(c.until, now+d), now)
 	return c
 }

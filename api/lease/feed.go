@@ -45,8 +45,11 @@ type feed struct {
 	polled  chan struct{}
 }
 
-// feedEntry names a proxy that changed, or else the slowdown of a host.
-type feedEntry struct{ uid, host, namespace string }
+// feedEntry names a proxy that changed, the slowdown of a host, or a host that was cleared.
+type feedEntry struct {
+	uid, host, namespace string
+	cleared              bool
+}
 
 type reader struct {
 	position int
@@ -147,6 +150,8 @@ func (e *Engine) update(since reservation.Cursor) reservation.Update {
 	for _, change := range f.log[since.Position-f.start:] {
 		switch p := e.fleet.proxies[change.uid]; {
 		case seen[change]:
+		case change.cleared:
+			u.Cleared = append(u.Cleared, shares.IDOf(change.host))
 		case change.host != "":
 			u.Paces = append(u.Paces, e.paceOf(change.host, change.namespace))
 		case p != nil:
@@ -172,7 +177,9 @@ func (e *Engine) addSnapshot(u *reservation.Update) {
 	}
 	for host, slowdowns := range e.slowdowns {
 		for _, s := range slowdowns {
-			u.Paces = append(u.Paces, e.paceOf(host, s.namespace))
+			if !s.found {
+				u.Paces = append(u.Paces, e.paceOf(host, s.namespace))
+			}
 		}
 	}
 }
@@ -180,10 +187,11 @@ func (e *Engine) addSnapshot(u *reservation.Update) {
 func (e *Engine) paceOf(host, namespace string) reservation.TargetPace {
 	current := reservation.TargetPace{Host: host, Namespace: namespace}
 	for _, s := range e.slowdowns[host] {
-		if s.namespace == namespace {
-			current.Pace = s.pace
+		if s.namespace != namespace || s.found {
+			continue
 		}
-		if s.namespace == namespace && s.pace == reservation.Recovering {
+		current.Pace = s.pace
+		if s.pace == reservation.Recovering {
 			current.PerMinute = min(s.perMinute, shares.Unlimited)
 		}
 	}
@@ -223,7 +231,11 @@ func (f *feed) cursor() reservation.Cursor {
 // recordChange records that the state of p changed.
 func (f *feed) recordChange(p *proxy) { f.record(feedEntry{uid: p.UID}) }
 
-func (f *feed) recordSlowdown(s *slowdown) { f.record(feedEntry{host: s.host, namespace: s.namespace}) }
+func (f *feed) recordSlowdown(s *slowdown) {
+	if !s.found {
+		f.record(feedEntry{host: s.host, namespace: s.namespace})
+	}
+}
 
 func (f *feed) record(change feedEntry) {
 	if len(f.log) >= 2*feedLength {

@@ -122,6 +122,8 @@ type Request struct {
 	Only string
 	// Conceal rules out the proxies with Candidate.RevealsClient. A session leaves such a proxy for Target.
 	Conceal bool
+	// EarlyTrial asks for a trial of the proxy Only, although its ban for Target has not ended.
+	EarlyTrial bool
 	// Exclude lists the UIDs of proxies to skip. It is not supported with Session.
 	Exclude []string
 	// Waited is how long the caller waited in earlier calls for the same request. It preserves the request's

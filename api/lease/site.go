@@ -258,10 +258,8 @@ func (s *site) takeTurn(host string, p *proxy, c *client, now instant) *usage {
 }
 
 func (t *turn) take(e *Engine, interval time.Duration, now instant) {
-	if t.next < now-shares.CatchUp {
-		t.next = now
-	}
-	t.next = min(t.next+interval, -never)
+	// A turn that is still ahead stays so, as when a batch takes several at once.
+	t.next = min(max(t.next, now)+shares.UntilNextTurn(now-t.next, interval), -never)
 	if t.next > now {
 		e.schedule(&t.alarm, t.next)
 	}

@@ -24,14 +24,21 @@ const (
 	// recentBan is how old a ban may be for a slowdown to explain it.
 	recentBan    = 10 * time.Second
 	maxSlowdowns = 4096
+	// followFor is how long a found pace lasts without being repeated.
+	followFor = 5 * time.Second
 )
 
 // slowdown paces the grants for a host that refused several addresses. It covers the proxies of one namespace, so
 // that a team cannot slow down another team's crawl. It is not journaled: a target that still refuses after a restart
 // causes a new one.
+//
+// A current gateway paces itself, and its slowdown only makes direct leases follow (see Engine.follow). A gateway of
+// release 0.6.0 sends observations instead, and relies on the slowdown to find the pace.
 type slowdown struct {
 	host, namespace string
-	pace            reservation.Pace
+	// found is true if a gateway has found the pace.
+	found bool
+	pace  reservation.Pace
 	// since is when the current pace began, and pausedUntil the end of the target's Retry-After.
 	since, pausedUntil instant
 	backoff            time.Duration
@@ -64,6 +71,49 @@ func (e *Engine) Slowdowns(host string) map[string]reservation.Slowdown {
 	return all
 }
 
+// follow makes the direct leases of a host take the pace that a gateway has found, for as long as it repeats that.
+func (e *Engine) follow(found reservation.FoundPace, now instant) {
+	i := slices.IndexFunc(e.slowdowns[found.Host], func(s *slowdown) bool { return s.namespace == found.Namespace })
+
+	var s *slowdown
+
+	switch {
+	case i >= 0:
+		s = e.slowdowns[found.Host][i]
+	case len(e.slowdowns) < maxSlowdowns:
+		s = e.newSlowdown(found.Host, found.Namespace)
+		s.found = true
+		e.assignSites(now)
+	}
+
+	if s == nil || !s.found {
+		return
+	}
+
+	s.backoff = maxBackoff
+	s.perMinute = found.PerMinute
+	s.setPace(e, found.Pace, now)
+	s.turn.next = min(s.turn.next, now+s.interval(now))
+
+	// The gateway's own requests test a site that refuses.
+	if found.Pace == reservation.Refusing {
+		s.turn.next = now + found.Next + minBackoff
+	}
+
+	e.schedule(&s.turn.alarm, max(s.turn.next, now))
+	e.schedule(&s.end.alarm, now+found.Next+followFor)
+}
+
+func (e *Engine) newSlowdown(host, namespace string) *slowdown {
+	s := &slowdown{host: host, namespace: namespace, minPerMinute: 120}
+	s.turn.alarm.handler = s
+	s.end.alarm.handler = &s.end
+	s.end.slowdown = s
+	e.slowdowns[host] = append(e.slowdowns[host], s)
+
+	return s
+}
+
 // observe applies a gateway's observation of a response on the lease r.
 func (e *Engine) observe(r *record, o reservation.Observation, now instant) {
 	p := e.fleet.proxies[r.proxy.UID]
@@ -71,7 +121,7 @@ func (e *Engine) observe(r *record, o reservation.Observation, now instant) {
 		return
 	}
 	s := e.slowdownOf(o.Target, p)
-	refusing := s != nil && s.pace == reservation.Refusing
+	refusing := s != nil && !s.found && s.pace == reservation.Refusing
 	switch {
 	case refusing && o.Refused:
 		if r.granted > s.since {
@@ -91,9 +141,13 @@ func (e *Engine) slowDown(p *proxy, o reservation.Observation, now instant) {
 		if len(e.slowdowns) >= maxSlowdowns {
 			return
 		}
-		s = &slowdown{host: o.Target, namespace: team.NamespaceOf(p.Key), grants: o.Served, countedFrom: now - o.ServedWithin(), minPerMinute: 120}
-		s.turn.alarm.handler, s.end.alarm.handler, s.end.slowdown = s, &s.end, s
-		e.slowdowns[s.host] = append(e.slowdowns[s.host], s)
+		s = e.newSlowdown(o.Target, team.NamespaceOf(p.Key))
+		s.found = true
+	}
+	if s.found {
+		s.found = false
+		s.grants = o.Served
+		s.countedFrom = now - o.ServedWithin()
 	}
 	s.backoff, s.minPerMinute = minBackoff, max(s.minPerMinute/2, float64(time.Minute)/float64(maxBackoff))
 	s.setPace(e, reservation.Refusing, now)
@@ -126,6 +180,15 @@ func (e *Engine) slowdownOf(host string, p *proxy) *slowdown {
 			return s
 		}
 	}
+	return nil
+}
+
+// slowdownFor is like slowdownOf, but returns nil for a gateway's request if the gateways pace themselves.
+func (e *Engine) slowdownFor(host string, p *proxy, fromGateway bool) *slowdown {
+	if s := e.slowdownOf(host, p); s != nil && (!s.found || !fromGateway) {
+		return s
+	}
+
 	return nil
 }
 

@@ -11,8 +11,22 @@ func (e *Engine) beginTrial(p *proxy, r *record) {
 		return
 	}
 	r.trial, c.trial = true, r.id
+	c.early = c.indexedUntil > 0
 	e.setBlocking(c, true)
 	e.stageChange(c.change())
+}
+
+// tryEarlyTrial grants w a trial on the banned proxy that it names, if no other trial is active. The ban's deadline stays as
+// it is, unless the trial passes.
+func (e *Engine) tryEarlyTrial(w *waiter, now instant) {
+	p := e.fleet.proxies[w.req.Only]
+	if p == nil || !p.banned(w.req.Target) || p.cooldowns[w.req.Target].inTrial() {
+		return
+	}
+
+	e.updateProxy(p, func() { e.setBlocking(p.cooldowns[w.req.Target], false) })
+	e.try(w, now)
+	e.updateProxy(p, func() { e.updateTrialBlock(p, w.req.Target) })
 }
 
 // endTrial allows another trial if r was the trial lease and ended without a report that resolved the ban.
@@ -51,7 +65,7 @@ func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 		return
 	}
 	e.clearOthers(p, target, now)
-	if c.until <= now {
+	if c.until <= now || c.early {
 		e.clearCooldown(p, c)
 		e.serveWaiters(p, now)
 		return

@@ -106,7 +106,7 @@ func (w *waiter) exhausted(p *proxy) bool {
 	if s == nil {
 		return false
 	}
-	slow := s.engine.slowdownOf(w.req.Target, p)
+	slow := s.engine.slowdownFor(w.req.Target, p, w.req.Reservation)
 	return w.paused() || slow != nil && slow.turn.pending() || s.remaining(p) <= 0
 }
 
@@ -149,7 +149,7 @@ func (e *Engine) proxyDelays(w *waiter, now instant) (delays []time.Duration, sl
 			continue
 		}
 		usable = true
-		slowed = min(slowed, e.slowdownOf(w.req.Target, p).delay(now))
+		slowed = min(slowed, e.slowdownFor(w.req.Target, p, w.req.Reservation).delay(now))
 		if len(delays) == 0 || !math.IsInf(w.site.limits.perProxy, 1) {
 			delays = w.site.appendDelays(delays, p, w.minCount, now)
 		}

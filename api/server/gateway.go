@@ -44,8 +44,19 @@ func (s *server) gatewayRoutes(r chi.Router) {
 	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
 	r.Post(reservation.PathFeed, s.onLeader(s.feed))
 	r.Post(reservation.PathTurn, s.onLeader(s.awaitTurn))
+	r.Post(reservation.PathPaceWait, s.paceRoute(s.pace.Wait))
+	r.Post(reservation.PathPaceObserve, s.paceRoute(s.pace.Observe))
+	r.Post(reservation.PathFindings, s.paceRoute(s.pace.Publish))
 	r.Put(reservation.PathHeartbeat, s.onLeader(s.heartbeat))
 	r.Post("/v1/sessions/{name}/report", s.onLeader(s.reportSession))
+}
+
+func (s *server) paceRoute(serve func(http.ResponseWriter, *http.Request, *lease.Engine) error) http.HandlerFunc {
+	return s.onLeader(func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+		if err := serve(w, r, e); err != nil {
+			s.fail(w, r, err)
+		}
+	})
 }
 
 // isGatewayCall reports whether r is one of a gateway's frequent calls, which are logged at debug level.
@@ -119,6 +130,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 		Target: target, TTL: ttl, Client: who.Client, Quota: who.Quota, Session: order.Session,
 		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
 		Waited: time.Duration(order.WaitedMillis) * time.Millisecond, Conceal: order.Conceal,
+		EarlyTrial: r.Header.Get(reservation.HeaderEarlyTrial) != "",
 	}
 	req.Gateway, req.Prepaid = r.Header.Get(reservation.HeaderGateway), r.Header.Get(reservation.HeaderFromShare) != ""
 	if grace, err := strconv.ParseUint(r.Header.Get(reservation.HeaderGrace), 10, 16); err == nil {

@@ -414,6 +414,30 @@ paths:
       responses:
         "204": {description: The request is counted.}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/pace/wait:
+    post:
+      operationId: gatewayPaceWait
+      summary: Wait for a turn at a site whose limit several gateways share
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: The turn or the time until the next., content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/pace/observe:
+    post:
+      operationId: gatewayPaceObserve
+      summary: End a turn with the site's response
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: The request's next step., content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/pace/findings:
+    post:
+      operationId: gatewayPaceFindings
+      summary: Publish the limits that a gateway has found by itself
+      requestBody: {required: true, content: {application/json: {schema: {type: array, items: {type: object}}}}}
+      responses:
+        "204": {description: The findings are stored.}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/gateway/heartbeat:
     put:
       operationId: gatewayHeartbeat
@@ -1680,6 +1704,22 @@ components:
             failures: {$ref: "#/components/schemas/FailedRequests"}
             bans: {type: array, items: {$ref: "#/components/schemas/AddressBan"}, description: "The latest ban of each address in the last 7 days, newest first. The parameters search and limit apply."}
             banMatches: {type: integer, description: The number of bans without that limit.}
+            findings:
+              type: array
+              description: What limits the crawl now, for each pool that the site has recently refused or limited.
+              items:
+                type: object
+                required: [namespace, refusals, status]
+                properties:
+                  namespace: {type: string}
+                  pool: {type: string}
+                  scope: {enum: [address, site], description: Absent if the refusals have shown no limit.}
+                  perMinute: {type: number}
+                  concurrent: {type: integer}
+                  pausedUntil: {type: string, format: date-time, description: The next attempt at a site that refuses all addresses.}
+                  refusals: {type: integer, description: The number of refused attempts.}
+                  status: {type: integer, description: The status of the latest.}
+                  pages: {type: integer, description: The pages that were refused for their own sake.}
             slowdowns:
               type: array
               description: The pace for the proxies of each namespace of which the site refused several.

@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/addonapi"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/api/server/internal/paceapi"
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/pkg/attention"
@@ -103,6 +104,7 @@ type server struct {
 	addons  *addonapi.Routes
 	traffic *trafficapi.Traffic
 	usage   *trafficapi.Usage
+	pace    *paceapi.Routes
 }
 
 // API is the HTTP handler for all API routes.
@@ -127,7 +129,8 @@ func New(o Options) (*API, error) {
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
-	s.traffic = &trafficapi.Traffic{Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
+	s.pace = paceapi.New(o.Clock)
+	s.traffic = &trafficapi.Traffic{Findings: s.pace.Findings, Fleet: s.fleet, Usage: s.usage, SiteLimits: o.Targets.limitsOf, SiteEntry: o.Targets.entryOf, Access: o.Tokens.accessOf, Clock: o.Clock}
 	s.traffic.ProbeFailing = s.probeFailing
 	if err := s.registerMetrics(); err != nil {
 		return nil, err

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
@@ -32,7 +33,8 @@ const (
 
 // gatewaySettings are shared by `fairlead gateway` and `fairlead dev`.
 type gatewaySettings struct {
-	address string
+	waitGiven func() bool
+	address   string
 	// accessLog is the path of the access log, or "".
 	accessLog string
 	files     gatewayFiles
@@ -139,7 +141,8 @@ func (s *gatewaySettings) addFlags(f *pflag.FlagSet) {
 	o := &s.options
 	s.files.addFlags(f)
 	f.StringVar(&s.address, flagGatewayAddress, "127.0.0.1"+defaultGatewayPort, "`host:port` of the gateway, the forward proxy that crawlers use")
-	f.DurationVar(&o.Wait, "gateway-wait", 10*time.Second, "`time` that a request waits for a free proxy before it gets a 503")
+	f.DurationVar(&o.Wait, "gateway-wait", 10*time.Second, "`time` that a request waits if no proxy can serve it; one that can be served waits for 2m, unless this flag is set")
+	s.waitGiven = func() bool { return f.Changed("gateway-wait") }
 	f.DurationVar(&o.IdleTimeout, "gateway-idle-timeout", 90*time.Second, "`time` without traffic after which the gateway closes a connection or tunnel")
 	f.DurationVar(&o.Grace, "gateway-grace", 2*time.Minute, "`time` for which the gateway continues to serve while the API is unavailable")
 	f.IntVar(&o.MaxConnections, "gateway-max-connections", 10000, "maximum `number` of client connections to the gateway")
@@ -172,6 +175,9 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 		return nil, nil, err
 	}
 	s.options.Clock, s.options.Log, s.options.Metrics = clock.RealClock{}, slog.Default(), registry
+	if !s.waitGiven() {
+		s.options.TurnWait = slots.MaxTurnWait
+	}
 	s.options.LeaseTTL = cmp.Or(s.options.LeaseTTL, defaultGatewayTTL)
 	if err := s.files.load(&s.options); err != nil {
 		return nil, nil, err

@@ -23,6 +23,10 @@ const (
 	PathFeed    = "/v1/gateway/feed"
 	// An API of release 0.5.0 lacks PathTurn.
 	PathTurn = "/v1/gateway/turn"
+	// These take the messages of package wait. An API of release 0.6.0 lacks them.
+	PathPaceWait    = "/v1/gateway/pace/wait"
+	PathPaceObserve = "/v1/gateway/pace/observe"
+	PathFindings    = "/v1/gateway/pace/findings"
 )
 
 // PathHeartbeat takes a Heartbeat by PUT. An API of release 0.4.0 lacks it.
@@ -37,6 +41,8 @@ const (
 	HeaderCrawler = "Fairlead-Crawler"
 	// HeaderFromShare marks an order whose requests the gateway counts against its own share of the target's limits.
 	HeaderFromShare = "Fairlead-Prepaid"
+	// HeaderEarlyTrial marks an order that asks for a trial of the banned proxy Only, before its cooldown has ended.
+	HeaderEarlyTrial = "Fairlead-Early-Trial"
 )
 
 // MaxIDs limits the lease IDs in each Renew or Release list, so that a request fits the API's body limit.
@@ -66,8 +72,9 @@ type Order struct {
 	Conceal bool `json:"conceal,omitempty"`
 	// Release lists reservations to end first, which frees their quota.
 	Release []string `json:"release,omitempty"`
-	// FromShare is sent as HeaderFromShare.
-	FromShare bool `json:"-"`
+	// FromShare is sent as HeaderFromShare, and EarlyTrial as HeaderEarlyTrial.
+	FromShare  bool `json:"-"`
+	EarlyTrial bool `json:"-"`
 }
 
 // Turn asks the API to count a further request in the tunnel that has the reservation ID. The response is 204 when
@@ -159,6 +166,8 @@ type Sync struct {
 	// The API sets these. Gateway is the value of HeaderGateway.
 	Gateway string `json:"-"`
 	Caller  Caller `json:"-"`
+	// Found lists the paces that gateways have found for whole sites, which direct leases then follow.
+	Found []FoundPace `json:"-"`
 }
 
 // Move rebinds a session for one target, after the session's own proxy has failed. ID is the reservation that
@@ -235,6 +244,8 @@ type Update struct {
 	Rules    map[string]Rules        `json:"rules,omitempty"`
 	// Paces lists the targets whose pace changed. In a snapshot, it lists all that are slowed down.
 	Paces []TargetPace `json:"paces,omitempty"`
+	// Cleared lists the hosts whose cooldowns an operator has cleared. Gateways forget what they have learned about them.
+	Cleared []shares.SiteID `json:"cleared,omitempty"`
 	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.
 	Wanted map[string]int `json:"wanted,omitempty"`
 }

@@ -23,6 +23,13 @@ type TargetPace struct {
 	PerMinute float64 `json:"perMinute,omitempty"`
 }
 
+// FoundPace is a pace that a gateway follows by itself. Next is the time until a refusing site is tested again.
+type FoundPace struct {
+	TargetPace
+
+	Next time.Duration
+}
+
 // Slowdown is a pace with its current rate, and the earliest time of the next request.
 type Slowdown struct {
 	Pace      Pace
@@ -33,7 +40,7 @@ type Slowdown struct {
 // maxSeconds limits the durations of an Observation to a day.
 const maxSeconds = 24 * 60 * 60
 
-// Observation reports to the API how a target responded on the reservation ID. A gateway sends one to start a slowdown,
+// Observation reports to the API how a target responded on the reservation ID. A gateway of release 0.6.0 sends one to start a slowdown,
 // and for each response while the target's pace is Refusing.
 type Observation struct {
 	ID                string `json:"id"`

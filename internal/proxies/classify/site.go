@@ -122,8 +122,14 @@ func (s *Site) Paused(a *Address) bool { return s.all.Paused() || a.Paused() }
 // Limited reports whether the site as a whole is paused, or has shown a limit.
 func (s *Site) Limited() bool { return s.all.Paused() || s.each.Active() || s.whole.Active() }
 
-// Used returns when a request last waited, began or ended.
-func (s *Site) Used() time.Time { return s.used }
+// Vouch records that the site has served an address at some time, although no Ticket has shown that.
+func (s *Site) Vouch(a *Address, now time.Time) {
+	if !a.Known() {
+		s.working++
+		a.lastServed = now.Add(-rememberFor)
+		s.all.lastServed = pace.Later(s.all.lastServed, a.lastServed)
+	}
+}
 
 // Known reports whether the site has ever served the address.
 func (a *Address) Known() bool { return !a.lastServed.IsZero() }

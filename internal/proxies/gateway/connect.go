@@ -55,11 +55,12 @@ func (x *exchange) startTunnel(ctx context.Context) (*response, error) {
 // respond to it. The caller must pass the result to serveTunnel.
 func (x *exchange) openTunnel(ctx context.Context) (*response, error) {
 	err := x.run(ctx)
-	x.dropPending()
+	x.dropPending(ctx)
 	r := x.final
 	if r == nil {
 		return nil, cmp.Or(err, context.Canceled)
 	}
+	x.endTurn(ctx, r)
 	if !x.tentative {
 		x.moveIfDetoured(ctx, &r.attempt, x.body != nil)
 	}
@@ -80,7 +81,7 @@ func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
 	x.body = x.awaitHello(r.conn)
 	if x.body == nil && !x.rules.Tunnel && x.carriesPlainHTTP() {
 		r.result = traffic.Tunnel
-		x.finish(r)
+		x.finish(ctx, r)
 		x.intercept(ctx, x.target, nil)
 		return
 	}

@@ -1,9 +1,11 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
@@ -12,16 +14,16 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/pace"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
-// maxAttempts limits the attempts for one request. Each attempt uses a different proxy. The exception is a
+// maxAttempts limits the attempts for one request that fail. Each uses a different proxy. The exception is a
 // rotating proxy, which has many exit addresses and may be tried again.
 const maxAttempts = 4
 
-// maxRepeats limits the attempts that do not count, because they are no reason to give up: those that exceeded the rate
-// of an address, and those on a proxy that dropped a connection but is still the best choice.
+// maxRepeats limits the further attempts on a proxy that dropped a connection, but is still the best choice.
 const maxRepeats = 8
 
 // proxyError is a failure of a proxy, or of the proxy's connection to the target.
@@ -37,6 +39,7 @@ func (e *proxyError) Unwrap() error { return e.err }
 // at a time through that proxy.
 type attempt struct {
 	slots.Use
+	turn turn
 	// detour is true if a session's request uses a proxy that the session is not bound to.
 	detour bool
 	// nextExit is true if the attempt stays on the session's rotating proxy, but asks it for a different exit
@@ -50,9 +53,15 @@ type attempt struct {
 type failover struct {
 	*peer
 	target target
+	// arrived is when the request first needed a slot.
+	arrived time.Time
 	// opaque is true for a tunnel that is not intercepted. Its request is only the ClientHello, if any.
 	opaque bool
-	// attempts does not include the repeats.
+	// control is true if the request is not the client's, but a control. refusedBy is the UID of the latest proxy on which
+	// the site has refused the request.
+	control   bool
+	refusedBy string
+	// attempts does not include the repeats, which also count the refusals.
 	attempts, repeats int
 	latest            attempt
 	tried             []string
@@ -61,17 +70,16 @@ type failover struct {
 	// sameProxy makes the next attempt reuse the session's proxy, or the same rotating proxy. tryExit also makes
 	// that attempt ask for a different exit address (see attempt.nextExit).
 	sameProxy, tryExit bool
-	// suspects are the slots whose failure may have been the target's fault. forbidden are the slots that got a
-	// 403. Both are blamed only if a later attempt succeeds (see recordSuccess).
-	suspects, forbidden []*slots.Slot
-	// pace is the target's pace after its latest response.
-	pace reservation.Pace
+	// suspects are the slots whose failure may have been the target's fault. refusedExit is a session's slot on a rotating
+	// proxy that was refused. Both are blamed only if a later attempt succeeds (see recordSuccess).
+	suspects    []*slots.Slot
+	refusedExit *slots.Slot
 	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
 	// cause is the reason that the latest attempt was abandoned.
 	moved, cause string
 	// dropped is the UID of the latest attempt's proxy, if that dropped the connection before the request was sent.
 	dropped string
-	// waited is how long all attempts waited for their slots.
+	// waited is how long all attempts waited for their slots, or the request's age once it has been refused.
 	waited time.Duration
 	// waitedInVain is how long the request last waited for a slot without getting one.
 	waitedInVain time.Duration
@@ -88,12 +96,13 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	r.Hurry = noWait
 	r.Waited = f.waited
 	started := time.Now()
+	f.arrived = cmp.Or(f.arrived, started)
 	a, err := f.getSlot(ctx, r)
 	if refusal, ok := errors.AsType[*slots.Refusal](err); ok && refusal.Code == slots.CodeByteLimit && r.Session != "" {
 		// The session may be bound to a pool that has reached its limit, while another pool can serve it.
 		r.Session, r.Exclude, f.cause = "", slices.Clone(f.tried), slots.CodeByteLimit
-		a = attempt{detour: true}
-		a.Use, err = f.slots.Get(ctx, r)
+		a, err = f.acquire(ctx, r)
+		a.detour = true
 	}
 	a.waited = time.Since(started)
 	if err != nil {
@@ -116,9 +125,11 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err error) {
 	if len(f.tried) > 0 && !f.sameProxy {
 		other := r
-		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
+		other.Session = ""
+		other.Exclude = slices.Clone(f.tried)
 		other.Dropped = f.dropped
-		a.Use, err = f.slots.Get(ctx, other)
+		a, err = f.acquire(ctx, other)
+		a.detour = r.Session != ""
 		if err == nil && a.Proxy.UID == f.dropped && f.repeats < maxRepeats {
 			f.attempts--
 			f.repeats++
@@ -126,22 +137,22 @@ func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err
 		f.dropped = ""
 	}
 	// If no other proxy is available, retry a rotating proxy: a new connection to it can get a new exit address.
-	if len(f.tried) == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && (f.attempts == 0 || f.latest.Proxy.Rotating) {
-		a = attempt{nextExit: f.tryExit}
-		a.Use, err = f.getPreferred(ctx, r)
+	if len(f.tried) == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && (f.attempts == 0 || f.latest.Proxy.Rotating || f.refusedBy != "") {
+		a, err = f.getPreferred(ctx, r)
+		a.nextExit = f.tryExit
 	}
 	return a, err
 }
 
 // getPreferred gets a slot on f.preferred if that proxy can serve the request, and otherwise on any proxy.
-func (f *failover) getPreferred(ctx context.Context, r slots.Request) (slots.Use, error) {
+func (f *failover) getPreferred(ctx context.Context, r slots.Request) (attempt, error) {
 	if f.preferred != "" && (f.attempts == 0 || f.opaque) {
-		use, err := f.slots.Get(ctx, r.On(f.preferred))
+		a, err := f.acquire(ctx, r.On(f.preferred))
 		if !errors.Is(err, slots.ErrNoOther) {
-			return use, err
+			return a, err
 		}
 	}
-	return f.slots.Get(ctx, r)
+	return f.acquire(ctx, r)
 }
 
 func (f *failover) slotRequest() slots.Request {
@@ -165,6 +176,9 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 	if f.skipUnroutable(a, err) {
 		return ctx.Err() == nil
 	}
+	if f.awaitCapacity(ctx, a, err) {
+		return true
+	}
 	f.metrics.of(a.Slot).failures.Inc()
 	f.markTried(a, client.MovedUnhealthy)
 	// An invalid certificate may come from a proxy that intercepts TLS. If a second proxy gets one too, it is the
@@ -187,6 +201,29 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 	return true
 }
 
+// awaitCapacity reports whether err is a vendor's 429 to a CONNECT, and the request can wait for one of the connections
+// that the vendor allows.
+func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool {
+	refused, ok := errors.AsType[*upstream.RefusedError](err)
+	if !ok || refused.Head.Status != http.StatusTooManyRequests || f.control || time.Since(f.arrived) >= f.options.TurnWait {
+		return false
+	}
+
+	f.slots.Saturated(a.Slot)
+	f.pool.CloseIdle(a.Proxy.UID)
+
+	f.attempts--
+	f.repeats++
+	f.latest = a
+	f.err = &proxyError{a.Proxy.Name, err}
+
+	// The vendor may limit the rate of new connections instead.
+	waits := f.rest(ctx, pace.Backoff(time.Since(f.arrived))/4)
+	f.waited = time.Since(f.arrived)
+
+	return waits
+}
+
 // finalError returns the error for the client when no further attempt is possible. The parameter err is the error
 // that f.next returned, or nil if that call did not fail.
 func (f *failover) finalError(err error) error {
@@ -200,12 +237,12 @@ func (f *failover) finalError(err error) error {
 }
 
 // recordSuccess records that an attempt reached the target, which shows that the earlier failures were not the
-// target's fault. The proxies in f.suspects become a last resort for this host, and those in f.forbidden are
+// target's fault. The proxies in f.suspects become a last resort for this host, and f.refusedExit is
 // reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
 func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	f.slots.Blame(f.suspects, f.target.host, a.Slot)
-	for _, s := range f.forbidden {
-		f.report(ctx, s, client.Report{Result: f.forbiddenResult()})
+	if f.refusedExit != nil {
+		f.report(ctx, f.refusedExit, client.Report{Result: client.Banned})
 	}
 	if a.detour {
 		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/traffic"
@@ -62,6 +63,12 @@ type exchange struct {
 	// lastProgress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
 	lastProgress atomic.Int64
 
+	// inquiry is the evidence about the request's refusals, and firstSent the start of its first attempt. verdict is the
+	// result of a control.
+	inquiry   classify.Inquiry
+	firstSent time.Time
+	verdict   classify.Verdict
+
 	// needsAttempt is true if another attempt should start.
 	needsAttempt bool
 	// pending holds the attempts that await a connection or a response, oldest first.
@@ -82,12 +89,12 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 	x.pending = x.firstPending[:0]
 	x.upgrade = p.wantsUpgrade()
 	x.findPin()
-	defer x.cleanUp()
+	defer x.cleanUp(ctx)
 	err := x.readBody(ctx)
 	if err == nil {
 		err = x.run(ctx)
 	}
-	x.dropPending()
+	x.dropPending(ctx)
 	if x.final == nil && !errors.Is(err, context.Canceled) {
 		x.final, x.fallback = x.fallback, nil
 	}
@@ -95,7 +102,7 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 		// There is no error if the client left while its first attempt was connecting.
 		return p.refuse(cmp.Or(err, context.Canceled), &x.failover)
 	}
-	x.finish(x.fallback)
+	x.finish(ctx, x.fallback)
 	if x.afterRedirect && x.final.rule > 0 {
 		x.blameRedirects(ctx)
 	}
@@ -289,7 +296,7 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 			x.retryOwnProxy(r, err)
 		}
 	}
-	x.finish(r)
+	x.finish(ctx, r)
 }
 
 // failRequest records that attempt r got no response from the target, and reports whether another proxy could
@@ -300,7 +307,7 @@ func (x *exchange) failRequest(ctx context.Context, r *response, err error) (ret
 }
 
 // finish frees the connection of r and its slot (the lease on the proxy). It does nothing if r is nil.
-func (x *exchange) finish(r *response) {
+func (x *exchange) finish(ctx context.Context, r *response) {
 	if r == nil || r.finished {
 		return
 	}
@@ -316,6 +323,7 @@ func (x *exchange) finish(r *response) {
 	x.closeUpstream(r)
 	r.outcome.Host = x.target.host
 	x.slots.Put(r.Slot, r.outcome)
+	x.endTurn(ctx, r)
 	x.recordRequest(r)
 }
 
@@ -326,16 +334,16 @@ func (x *exchange) closeUpstream(r *response) {
 	}
 }
 
-func (x *exchange) dropPending() {
+func (x *exchange) dropPending(ctx context.Context) {
 	for _, r := range x.pending {
-		x.finish(r)
+		x.finish(ctx, r)
 	}
 	x.pending = nil
 }
 
-func (x *exchange) cleanUp() {
-	x.dropPending()
-	x.finish(x.fallback)
-	x.finish(x.final)
+func (x *exchange) cleanUp(ctx context.Context) {
+	x.dropPending(ctx)
+	x.finish(ctx, x.fallback)
+	x.finish(ctx, x.final)
 	x.stopUpload()
 }

@@ -26,6 +26,7 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/wait"
 	"example.com/fairlead/internal/proxies/warm"
 )
 
@@ -44,8 +45,9 @@ type Options struct {
 	// APITransport and Dial, if set, replace the network to the API and to the proxies.
 	APITransport http.RoundTripper
 	Dial         func(ctx context.Context, network, address string) (net.Conn, error)
-	// Wait is how long a request may wait for a free proxy.
-	Wait time.Duration
+	// Wait is how long a request waits while nothing can serve it. TurnWait, if it is longer, applies to one that can
+	// still be served.
+	Wait, TurnWait time.Duration
 	// IdleTimeout closes connections, requests and tunnels that transfer nothing.
 	IdleTimeout time.Duration
 	// HedgeAfter is how long an attempt may take before the gateway also tries another proxy. It is capped at a
@@ -92,6 +94,8 @@ type Gateway struct {
 	goroutines *warm.Pool
 	slow       slowHosts
 	redirects  redirects
+	pacing     pacing
+	controls   controls
 
 	draining atomic.Bool
 	mu       sync.Mutex
@@ -109,9 +113,11 @@ func New(o Options) (*Gateway, error) {
 	if o.Statistics {
 		meter = &traffic.Meter{}
 	}
+	o.TurnWait = max(o.TurnWait, o.Wait)
+	pacer := wait.NewPacer(false)
 	broker, err := slots.New(slots.Options{
 		APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Grace: o.Grace, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Certificates: o.Certificates, Log: o.Log,
-		Transport: o.APITransport,
+		Transport: o.APITransport, TurnWait: o.TurnWait, Forget: pacer.Forget,
 	})
 	if err != nil {
 		return nil, err
@@ -119,6 +125,10 @@ func New(o Options) (*Gateway, error) {
 	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots, Dial: o.Dial})
 	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
 	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
+	g.pacing.own = pacer
+	g.pacing.broker = broker
+	g.pacing.shared.Limit = maxSharedHosts
+	g.controls.latest.Limit = maxControls
 	g.slow.slowest.Limit = maxSlowHosts
 	g.redirects.pending.Limit = maxRedirects
 	g.redirects.banPages.Limit = maxRedirects
@@ -137,6 +147,7 @@ func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
 		g.pool.Run(work)
 		g.closePeers(func(*peer) bool { return true })
 	})
+	background.Go(func() { g.pacing.publish(work) })
 	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
 
 	stopLoopback := g.serveLoopback(ctx, work)

@@ -30,7 +30,7 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 		return false
 	case x.mayHedgeEarly() && waited < x.options.HedgeAfter:
 		typical := x.slots.TypicalDuration(x.pending[0].Slot, x.target.host)
-		x.hedgedEarly = typical > 0 && waited > slowConnect*typical
+		x.hedgedEarly = typical > 0 && !x.pacing.troubled(x.target.host, true) && waited > slowConnect*typical
 		return x.hedgedEarly
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter

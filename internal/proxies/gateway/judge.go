@@ -10,9 +10,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/traffic"
 )
 
 const (
@@ -31,36 +30,39 @@ var (
 	proxyStatuses = []int{http.StatusPaymentRequired, http.StatusForbidden, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 )
 
-// judge decides whether to pass a response on to the client or to retry the request, and reports bans and rate
-// limits to the API.
+// judge decides whether to pass a response on to the client or to retry the request.
 func (x *exchange) judge(ctx context.Context, r *response) {
 	status := r.head.Status
 	r.latency = time.Since(r.started)
 	r.rule = matchBan(r)
 	r.result = resultOf(r)
+
 	if x.handleProxyLogin(ctx, r) || x.handleUnroutable(ctx, r) {
 		return
 	}
-	var retryAfter time.Duration
-	var tooFast bool
-	fromTarget := r.tunneled || !fromProxy(&r.head)
-	if fromTarget {
-		retryAfter, tooFast = x.observe(ctx, r)
+
+	o := outcomeOf(&r.head, r.rule > 0 || x.leadsToBanPage(r))
+	fromTarget := r.tunneled || !fromProxy(&r.head) || o.Rule || o.Explicit() || status == http.StatusForbidden && x.login.intercept
+
+	var knownBanPage bool
+	if r.rule > 0 {
+		x.afterRedirect, knownBanPage = x.followsRedirect()
 	}
+
 	switch {
-	case r.rule > 0:
-		x.handleBanRule(ctx, r)
-	case tooFast:
-		x.handleTooFast(ctx, r, retryAfter)
-	case status == http.StatusTooManyRequests || retryAfter > 0:
-		r.result = traffic.RateLimited
-		x.handleRateLimit(ctx, r, retryAfter)
-	case status == http.StatusForbidden && (fromTarget || x.login.intercept), x.leadsToBanPage(r):
-		r.result = traffic.Banned
-		x.handleForbidden(r)
 	case !fromTarget:
-		x.setAside(r, x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)))
+		x.needsAttempt = x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)) && x.movable()
+		x.storeFallback(ctx, r)
+	case x.control:
+		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
+		x.final = r
+		r.body.Peek(maxSetAside, setAsideWait) // lets the connection be reused
+	case knownBanPage: // every visitor gets it
+		x.storeFallback(ctx, r)
+	case o.Refused():
+		x.handleRefusal(ctx, r, o)
 	default:
+		r.served = o
 		x.accept(ctx, r)
 	}
 }
@@ -73,78 +75,36 @@ func (x *exchange) handleProxyLogin(ctx context.Context, r *response) bool {
 	}
 	unsent := !r.tunneled && x.stream == nil
 	x.needsAttempt = x.failRequest(ctx, r, errProxyLogin) && (unsent || x.movable())
-	x.finish(r)
+	x.finish(ctx, r)
 	return true
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {
-	// recordSuccess, below, reports this request's earlier 403s as bans. That is justified only if the retry
-	// succeeded, so forget them after a 5xx.
+	// A server error does not show that another exit address is better.
 	if r.head.Status >= http.StatusInternalServerError {
-		x.forbidden = nil
+		x.refusedExit = nil
 	}
 	x.final = r
 	x.recordSuccess(ctx, r.attempt)
+	x.recordControl(r)
 	if r.Trial && r.head.Status < http.StatusBadRequest {
 		x.report(ctx, r.Slot, client.Report{Result: client.OK})
 	}
 }
 
-func (x *exchange) handleBanRule(ctx context.Context, r *response) {
-	x.options.Log.WarnContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
-	follows, knownBanPage := x.followsRedirect()
-	x.afterRedirect = follows
-	switch {
-	case knownBanPage:
-		x.setAside(r, false)
-	case follows:
-		x.handleForbidden(r)
-	default:
-		x.handleRejection(ctx, r, client.Report{Result: client.Banned})
-	}
-}
-
-// handleRejection reports a ban or a rate limit to the API, and then calls setAside, which may schedule a retry.
-func (x *exchange) handleRejection(ctx context.Context, r *response, report client.Report) {
-	x.report(ctx, r.Slot, report)
-	x.markTried(r.attempt, client.MovedCooldown)
-	x.sameProxy, r.poolable = r.Proxy.Rotating, r.poolable && !r.Proxy.Rotating
-	x.setAside(r, true)
-}
-
-// handleForbidden handles a refusal that may concern the page, such as a 403. It is reported as a ban only if the
-// request then succeeds from another exit address.
-func (x *exchange) handleForbidden(r *response) {
-	x.markTried(r.attempt, client.MovedCooldown)
-	x.sameProxy = r.Proxy.Rotating
-	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
-	x.forbidden = append(x.forbidden, r.Slot)
-	// On a rotating proxy, a session tries only one other exit address: the next one in its sequence. If that also
-	// gets a 403, stop retrying. Even if a later address worked, the session could not keep it, because reporting
-	// the ban advances the session by only one address.
-	// A target that is slowed down gets only a second attempt.
-	x.setAside(r, !r.nextExit && (x.pace == reservation.FullSpeed || len(x.forbidden) < 2))
-}
-
-// setAside schedules another attempt if retry is true, the request is movable and the target does not refuse every
-// address. It then calls storeFallback.
-func (x *exchange) setAside(r *response, retry bool) {
-	x.needsAttempt = retry && x.movable() && x.pace != reservation.Refusing
-	x.storeFallback(r)
-}
-
-// storeFallback makes r the fallback response, unless there already is a fallback that came from the target.
-func (x *exchange) storeFallback(r *response) {
-	if x.fallback != nil && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
-		x.finish(r)
+// storeFallback makes r the response for the client if no retry succeeds, unless it is a proxy's and would replace the
+// target's.
+func (x *exchange) storeFallback(ctx context.Context, r *response) {
+	if x.fallback != nil && !r.tunneled && fromProxy(&r.head) && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
+		x.finish(ctx, r)
 		return
 	}
-	x.finish(x.fallback)
+	x.finish(ctx, x.fallback)
 	if x.fallback = r; !x.needsAttempt {
 		return
 	}
 	if r.body.Peek(maxSetAside, setAsideWait); r.body.Complete() {
-		x.finish(r)
+		x.finish(ctx, r)
 	}
 }
 

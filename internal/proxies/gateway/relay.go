@@ -141,12 +141,40 @@ func (m *monitor) beforeRequest(seen observation, turns int) {
 		turns--
 	}
 	for range turns {
+		paced, err := m.awaitPace()
+		if m.afterWait(paced, err); err != nil {
+			return
+		}
+
 		waited, err := m.hold.AwaitTurn(m.ctx)
 		if m.afterWait(waited, err); err != nil {
 			return
 		}
 	}
 	m.forwarded()
+}
+
+// awaitPace makes a request in the tunnel follow what other requests have shown of the site's limit.
+func (m *monitor) awaitPace() (time.Duration, error) {
+	f := m.failover
+	if !f.pacing.troubled(f.target.host, true) {
+		return 0, nil
+	}
+
+	r := f.slotRequest().On(m.usage.slot.Proxy.UID)
+	r.Session = ""
+	r.Client = m
+
+	started := time.Now()
+	t, err := f.awaitTurn(m.ctx, r, nil)
+	f.pacing.cancel(m.ctx, t)
+
+	// The tunnel cannot carry a refusal, so the site gives its own.
+	if _, refused := errors.AsType[*slots.Refusal](err); refused {
+		err = nil
+	}
+
+	return time.Since(started), err
 }
 
 func (m *monitor) beforeResponse(seen observation) {

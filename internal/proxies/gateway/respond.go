@@ -17,6 +17,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	if r.head.Status == http.StatusSwitchingProtocols {
 		if x.uploaded() {
 			r.finished = true
+			x.endTurn(ctx, r)
 			x.recordRequest(r)
 			m := x.newMonitor(ctx, true)
 			_, _ = x.conn.Write(append(appendUpgrade(b, &r.head), "\r\n"...)) // if this fails, so does the relay
@@ -52,6 +53,7 @@ func (x *exchange) concludeResponse(r *response, err error) {
 		r.outcome.Failed = true
 	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:
 		r.outcome.Answered = true
+		r.outcome.ServerError = r.head.Status >= http.StatusInternalServerError
 		if r.result == traffic.OK && x.stream == nil {
 			r.outcome.Took = x.options.Clock.Since(r.began)
 		}

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
@@ -48,6 +49,8 @@ type response struct {
 	redial   bool
 	poolable bool
 	finished bool
+	// served is what the pacer learns when the attempt ends. It is zero unless the site has served the request.
+	served classify.Outcome
 	// rule is the number of the ban rule that the response matches, or 0.
 	rule int
 }
@@ -55,6 +58,7 @@ type response struct {
 // send writes the request to an idle connection, or starts to connect to r's proxy. It adds r to x.pending.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
+	x.firstSent = cmp.Or(x.firstSent, r.started)
 	r.began = x.options.Clock.Now()
 	r.redial = !mayReuse
 	x.plan(r)
@@ -83,7 +87,7 @@ func (x *exchange) pollDial(ctx context.Context, r *response, timeout time.Durat
 	if err != nil {
 		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
 		x.retryOwnProxy(r, err)
-		x.finish(r)
+		x.finish(ctx, r)
 		return true
 	}
 
@@ -105,7 +109,7 @@ func (x *exchange) write(ctx context.Context, r *response) {
 		if other.dialed != nil {
 			x.suspectIfOvertaken(other, r)
 			x.removePending(other)
-			x.finish(other)
+			x.finish(ctx, other)
 		}
 	}
 	if x.opaque && x.body == nil {

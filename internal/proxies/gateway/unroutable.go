@@ -29,7 +29,7 @@ func (x *exchange) handleUnroutable(ctx context.Context, r *response) bool {
 		return false
 	}
 	x.needsAttempt = x.failRequest(ctx, r, &upstream.RefusedError{Head: &r.head}) && x.stream == nil
-	x.finish(r)
+	x.finish(ctx, r)
 	return true
 }
 

@@ -60,20 +60,17 @@ type Balance struct {
 	own Limit
 }
 
-// Balance returns what the gateway may spend of a host's limits. slowedTo is the rate per minute of the host's
-// slowdown, or Unlimited. cutOff is true while the API is unavailable.
-func (s *Spender) Balance(host string, slowedTo float64, cutOff bool, now time.Time) Balance {
+// Balance returns what the gateway may spend of a host's limits. cutOff is true while the API is unavailable.
+func (s *Spender) Balance(host string, cutOff bool, now time.Time) Balance {
 	site := s.siteOf(host)
 	limit := site.Limit
-	limit.PerMinute = min(limit.PerMinute, slowedTo)
 	b := Balance{Site: site, Next: site.next, own: s.granted.Share.Of(limit)}
 	if b.own.PerMinute == 0 || now.After(s.until) {
 		return b
 	}
 	b.own.Concurrent -= float64(site.fromShare)
 	kept, recalled := s.granted.Recalled[site.ID]
-	slowed := slowedTo < Unlimited
-	if !recalled && !slowed && min(limit.PerMinute, limit.PerProxy) >= MinLocalRate {
+	if !recalled && min(limit.PerMinute, limit.PerProxy) >= MinLocalRate {
 		b.Usable = true
 		return b
 	}
@@ -85,7 +82,7 @@ func (s *Spender) Balance(host string, slowedTo float64, cutOff bool, now time.T
 	if recalled && limit.PerProxy < Unlimited {
 		pause = max(pause, UsageWindow)
 	}
-	if resume := standby.Add(pause); (recalled || slowed) && resume.After(b.Next) {
+	if resume := standby.Add(pause); recalled && resume.After(b.Next) {
 		b.Next = resume
 	}
 	if recalled && limit.Concurrent < Unlimited {
@@ -98,10 +95,7 @@ func (s *Spender) Balance(host string, slowedTo float64, cutOff bool, now time.T
 }
 
 func (s *Spender) siteOf(host string) *Site {
-	limit, found := hostname.Match(s.Limits, host)
-	if !found && s.Limits != nil { // a slowdown without a budget
-		limit = Limit{PerMinute: Unlimited, PerProxy: Unlimited, Concurrent: Unlimited}
-	}
+	limit, _ := hostname.Match(s.Limits, host)
 	name := cmp.Or(limit.Site, host)
 	site := s.sites[name]
 	if site == nil {
@@ -152,19 +146,13 @@ func (b Balance) NextOn(uid string) time.Time {
 // Spend pays for one request through a proxy from the share.
 func (b Balance) Spend(uid string, now time.Time) {
 	site := b.Site
-	if now.Sub(site.next) > CatchUp {
-		site.next = now
-	}
-	site.next = site.next.Add(Interval(b.own.PerMinute))
+	site.next = now.Add(UntilNextTurn(now.Sub(site.next), Interval(b.own.PerMinute)))
 	site.rate = b.own.PerMinute
 	if site.Limit.PerProxy < Unlimited {
 		if site.byProxy == nil {
 			site.byProxy = map[string][]time.Time{}
 		}
-		turn := b.NextOn(uid)
-		if now.Sub(turn) > CatchUp {
-			turn = now
-		}
+		turn := now.Add(UntilNextTurn(now.Sub(b.NextOn(uid)), 0))
 		site.byProxy[uid] = append(site.byProxy[uid], turn)
 	}
 }

@@ -73,6 +73,7 @@ func (t *Traffic) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetai
 	addRemedies(site.Refusals)
 	site.Limits, site.Slowdowns = t.SiteLimits(host), slowdownsOf(e, host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
 	site.Entry = t.SiteEntry(host)
+	site.Findings = t.Findings(host, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
 	site.Moves = t.Moves.list(host, site.From, httpapi.CallerOf(r).Namespaces(team.ScopeRead))
 	for i := range site.Proxies {
 		row := &site.Proxies[i]

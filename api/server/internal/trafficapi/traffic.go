@@ -44,7 +44,9 @@ type Traffic struct {
 	SiteLimits func(host string) *apiclient.SiteLimits
 	// SiteEntry returns the other settings of a host, or nil.
 	SiteEntry func(host string) *apiclient.SiteEntry
-	Moves     Moves
+	// Findings returns what the gateways have learned of a host's limits.
+	Findings func(host string, namespaces team.Namespaces) []apiclient.SiteFinding
+	Moves    Moves
 	// Access returns the Access and Message of a client's Standing.
 	Access func(client string) (access, message string)
 	Clock  clock.PassiveClock

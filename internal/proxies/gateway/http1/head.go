@@ -54,6 +54,8 @@ type Head struct {
 	Length int64
 	// Close is true if the connection ends after this message.
 	Close bool
+	// Size is the length in bytes of a request's head.
+	Size int
 	// Coding is a response's transfer coding other than chunked, such as gzip. Only Body.Send decodes it.
 	Coding string
 
@@ -112,7 +114,7 @@ func (h *Head) parseRequest(text string) error {
 		strings.ContainsFunc(target, func(r rune) bool { return r < ' ' }) {
 		return fmt.Errorf("%w: the request line is not HTTP/1", ErrMalformed)
 	}
-	*h = Head{Method: method, Target: strings.ReplaceAll(target[:end], " ", "%20"), Old: target[end+1:] == "HTTP/1.0", Fields: h.Fields[:0]}
+	*h = Head{Method: method, Target: strings.ReplaceAll(target[:end], " ", "%20"), Old: target[end+1:] == "HTTP/1.0", Fields: h.Fields[:0], Size: len(text)}
 	if err := h.parseFields(rest, true); err != nil {
 		return err
 	}

@@ -139,5 +139,5 @@ func (s *site) announce(l *limiter, now time.Duration, refused bool) (headers st
 		return headers + fmt.Sprintf("X-RateLimit-Remaining: %d\r\nX-RateLimit-Reset: %d\r\n", remaining, s.started.Add(reset+time.Second-1).Unix())
 	}
 
-	return headers + fmt.Sprintf("RateLimit-Remaining: %d\r\nRateLimit-Reset: %.0f\r\n", remaining, math.Ceil((reset - now).Seconds()))
+	return headers + fmt.Sprintf("RateLimit-Remaining: %d\r\nRateLimit-Reset: %.0f\r\n", remaining, math.Ceil((reset-now).Seconds()))
 }

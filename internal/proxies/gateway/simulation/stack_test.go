@@ -32,6 +32,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/gateway/slots"
 )
 
 var quiet = slog.New(slog.DiscardHandler)
@@ -57,7 +58,7 @@ func startStack(t *testing.T, s *site) (_ *stack, stop func()) {
 	for port := range s.gateways {
 		g := must(gateway.New(gateway.Options{
 			APIURL: "http://api", APITransport: st, Dial: st.dialProxy,
-			Wait: 10 * time.Second, IdleTimeout: 90 * time.Second, LeaseTTL: 12 * time.Second, Grace: 2 * time.Minute,
+			Wait: 10 * time.Second, TurnWait: slots.MaxTurnWait, IdleTimeout: 90 * time.Second, LeaseTTL: 12 * time.Second, Grace: 2 * time.Minute,
 			MaxConnections: 10000, Clock: clock.RealClock{}, Metrics: prometheus.NewRegistry(), Log: quiet,
 		}))
 		l := &listener{port: port, accepted: make(chan net.Conn), closed: make(chan struct{})}

@@ -44,8 +44,10 @@ type Options struct {
 	APIURL string
 	// Transport, if set, carries the calls to the API.
 	Transport http.RoundTripper
-	// Wait is how long a request may wait for a slot.
-	Wait time.Duration
+	// Wait is how long a request waits for a slot while nothing can serve it, and TurnWait how long it waits in all.
+	Wait, TurnWait time.Duration
+	// Forget is called for each site that an operator has cleared.
+	Forget func(shares.SiteID)
 	// TTL is how long a slot is valid without a renewal. Grace extends that, so that the broker can serve for that
 	// long without the API. The slots of a crashed gateway hold capacity for both together.
 	TTL, Grace time.Duration
@@ -82,7 +84,6 @@ type Broker struct {
 	// feeds has an entry for each distinct set of namespaces among the accounts.
 	feeds    []*feed
 	sessions sessions
-	evidence evidence
 	waiters  []*waiter
 	// unusedWaiter saves an allocation for each request that need not wait.
 	unusedWaiter *waiter
@@ -94,6 +95,8 @@ type Broker struct {
 	throttles   recent.Map[shares.SiteID, *throttle]
 	link        link
 	deferred    []deferredReport
+	// Until noPacerUntil, the API is taken to be too old to pace requests.
+	noPacerUntil time.Time
 }
 
 // New returns a Broker. It does not contact the API.
@@ -104,10 +107,6 @@ func New(o Options) (*Broker, error) {
 		verifying: make(chan struct{}, maxVerifying), beatNow: make(chan struct{}, 1),
 		tunnels: tunnels{held: map[*Slot]struct{}{}, parked: map[string]map[*Hold]struct{}{}, wait: o.Wait},
 	}
-	b.evidence.fleet = &b.fleet
-	b.evidence.sites.Limit = maxRemembered
-	b.evidence.badPages.Limit = maxBadPages
-	b.evidence.addresses.Limit = maxRemembered
 	b.sessions.bindings.Limit = maxRemembered
 	b.sessions.moves.Limit = maxRemembered
 	b.throttles.Limit = maxRemembered

@@ -3,6 +3,8 @@ package slots
 import (
 	"slices"
 	"time"
+
+	"example.com/fairlead/internal/pkg/team"
 )
 
 const (
@@ -14,6 +16,8 @@ const (
 	negligible = 25 * time.Millisecond
 	// minSamples is how many requests a host must have served before its typical duration is known.
 	minSamples = 5
+	// minStall is the age from which an unfinished request can make its proxy slow.
+	minStall = time.Second
 )
 
 // delivery is how long a proxy's latest requests took, from their start to the end of the response.
@@ -23,12 +27,74 @@ type delivery struct {
 	ratios [3]float64
 	took   time.Duration
 	at     time.Time
+	// requests counts those in progress, apart from tunnels. None has ended since stalledSince.
+	requests     int
+	stalledSince time.Time
 }
+
+type typicalKey struct{ host, namespace string }
 
 // typical is a moving average of the durations of a host's requests, which outliers barely move.
 type typical struct {
 	duration time.Duration
 	samples  int
+	// lastServed is the time of the latest response that was no server error.
+	lastServed time.Time
+}
+
+func (f *fleet) typicalOf(host string, p *proxy) *typical {
+	key := typicalKey{host, team.NamespaceOf(p.Name)}
+
+	t, _ := f.typical.Get(key)
+	if t == nil {
+		t = &typical{}
+		f.typical.Set(key, t)
+	}
+
+	return t
+}
+
+// begin counts the use of s as in progress, until end is called.
+func (p *proxy) begin(s *Slot, tunnel bool, now time.Time) {
+	s.timed = !tunnel
+	if !s.timed {
+		return
+	}
+
+	if p.delivery.requests == 0 {
+		p.delivery.stalledSince = now
+	}
+
+	p.delivery.requests++
+}
+
+func (p *proxy) end(s *Slot, now time.Time) {
+	if s.timed {
+		s.timed = false
+		p.delivery.requests--
+		p.delivery.stalledSince = now
+	}
+}
+
+// noteStall counts the age of p's unfinished requests towards its slowness. A proxy that finishes nothing would
+// otherwise never count as slow.
+func (f *fleet) noteStall(p *proxy, host string, now time.Time) {
+	d := &p.delivery
+
+	age := now.Sub(d.stalledSince)
+	if d.requests == 0 || age < minStall {
+		return
+	}
+
+	t := f.typicalOf(host, p)
+
+	ratio := float64(age+negligible) / float64(t.duration+negligible)
+	if t.samples >= minSamples && ratio > max(2*tolerance, p.slowness(now)) {
+		d.ratios = [...]float64{ratio, ratio, ratio}
+		d.took = age
+		d.at = now
+		f.slowUntil = now.Add(slowFor)
+	}
 }
 
 // record adds a request that p has served.
@@ -76,9 +142,9 @@ func (w *waiter) prefersWaiting(p *proxy, load int, now time.Time) bool {
 func (b *Broker) TypicalDuration(s *Slot, host string) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	t := b.evidence.siteOf(host, s.proxy)
-	if t.typical.samples < minSamples || b.fleet.limited(host) || t.rate.perSecond(b.clock.Now()) > 0 {
+	t := b.fleet.typicalOf(host, s.proxy)
+	if t.samples < minSamples || b.fleet.limited(host) {
 		return 0
 	}
-	return t.typical.duration
+	return t.duration
 }

@@ -3,32 +3,34 @@ package slots
 import (
 	"slices"
 	"time"
-
-	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/pkg/team"
 )
 
 // triedBeforeFallback is the number of failed attempts after which a request moves on to its next pool. A large pool
 // would otherwise use up all attempts, and nothing would show that its proxies are to blame.
 const triedBeforeFallback = 2
 
+// CanFallBack reports whether r has a usable pool after that of the slot s.
+func (b *Broker) CanFallBack(r Request, s *Slot) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+
+	i := slices.IndexFunc(r.Selection.pools, func(pool *Selection) bool { return pool.matches(s.proxy) })
+
+	return i >= 0 && b.fleet.hasProxyFrom(s.account, r, i+1)
+}
+
 // The methods below require b.mu.
 
 // remainingPools returns the selection for an attempt of r, which has an ordered list of pools.
 func (f *fleet) remainingPools(a *account, r Request) *Selection {
 	terms := r.Selection.Terms
-	if len(r.Exclude) < triedBeforeFallback && !f.refuses(r.Host, a.feed.namespaces) {
+	if len(r.Exclude) < triedBeforeFallback {
 		return r.Selection
 	}
-	// While the target refuses, the rare requests that test it take turns, because any pool may be accepted first.
-	f.poolTurn++
-	skipped := f.poolTurn % len(terms.Pools)
-	if r.Exclude != nil || r.Session != "" || r.only != "" {
-		skipped = 0
-		for i, pool := range r.Selection.pools {
-			if slices.ContainsFunc(f.ring(a.confine(pool)), func(p *proxy) bool { return slices.Contains(r.Exclude, p.UID) }) {
-				skipped = i + 1
-			}
+	skipped := 0
+	for i, pool := range r.Selection.pools {
+		if slices.ContainsFunc(f.ring(a.confine(pool)), func(p *proxy) bool { return slices.Contains(r.Exclude, p.UID) }) {
+			skipped = i + 1
 		}
 	}
 	for skipped > 0 && !f.hasProxyFrom(a, r, skipped) {
@@ -44,21 +46,6 @@ func (f *fleet) hasProxyFrom(a *account, r Request, index int) bool {
 	return slices.ContainsFunc(r.Selection.pools[index:], func(pool *Selection) bool {
 		return slices.ContainsFunc(f.ring(a.confine(pool)), w.allows)
 	})
-}
-
-// canFallBack reports whether r has a usable pool after that of the slot s.
-func (f *fleet) canFallBack(r Request, s *Slot) bool {
-	i := slices.IndexFunc(r.Selection.pools, func(pool *Selection) bool { return pool.matches(s.proxy) })
-	return i >= 0 && f.hasProxyFrom(s.account, r, i+1)
-}
-
-func (f *fleet) refuses(host string, namespaces team.Namespaces) bool {
-	for namespace, pace := range f.paces[host] {
-		if pace.Pace == reservation.Refusing && namespaces.Has(namespace) {
-			return true
-		}
-	}
-	return false
 }
 
 // choosePool sets w.pool to the first of w's ordered pools that has a proxy for the host. A pool that is merely busy

@@ -76,7 +76,9 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
 		b.tunnels.closeBlocked(f)
 	}
-	f.setPaces(u)
+	for _, id := range u.Cleared {
+		b.options.Forget(id)
+	}
 	for _, uid := range u.Removed {
 		if p := f.remove(uid); p != nil {
 			p.markDoubtful()

@@ -8,6 +8,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/pace"
 	"example.com/fairlead/internal/proxies/recent"
 )
 
@@ -19,9 +20,7 @@ const maxRings = 128
 type fleet struct {
 	proxies map[string]*proxy
 	rules   map[string]reservation.Rules
-	// paces holds the hosts that are slowed down, by host and namespace.
-	paces  map[string]map[string]reservation.TargetPace
-	wanted []*proxy
+	wanted  []*proxy
 	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
 	sorted []*proxy
 	rings  recent.Map[string, []*proxy]
@@ -36,8 +35,9 @@ type fleet struct {
 	avoidingUntil, slowUntil time.Time
 	// unroutable holds the hosts that have addresses of only one IP version.
 	unroutable recent.Map[string, missingVersion]
-	// poolTurn rotates the pools that test a refusing target.
-	poolTurn int
+	typical    recent.Map[typicalKey, *typical]
+	// sampled is where the next sample of candidates starts.
+	sampled int
 }
 
 type turnKey struct{ selector, host string }
@@ -51,6 +51,9 @@ type avoidKey struct {
 type avoidance struct {
 	until    time.Time
 	failures int
+	// errors counts the responses in a row with a 5xx status, of which the first came at firstError.
+	errors     int
+	firstError time.Time
 }
 
 type proxy struct {
@@ -76,15 +79,19 @@ type proxy struct {
 	// failing is set once fleet.avoided has counted a failure of this proxy, which saves the others a lookup.
 	failing  bool
 	delivery delivery
+	// capacity bounds the connections once the vendor has refused one too many. capacityUsed is the time of the latest.
+	capacity     pace.Limit
+	capacityUsed time.Time
 	// exitVersion is set once the proxy has said that it reaches only one IP version (see Broker.Unroutable).
 	exitVersion string
 }
 
 func newFleet() fleet {
 	return fleet{
-		proxies: map[string]*proxy{}, paces: map[string]map[string]reservation.TargetPace{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
+		proxies: map[string]*proxy{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
 		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, avoidance]{Limit: maxRemembered},
 		unanswered: recent.Map[string, []*proxy]{Limit: maxRemembered},
+		typical:    recent.Map[typicalKey, *typical]{Limit: maxRemembered},
 		unroutable: recent.Map[string, missingVersion]{Limit: maxRemembered},
 	}
 }

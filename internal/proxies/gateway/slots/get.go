@@ -67,6 +67,8 @@ type Request struct {
 	Tunnel bool
 	// Plain means that the request is not encrypted, so a proxy can add headers to it.
 	Plain bool
+	// EarlyTrial asks for a trial of a banned proxy before its cooldown has ended.
+	EarlyTrial bool
 	// Client, if set, is polled for a disconnect while the request waits.
 	Client interface{ Gone() bool }
 
@@ -121,8 +123,8 @@ type waiter struct {
 	// fastest is the lowest slowness among the proxies that the latest pick saw, or 0. halfWait is half of Options.Wait.
 	fastest  float64
 	halfWait time.Duration
-	// delay is the time from the delivery of the slot to the request's turn on its proxy.
-	delay time.Duration
+	// full is true while the request waits only because the proxies are at capacity.
+	full bool
 
 	// done is closed once the result (w.use or w.err) is set. It is nil until the request has to wait.
 	done     chan struct{}
@@ -140,12 +142,8 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		b.mu.Unlock()
 		return Use{}, err
 	}
-	if len(r.Selection.pools) > 0 {
-		r.conceal = b.fleet.mustConceal(&r, b.clock.Now())
-		r.Selection = b.fleet.remainingPools(a, r)
-	}
-	r.Selection = a.confine(r.Selection)
 	w, now := b.unusedWaiter, b.clock.Now()
+	r = b.narrow(a, r, now)
 	if r.Dropped != "" && b.fleet.allFull(&waiter{Request: r}, now) {
 		r.only = r.Dropped
 		r.Exclude = nil
@@ -168,11 +166,19 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 	b.waiters = append(b.waiters, w)
 	b.mu.Unlock()
 	b.await(ctx, w, b.options.Wait)
-	// The API chooses a proxy without knowing the rate that this gateway has learned.
-	if w.delay > 0 {
-		sleep(ctx, min(w.delay, b.options.Wait))
-	}
 	return w.use, w.err
+}
+
+// narrow returns r with the selection that its next attempt may use. It requires b.mu.
+func (b *Broker) narrow(a *account, r Request, now time.Time) Request {
+	if len(r.Selection.pools) > 0 {
+		r.conceal = b.fleet.mustConceal(&r, now)
+		r.Selection = b.fleet.remainingPools(a, r)
+	}
+
+	r.Selection = a.confine(r.Selection)
+
+	return r
 }
 
 // Rules returns the rules of a normalized host. They are known once Login or Get has succeeded.
@@ -182,7 +188,10 @@ func (b *Broker) Rules(host string) reservation.Rules {
 	return b.fleet.rulesOf(host)
 }
 
+// await waits for w's result. After the given limit, it continues only while w can still be served.
 func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
+	deadline := time.Now().Add(b.options.TurnWait - w.Waited)
+
 	b.options.Waiting.Add(1)
 	defer b.options.Waiting.Add(-1)
 	poll, timeout := time.NewTimer(firstPoll), time.NewTimer(limit)
@@ -204,7 +213,7 @@ func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
 		case w.finished:
 		case gone:
 			b.deliver(w, nil, context.Canceled)
-		case expired:
+		case expired && !b.mayBeServed(w, time.Until(deadline)):
 			b.deliver(w, nil, b.timedOut(w))
 		default:
 			b.rotateFor(w, b.clock.Now())
@@ -213,6 +222,23 @@ func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
 		b.mu.Unlock()
 		poll.Reset(retryPause)
 	}
+}
+
+// mayBeServed reports whether w waits for something that can be expected within the given time.
+func (b *Broker) mayBeServed(w *waiter, within time.Duration) bool {
+	r := b.timedOut(w)
+
+	switch {
+	case r.RetryAfter >= within:
+		return false
+	case b.link.down:
+		return len(w.heldProxies()) > 0 && (w.full || r.Code == codeBudget)
+	}
+
+	// An order is in flight most of the time.
+	inFlight := r == errUnavailable && w.order == ordered
+
+	return inFlight || r.Code == codeBudget || r.Code == codeQuota || r.Cause == reservation.CauseAtCapacity || r.Cause == reservation.CauseCooldown
 }
 
 func (b *Broker) timedOut(w *waiter) *Refusal {
@@ -252,7 +278,7 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 	if w.Session != "" {
 		b.sessions.describe(w, s)
 	}
-	if rules.Budgeted || b.fleet.paces[w.Host] != nil {
+	if rules.Budgeted {
 		g := b.gateOf(w.Host, now)
 		s.site = g.balance.Site
 		w.use.PerProxy = s.site.Limit.PerProxy >= shares.MinLocalRate && s.site.Limit.PerProxy < busyTunnelRate
@@ -261,7 +287,8 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 			g.spend(w, s.proxy, now)
 		}
 	}
-	w.delay = b.evidence.takeTurn(w.Host, s.proxy, now)
+	s.proxy.useCapacity(now)
+	s.proxy.begin(s, w.Tunnel, now)
 	s.busy = true
 	s.uses++
 }
@@ -276,6 +303,7 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		return
 	}
 	w.lastResort, w.exceeded = false, ""
+	w.full = false
 	w.conceal = b.fleet.mustConceal(&w.Request, now)
 
 	if b.link.down {
@@ -297,12 +325,14 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		w.account.freeCapacity(c.proxy, now)
 		b.order(w, c.proxy, false, true)
 	case c.due.IsZero():
-		b.handleNoSlot(w, c.busy, mayOrder, now)
+		w.full = (c.busy || c.saturated) && w.Session == "" && !w.account.atQuota()
+		// The API knows nothing of a capacity that a vendor has shown.
+		b.handleNoSlot(w, c.busy || c.saturated, mayOrder && (c.busy || !c.saturated) && !b.mustYield(w, now), now)
 	case c.busy:
 		b.throttleUntil(w, &g, c.due, now)
 		b.handleNoSlot(w, true, mayOrder, now)
 	default:
-		w.exceeded = g.limitPerProxy()
+		w.exceeded = shares.LimitPerProxy
 		b.awaitLimits(w, &g, c.due, now)
 	}
 }

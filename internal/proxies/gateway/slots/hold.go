@@ -85,7 +85,7 @@ func (h *Hold) Conclude(r Result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if p := b.fleet.proxies[h.request.only]; p != nil {
-		b.evidence.conclude(p, r, b.clock.Now())
+		b.fleet.conclude(p, r, b.clock.Now())
 	}
 }
 
@@ -105,6 +105,7 @@ func (h *Hold) attach(s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	h.unpark()
+	s.proxy.end(s, b.clock.Now())
 	h.slot = s
 	h.since = b.clock.Now()
 	s.hold = h

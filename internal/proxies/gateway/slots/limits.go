@@ -4,55 +4,16 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
-// A host is limited if it has a budget or is slowed down. Each request to it is paid from the gateway's share, or else
+// A host is limited if it has a budget. Each request to it is paid from the gateway's share, or else
 // granted by the API, which then also chooses the proxy. The methods in this file require b.mu.
 
 // busyTunnelRate, per minute, is about the most requests that one tunnel carries.
 const busyTunnelRate = 1200
 
-func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted || f.paces[host] != nil }
-
-// slowedTo returns the lowest rate per minute of a host's slowdowns, or shares.Unlimited if it has none.
-func (f *fleet) slowedTo(host string) float64 {
-	perMinute := shares.Unlimited
-	for _, t := range f.paces[host] {
-		perMinute = min(perMinute, t.PerMinute)
-	}
-	return perMinute
-}
-
-// setPaces applies the paces of an update. A snapshot replaces those of its namespaces.
-func (f *fleet) setPaces(u reservation.Update) {
-	if u.Snapshot {
-		for host, paces := range f.paces {
-			for namespace := range paces {
-				if u.Namespaces.Has(namespace) {
-					f.setPace(reservation.TargetPace{Host: host, Namespace: namespace})
-				}
-			}
-		}
-	}
-	for _, t := range u.Paces {
-		f.setPace(t)
-	}
-}
-
-func (f *fleet) setPace(t reservation.TargetPace) {
-	if f.paces[t.Host] == nil {
-		f.paces[t.Host] = map[string]reservation.TargetPace{}
-	}
-	f.paces[t.Host][t.Namespace] = t
-	if t.Pace == reservation.FullSpeed {
-		delete(f.paces[t.Host], t.Namespace)
-	}
-	if len(f.paces[t.Host]) == 0 {
-		delete(f.paces, t.Host)
-	}
-}
+func (f *fleet) limited(host string) bool { return f.rulesOf(host).Budgeted }
 
 // checkLimits reports whether the gateway's share allows a request to a limited host now, on some proxy. If not, it
 // makes w wait.
@@ -68,7 +29,10 @@ func (b *Broker) checkLimits(w *waiter, g *gate, now time.Time) bool {
 	}
 	// An idle tunnel to any host of the site counts against maxConcurrent, here and at the API.
 	if w.exceeded == shares.LimitConcurrent || w.refused != nil && b.fleet.rulesOf(w.Host).Concurrent {
-		b.tunnels.evict(func(s *Slot) bool { return s.site == g.balance.Site || s.hold.request.Host == w.Host }, now)
+		// It is parked on any proxy, because its silence may be a pause within a response.
+		if s := b.tunnels.evictionCandidate(func(s *Slot) bool { return s.site == g.balance.Site || s.hold.request.Host == w.Host }, now); s != nil {
+			s.hold.park(now)
+		}
 	}
 	b.awaitLimits(w, g, time.Time{}, now)
 	return false
@@ -87,7 +51,7 @@ func (b *Broker) awaitLimits(w *waiter, g *gate, due, now time.Time) {
 		return
 	}
 	t := b.awaitShare(w, g, due, now)
-	switch spills := g.limited && (b.spills(g, t, now) || w.Hurry && !b.link.down); {
+	switch spills := b.spills(g, t, now) || w.Hurry && !b.link.down; {
 	case !spills && w.Hurry, spills && w.order == notOrdered && b.fleet.isOutOfProxies(w):
 		b.deliver(w, nil, ErrNoOther)
 	case spills && w.mayOrder(now):
@@ -99,9 +63,6 @@ func (b *Broker) awaitLimits(w *waiter, g *gate, due, now time.Time) {
 
 // awaitShare queues w until the site's next turn or, if that has come, until due.
 func (b *Broker) awaitShare(w *waiter, g *gate, due, now time.Time) *throttle {
-	if !g.limited {
-		return b.throttleUntil(w, g, due, now)
-	}
 	if !g.balance.Usable {
 		return b.throttleUntil(w, g, time.Time{}, now)
 	}
@@ -149,7 +110,7 @@ func (f *fleet) excluded(w *waiter, now time.Time) []string {
 	}
 	excluded := slices.Clone(w.Exclude)
 	for _, p := range ring {
-		if len(excluded) < maxExcluded && w.allows(p) && (f.avoids(p, w.Host, now) || w.prefersWaiting(p, p.load(), now)) {
+		if len(excluded) < maxExcluded && w.allows(p) && (f.avoids(p, w.Host, now) || p.saturated(p.load()) || w.prefersWaiting(p, p.load(), now)) {
 			excluded = append(excluded, p.UID)
 		}
 	}

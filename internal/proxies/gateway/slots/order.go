@@ -14,9 +14,9 @@ const maxQueued = 32
 // overdueOrder is how long a request waits for the response to its order.
 const overdueOrder = 5 * time.Second
 
-// futileWait is the time until a request could be served beyond which it is refused at once. It exceeds a first ban,
+// FutileWait is the time until a request could be served beyond which it is refused at once. It exceeds a first ban,
 // during which a replacement may arrive. A crawler of several sites would otherwise spend its workers on a paused one.
-const futileWait = 15 * time.Minute
+const FutileWait = 15 * time.Minute
 
 type orderState int
 
@@ -47,6 +47,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait, fromShare bool) {
 		Conceal: w.conceal && slices.ContainsFunc(b.fleet.ring(w.Selection), revealsClient),
 	}
 	sent := b.clock.Now()
+	order.EarlyTrial = w.EarlyTrial
 	order.SkipBusy, order.FromShare = w.skipBusy, fromShare && b.fleet.limited(w.Host)
 	if b.fleet.limited(w.Host) {
 		order.WaitedMillis = (w.Waited + w.waited(sent)).Milliseconds()
@@ -110,7 +111,7 @@ func (b *Broker) handleGrant(w *waiter, s *Slot) {
 	switch g := b.gateOf(w.Host, now); {
 	case w.finished:
 		b.passOn(s, w.Host, now)
-	case s.fromShare && !g.admits(w, s.proxy, now): // another request has taken the turn meanwhile
+	case s.fromShare && (!g.admits(w, s.proxy, now) || s.proxy.saturated(s.proxy.load()-s.proxy.ordering-1)): // another request has taken the turn meanwhile
 		b.offer(s, now)
 		b.advance(w, now)
 	default:
@@ -140,7 +141,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
 	}
-	if r.Final || w.Hurry || r.RetryAfter > futileWait && w.tunnel == nil {
+	if r.Final || w.Hurry || r.RetryAfter > FutileWait && w.tunnel == nil {
 		b.deliver(w, nil, r)
 		return
 	}

@@ -23,6 +23,8 @@ type choice struct {
 	cost  float64
 	// busy is true if some proxy could serve the request when it has capacity.
 	busy bool
+	// saturated is true if some proxy could, but for the connections that its vendor allows.
+	saturated bool
 	// due is the earliest turn among the proxies that have to wait for one, or zero.
 	due time.Time
 	// leastLoad is the lowest load among those proxies, including the request.
@@ -52,6 +54,7 @@ func (b *Broker) pick(w *waiter, g *gate, mayOrder bool, now time.Time) (c choic
 		if !b.fleet.suits(w, p, now) {
 			continue
 		}
+		b.fleet.noteStall(p, w.Host, now)
 		slowness := p.slowness(now)
 		if w.fastest == 0 || slowness < w.fastest {
 			w.fastest = slowness
@@ -97,13 +100,17 @@ func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool
 			return
 		}
 	}
-	if next := g.nextOn(p, now); now.Before(next) {
+	if next := g.nextOn(p); now.Before(next) {
 		if c.due.IsZero() || next.Before(c.due) {
 			c.due = next
 		}
 		if c.leastLoad == 0 || p.load() < c.leastLoad {
 			c.leastLoad = p.load() + 1
 		}
+		return
+	}
+	if p.saturated(p.load()) {
+		c.saturated = true
 		return
 	}
 	var idle *Slot
@@ -146,7 +153,7 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 		return false
 	}
 	g := b.gateOf(w.Host, now)
-	return g.admits(w, p, now) && !w.prefersWaiting(p, p.load()-1, now) && !b.placedByAPI(w, &g)
+	return g.admits(w, p, now) && !p.saturated(p.load()-p.ordering-1) && !w.prefersWaiting(p, p.load()-1, now) && !b.placedByAPI(w, &g)
 }
 
 // isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could
@@ -178,8 +185,9 @@ func (w *waiter) allows(p *proxy) bool {
 	}
 
 	cooldown := p.Cooldowns[w.Host]
-	return p.Available && (cooldown == "" || cooldown == reservation.TrialDue) && !slices.Contains(w.Exclude, p.UID) &&
-		(w.only == "" || w.only == p.UID)
+	open := cooldown == "" || cooldown == reservation.TrialDue || cooldown == reservation.Banned && w.EarlyTrial
+
+	return p.Available && open && !slices.Contains(w.Exclude, p.UID) && (w.only == "" || w.only == p.UID)
 }
 
 func (w *waiter) selects(p *proxy) bool {

@@ -141,16 +141,6 @@ func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 	return true
 }
 
-// IsLast reports whether the proxy of s is the only one that could serve r.
-func (b *Broker) IsLast(r Request, s *Slot) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	r.Exclude = []string{s.Proxy.UID}
-	r.conceal = b.fleet.mustConceal(&r, b.clock.Now())
-
-	return b.fleet.isOutOfProxies(&waiter{Request: r})
-}
-
 // MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host. Without the API,
 // the session moves at this gateway only.
 func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
@@ -180,4 +170,8 @@ func (b *Broker) unbind(bound *binding) {
 		defer b.mu.Unlock()
 		b.sessions.bindings.Set(bound.key, nil)
 	}
+}
+
+func seconds(d time.Duration) int64 {
+	return int64((min(d, maxRetryAfter) + time.Second - 1) / time.Second)
 }

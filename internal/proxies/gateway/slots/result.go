@@ -25,6 +25,8 @@ type Result struct {
 	Took     time.Duration
 	// Failed means that the response did not arrive, or broke off, and that no other proxy could be tried.
 	Failed bool
+	// ServerError means that the response had a 5xx status.
+	ServerError bool
 }
 
 // Blame records that host has responded on the slot s, after the same request failed on the suspects. Their proxies
@@ -63,19 +65,58 @@ func (b *Broker) FailingProxy(r Request) string {
 // The methods below require the broker's mutex.
 
 // conclude applies the result of a request through p.
-func (e *evidence) conclude(p *proxy, r Result, now time.Time) {
+func (f *fleet) conclude(p *proxy, r Result, now time.Time) {
 	if r.Failed {
-		e.fleet.fail(p, r.Host, now)
+		f.fail(p, r.Host, now)
 	}
+
 	if !r.Answered {
 		return
 	}
-	e.fleet.succeed(p, r.Host, now)
-	if r.Took > 0 {
-		p.record(&e.siteOf(r.Host, p).typical, r.Took, now)
+
+	f.succeed(p, r.Host, now)
+
+	host := f.typicalOf(r.Host, p)
+	if r.ServerError || p.failing {
+		f.countError(p, r, host.lastServed, now)
 	}
+
+	if !r.ServerError {
+		host.lastServed = now
+	}
+
+	if r.Took > 0 {
+		p.record(host, r.Took, now)
+	}
+
 	if p.slowness(now) > tolerance {
-		e.fleet.slowUntil = now.Add(slowFor)
+		f.slowUntil = now.Add(slowFor)
+	}
+}
+
+// countError avoids a proxy that keeps getting server errors while the site serves others. Such errors may be the proxy's
+// own, and it would attract requests, because it is never busy for long.
+func (f *fleet) countError(p *proxy, r Result, lastServed, now time.Time) {
+	key := avoidKey{p, r.Host}
+	a, _ := f.avoided.Get(key)
+
+	switch {
+	case p.Rotating, !r.ServerError && a.errors == 0:
+		return
+	case !r.ServerError:
+		a.errors = 0
+	case a.errors == 0:
+		a.errors = 1
+		a.firstError = now
+	default:
+		a.errors++
+	}
+
+	p.failing = true
+	f.avoided.Set(key, a)
+
+	if a.errors >= maxStrikes && lastServed.After(a.firstError) {
+		f.avoid(p, r.Host, now.Add(suspectFor))
 	}
 }
 

@@ -56,6 +56,8 @@ type Slot struct {
 	ttl  time.Duration
 	uses int
 	busy bool
+	// timed is true while the slot carries a request that counts towards its proxy's slowness.
+	timed bool
 	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
 	// next periodic check (Broker.sweep) has it renewed to find out.
 	retired, doubtful bool
@@ -74,7 +76,7 @@ func (b *Broker) Put(s *Slot, r Result) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := b.clock.Now()
-	b.evidence.conclude(s.proxy, r, now)
+	b.fleet.conclude(s.proxy, r, now)
 	b.endUse(s, now)
 }
 
@@ -100,6 +102,14 @@ func (b *Broker) adopt(w *waiter, g reservation.Grant, fromShare bool, ordered t
 // that is merely too old becomes idle too, in case the API turns out to be unavailable.
 func (b *Broker) offer(s *Slot, now time.Time) {
 	waiters, reusable := b.waiters[:min(len(b.waiters), maxOffers)], b.reusable(s, now)
+
+	// In a full pool, the place goes to the token that holds the fewest.
+	if b.outranked(s.account, len(s.account.slots)-1, s.proxy, now) && s.proxy.wanted {
+		s.release()
+
+		return
+	}
+
 	if reusable {
 		if i := slices.IndexFunc(waiters, func(w *waiter) bool { return b.accepts(w, s, now) }); i >= 0 {
 			b.deliver(waiters[i], s, nil)

@@ -29,18 +29,16 @@ type throttle struct {
 
 // gate holds what limits the requests to a host at one moment.
 type gate struct {
-	host string
 	// balance and throttle are set only if the host is limited. throttle may be nil even then.
 	limited  bool
 	balance  shares.Balance
 	throttle *throttle
-	evidence *evidence
 }
 
 func (b *Broker) gateOf(host string, now time.Time) gate {
-	g := gate{host: host, limited: b.fleet.limited(host), evidence: &b.evidence}
+	g := gate{limited: b.fleet.limited(host)}
 	if g.limited {
-		g.balance = b.share.Balance(host, b.fleet.slowedTo(host), b.link.down, now)
+		g.balance = b.share.Balance(host, b.link.down, now)
 		g.throttle, _ = b.throttles.Get(g.balance.Site.ID)
 	}
 	return g
@@ -58,28 +56,18 @@ func (g *gate) exceeded(w *waiter, now time.Time) string {
 	return limit
 }
 
-// nextOn returns the time of the next turn on p, by the share and by the rate that the gateway has learned.
-func (g *gate) nextOn(p *proxy, now time.Time) time.Time {
-	next := g.evidence.nextTurn(g.host, p, now)
-	if g.limited {
-		if turn := g.balance.NextOn(p.UID); turn.After(next) {
-			return turn
-		}
+// nextOn returns the time of the share's next turn on p.
+func (g *gate) nextOn(p *proxy) time.Time {
+	if !g.limited {
+		return time.Time{}
 	}
-	return next
-}
 
-// limitPerProxy names the limit for which a request waits for a turn on a proxy.
-func (g *gate) limitPerProxy() string {
-	if g.limited && g.balance.Site.Limit.PerProxy < shares.Unlimited {
-		return shares.LimitPerProxy
-	}
-	return "learned per-address"
+	return g.balance.NextOn(p.UID)
 }
 
 // admits reports whether the gateway may send w through p now.
 func (g *gate) admits(w *waiter, p *proxy, now time.Time) bool {
-	return (!g.limited || g.balance.Usable && g.exceeded(w, now) == "") && !now.Before(g.nextOn(p, now))
+	return (!g.limited || g.balance.Usable && g.exceeded(w, now) == "") && !now.Before(g.nextOn(p))
 }
 
 // spend pays for w's request through p from the share.
@@ -97,6 +85,7 @@ func (g *gate) spend(w *waiter, p *proxy, now time.Time) {
 
 // endUse frees a slot after a request or tunnel.
 func (b *Broker) endUse(s *Slot, now time.Time) {
+	s.proxy.end(s, now)
 	site := s.site
 	s.site = nil
 	b.offer(s, now)
@@ -114,10 +103,7 @@ func (b *Broker) endUse(s *Slot, now time.Time) {
 
 // throttleUntil queues w for a turn, and makes sure that the queue is served at the given time, unless that has passed.
 func (b *Broker) throttleUntil(w *waiter, g *gate, until, now time.Time) *throttle {
-	id := shares.IDOf(g.host)
-	if g.limited {
-		id = g.balance.Site.ID
-	}
+	id := g.balance.Site.ID
 	t, _ := b.throttles.Get(id)
 	if t == nil {
 		t = &throttle{}

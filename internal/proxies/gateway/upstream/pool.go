@@ -169,6 +169,9 @@ func (p *Pool) CloseOwned(uid string, owner http1.Socket) {
 	}
 }
 
+// CloseIdle closes the idle connections to the proxy with this UID that no client owns.
+func (p *Pool) CloseIdle(uid string) { p.CloseOwned(uid, nil) }
+
 func (p *Pool) takeIdle(uid string, matches func(*Conn) bool) *Conn {
 	p.mu.Lock()
 	defer p.mu.Unlock()

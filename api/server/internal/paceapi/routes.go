@@ -1,0 +1,259 @@
+// Package paceapi serves the pacer that gateways share, and holds what they have found out about sites' limits.
+package paceapi
+
+import (
+	"cmp"
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/wait"
+)
+
+const (
+	// abandonAfter ends a turn whose gateway has not, as after a crash.
+	abandonAfter = time.Minute
+	// A finding is shown for currentFor after it was last repeated. Direct leases get it at most once in followEvery.
+	currentFor  = 10 * time.Second
+	followEvery = 500 * time.Millisecond
+	// These bound the memory that a token can fill.
+	maxHosts = 1 << 12
+	maxPools = 32
+	maxTurns = 1 << 16
+	maxWait  = 24 * time.Hour
+)
+
+// Routes holds the state of the routes, which is not journaled: a site that still limits shows that again.
+type Routes struct {
+	clock clock.PassiveClock
+	pacer *wait.Pacer
+
+	mu       sync.Mutex
+	turns    map[string]openTurn
+	findings recent.Map[string, []finding]
+}
+
+type openTurn struct {
+	wait.Turn
+
+	abandon *time.Timer
+}
+
+type finding struct {
+	wait.Finding
+
+	at time.Time
+}
+
+// New returns the routes.
+func New(c clock.PassiveClock) *Routes {
+	return &Routes{clock: c, pacer: wait.NewPacer(true), turns: map[string]openTurn{}, findings: recent.Map[string, []finding]{Limit: maxHosts}}
+}
+
+// Wait serves reservation.PathPaceWait.
+func (s *Routes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
+	var request wait.Request
+
+	err := httpapi.Decode(r, &request)
+	for _, c := range request.Candidates {
+		err = cmp.Or(err, check(r, request.Host, c.Pool), httpapi.CheckName("proxy", c.Proxy), httpapi.CheckName("address", c.Address))
+	}
+
+	if err != nil || len(request.Candidates) == 0 {
+		return cmp.Or(err, httpapi.BadRequest("invalid_body", "candidates must not be empty"))
+	}
+
+	request.Client = httpapi.CallerOf(r).Client
+
+	turn, result := s.pacer.Wait(r.Context(), request)
+	if turn.Valid() {
+		result.ID = s.open(turn)
+	}
+
+	httpapi.Respond(w, http.StatusOK, result)
+
+	return nil
+}
+
+// open returns the ID of a turn. It is random, so only the turn's holder can end it.
+func (s *Routes) open(turn wait.Turn) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	id := rand.Text()
+	if len(s.turns) >= maxTurns {
+		turn.Observe(classify.Attempt{})
+
+		return id
+	}
+
+	s.turns[id] = openTurn{turn, time.AfterFunc(abandonAfter, func() {
+		if s.close(id).Valid() {
+			turn.Observe(classify.Attempt{})
+		}
+	})}
+
+	return id
+}
+
+func (s *Routes) close(id string) wait.Turn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	t, ok := s.turns[id]
+	if ok {
+		t.abandon.Stop()
+		delete(s.turns, id)
+	}
+
+	return t.Turn
+}
+
+// Observe serves reservation.PathPaceObserve.
+func (s *Routes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
+	var o wait.Observation
+
+	if err := httpapi.Decode(r, &o); err != nil {
+		return err
+	}
+
+	verdict := wait.Verdict{Verdict: classify.Verdict{Action: classify.Retry, Inquiry: o.Inquiry}, Limited: true}
+	o.Wait = min(o.Wait, maxWait)
+
+	if turn := s.close(o.ID); turn.Valid() {
+		verdict = turn.Observe(o.Attempt)
+		s.store(r, e, turn.Findings())
+	}
+
+	httpapi.Respond(w, http.StatusOK, verdict)
+
+	return nil
+}
+
+// Publish serves reservation.PathFindings.
+func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
+	var findings []wait.Finding
+
+	err := httpapi.Decode(r, &findings)
+	for _, f := range findings {
+		err = cmp.Or(err, check(r, f.Host, f.Pool))
+
+		if f.PerMinute < 0 || f.Next < 0 || f.Next > maxWait || !slices.Contains([]string{"", classify.ScopeAddress, classify.ScopeSite}, f.Scope) {
+			err = httpapi.BadRequest("invalid_body", "the finding for %s is out of range", f.Host)
+		}
+	}
+
+	if err != nil {
+		return err
+	}
+
+	s.store(r, e, findings)
+	w.WriteHeader(http.StatusNoContent)
+
+	return nil
+}
+
+// store records findings, and makes direct leases follow those that concern a whole site.
+func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.Finding) {
+	var sync reservation.Sync
+
+	for _, f := range findings {
+		if !s.record(f) || f.Scope != classify.ScopeSite || !f.Paused && f.PerMinute == 0 {
+			continue
+		}
+
+		pace := reservation.TargetPace{Host: f.Host, Namespace: f.Namespace, Pace: reservation.Recovering, PerMinute: f.PerMinute}
+		if f.Paused {
+			pace.Pace = reservation.Refusing
+		}
+
+		sync.Found = append(sync.Found, reservation.FoundPace{TargetPace: pace, Next: f.Next})
+	}
+
+	if len(sync.Found) > 0 {
+		// It fails only if the engine has stopped, and its successor gets the next findings.
+		_, _ = e.SyncReservations(r.Context(), httpapi.CallerOf(r).Client, sync)
+	}
+}
+
+// record stores f, unless it merely repeats what has just been stored.
+func (s *Routes) record(f wait.Finding) (stored bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := s.clock.Now()
+	all, _ := s.findings.Get(f.Host)
+
+	i := slices.IndexFunc(all, func(other finding) bool { return other.Pool == f.Pool })
+
+	switch {
+	case i < 0:
+		s.findings.Set(f.Host, append(all[max(len(all)-maxPools, 0):], finding{f, now}))
+	case now.Sub(all[i].at) < followEvery && all[i].Paused == f.Paused:
+		return false
+	default:
+		all[i] = finding{f, now}
+	}
+
+	return true
+}
+
+// Findings returns the current findings for a host, in the given namespaces.
+func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []apiclient.SiteFinding) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	all, _ := s.findings.Get(host)
+	for _, f := range all {
+		if !namespaces.Has(f.Namespace) || s.clock.Since(f.at) > currentFor+f.Next {
+			continue
+		}
+
+		view := apiclient.SiteFinding{
+			Namespace: f.Namespace, Pool: f.Name, Scope: f.Scope, PerMinute: f.PerMinute, Concurrent: f.Concurrent,
+			Refusals: f.Refusals, Status: f.Status, Pages: f.Pages,
+		}
+		if f.Paused {
+			view.PausedUntil = f.at.Add(f.Next).UTC()
+		}
+
+		visible = append(visible, view)
+	}
+
+	return visible
+}
+
+// Forget drops what has been learned about a host.
+func (s *Routes) Forget(host string) {
+	s.pacer.ForgetHost(host)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.findings.Set(host, nil)
+}
+
+func check(r *http.Request, host string, pool wait.Pool) error {
+	if normalized, err := hostname.Normalize(host); err != nil || normalized != host {
+		return httpapi.BadRequest("invalid_body", "host must be a normalized host name")
+	}
+
+	// One team must not slow down the crawl of another.
+	if !httpapi.CallerOf(r).Namespaces(team.ScopeCrawler).Has(pool.Namespace) {
+		return httpapi.NewError(http.StatusForbidden, "forbidden", "the token does not cover the namespace of the proxies")
+	}
+
+	return cmp.Or(httpapi.CheckName("namespace", pool.Namespace), httpapi.CheckName("pool", pool.Name))
+}

@@ -1,0 +1,120 @@
+package gateway
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/recent"
+)
+
+// A control repeats a GET that the site has just served, through an address that has just refused another page. If the
+// site serves it again, the refusal concerned that other page.
+
+const (
+	maxControls = 1 << 12
+	// maxControlHead bounds the size of a stored request.
+	maxControlHead = 4 << 10
+	// A stored request is replaced once it is renewControl old, and is not repeated after controlFor.
+	renewControl = 5 * time.Second
+	controlFor   = 5 * time.Minute
+)
+
+// controls holds a served request for each token and origin. It is safe for concurrent use.
+type controls struct {
+	mu     sync.Mutex
+	latest recent.Map[controlKey, *control]
+}
+
+type controlKey struct {
+	token, authority string
+	secure           bool
+}
+
+type control struct {
+	request http1.Head
+	target  target
+	served  time.Time
+}
+
+func (x *exchange) controlKey() controlKey {
+	return controlKey{x.login.token, x.target.authority, x.target.secure}
+}
+
+// recordControl stores the request of a served response, if repeating it is harmless and would reach the site.
+func (x *exchange) recordControl(r *response) {
+	cached := r.head.Get("Age") != ""
+	if x.request.Method != http.MethodGet || x.request.Length != 0 || r.head.Status != http.StatusOK || cached || x.upgrade || x.tiedToAddress() {
+		return
+	}
+
+	if latest := x.findControl(); latest != nil && time.Since(latest.served) < renewControl || x.request.Size > maxControlHead {
+		return
+	}
+
+	c := &control{request: x.request, target: x.target, served: time.Now()}
+	c.request.Fields = slices.Clone(x.request.Fields)
+
+	x.controls.mu.Lock()
+	defer x.controls.mu.Unlock()
+
+	x.controls.latest.Set(x.controlKey(), c)
+}
+
+// findControl returns the latest stored request, or nil.
+func (x *exchange) findControl() *control {
+	x.controls.mu.Lock()
+	defer x.controls.mu.Unlock()
+
+	if c, _ := x.controls.latest.Get(x.controlKey()); c != nil && time.Since(c.served) < controlFor {
+		return c
+	}
+
+	return nil
+}
+
+// usableControl returns the request to compare the client's with, or nil. A request's credentials must not reach the site
+// from the address of a session, which may be signed in as someone else.
+func (x *exchange) usableControl() *control {
+	c := x.findControl()
+	if c == nil || x.pinned || x.login.session != "" && slices.ContainsFunc(c.request.Fields, isCredential) {
+		return nil
+	}
+
+	return c
+}
+
+// sendControl sends c through the proxy that has refused r, and returns the verdict on the client's request.
+func (x *exchange) sendControl(ctx context.Context, c *control, r *response) classify.Verdict {
+	// An exchange takes its request from the connection.
+	request := x.request
+	x.request = c.request
+
+	defer func() { x.request = request }()
+
+	test := &exchange{failover: failover{peer: x.peer, target: c.target, control: true, waited: x.waited}, inquiry: x.inquiry, firstSent: x.firstSent}
+	test.verdict = classify.Verdict{Action: classify.Retry, Inquiry: x.inquiry}
+	defer test.cleanUp(ctx)
+
+	on := test.slotRequest()
+	if on.Session == "" || r.detour {
+		on.Session = ""
+		on = on.On(r.Proxy.UID)
+	}
+
+	a, err := test.acquire(ctx, on)
+	if err != nil {
+		return test.verdict
+	}
+
+	// A control has a single attempt.
+	test.attempts = maxAttempts
+	test.send(ctx, test.newResponse(a), true)
+	_ = test.run(ctx)
+
+	return test.verdict
+}

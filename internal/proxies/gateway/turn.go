@@ -1,0 +1,160 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/wait"
+)
+
+// An attempt needs a turn at its site (see package wait), and a slot on a proxy. Usually it gets the slot first, and the
+// turn is there for the taking. At a host that has refused or limited requests, the turn comes first and names the proxy.
+
+// acquire gets a turn and a slot for r. The caller must end both.
+func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error) {
+	started := time.Now()
+	waitedBefore := r.Waited
+	mustQueue := f.pacing.troubled(r.Host, f.opaque) || f.control || f.refusedBy != ""
+
+	// last is a proxy on which the request has had a slot, but no turn.
+	var last *slots.Slot
+
+	for {
+		var t turn
+
+		if mustQueue {
+			var err error
+
+			t, err = f.awaitTurn(ctx, r, last)
+			if err != nil {
+				return attempt{}, err
+			}
+		}
+
+		r.Waited = waitedBefore + time.Since(started)
+
+		use, err := f.slotFor(ctx, r, t)
+		if err != nil || use.Proxy.UID != t.proxy {
+			f.pacing.cancel(ctx, t)
+		}
+
+		switch {
+		case err != nil && (t.proxy == "" || r.Hurry || !t.banned && !errors.Is(err, slots.ErrNoOther)):
+			return attempt{}, err
+		case err != nil: // the turn's proxy has just become unusable
+			last = nil
+		case use.Proxy.UID == t.proxy:
+			return attempt{Use: use, turn: t}, nil
+		case f.opaque && !mustQueue: // a tunnel shows nothing about the site
+			return attempt{Use: use}, nil
+		default:
+			if t, ok := f.pacing.tryTake(f.turnRequest(r), use); ok {
+				return attempt{Use: use, turn: t}, nil
+			}
+
+			f.slots.Put(use.Slot, slots.Result{})
+			last = use.Slot
+		}
+
+		mustQueue = true
+	}
+}
+
+// slotFor gets a slot on the proxy of t, or else on any. A session always gets its own.
+func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.Use, error) {
+	if t.proxy != "" && r.Session == "" {
+		r = r.On(t.proxy)
+		r.Dropped = ""
+		r.EarlyTrial = t.banned
+		r.Hurry = r.Hurry || t.banned
+	}
+
+	return f.slots.Get(ctx, r)
+}
+
+func (f *failover) turnRequest(r slots.Request) *wait.Request {
+	return &wait.Request{
+		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.control, RefusedBy: f.refusedBy,
+		Waited: r.Waited,
+	}
+}
+
+// awaitTurn waits for a turn. It returns none if the request has no candidate, so that the broker must find one.
+func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.Slot) (turn, error) {
+	f.metrics.waiting.Add(1)
+	defer f.metrics.waiting.Add(-1)
+
+	for started := time.Now(); ; {
+		request := f.turnRequest(r)
+		request.Waited += time.Since(started)
+		request.Overflow = request.Waited > f.options.Wait/2
+		left := f.options.TurnWait - request.Waited
+
+		if !r.Hurry {
+			request.Patience = left
+		}
+
+		f.slots.AddCandidates(request, r)
+
+		if len(request.Candidates) == 0 && last != nil {
+			request.Candidates = append(request.Candidates, slots.CandidateOf(&last.Proxy))
+		}
+
+		t, due := f.pacing.await(ctx, r.Token, request)
+
+		switch {
+		case t.proxy != "" || due == 0:
+			return t, nil
+		case ctx.Err() != nil || r.Client != nil && r.Client.Gone():
+			return t, context.Canceled
+		case r.Hurry:
+			return t, slots.ErrNoOther
+		case f.givesUp(due, waitedSince(started, r)):
+			return t, limitedBySite(r.Host, due)
+		}
+	}
+}
+
+func waitedSince(started time.Time, r slots.Request) time.Duration {
+	return r.Waited + time.Since(started)
+}
+
+// givesUp reports whether a request that has waited so long should not wait for a turn that is `due` away. One that has
+// no response yet is not refused at once, because a crawler would use up its retries within seconds.
+func (f *failover) givesUp(due, waited time.Duration) bool {
+	tooLate := waited+due > f.options.TurnWait
+
+	return tooLate && (f.refusedBy != "" || waited >= f.options.Wait) || due > slots.FutileWait
+}
+
+func limitedBySite(host string, due time.Duration) *slots.Refusal {
+	return &slots.Refusal{
+		Status: http.StatusServiceUnavailable, Code: "budget_exceeded", RetryAfter: due,
+		Message: "target " + host + " refuses more requests for now; `fairlead sites " + host + "` says why",
+	}
+}
+
+// rest waits for the given time, and reports whether the client is still there.
+func (f *failover) rest(ctx context.Context, d time.Duration) bool {
+	for until := time.Now().Add(d); time.Now().Before(until) && !f.Gone(); {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(min(time.Until(until), pollSingle)):
+		}
+	}
+
+	return !f.Gone()
+}
+
+// endTurn ends the turn of an attempt that was not refused.
+func (x *exchange) endTurn(ctx context.Context, r *response) {
+	t := r.turn
+	r.turn = turn{}
+
+	x.pacing.end(ctx, t, classify.Attempt{Outcome: r.served, Inquiry: x.inquiry})
+}

@@ -1,0 +1,90 @@
+package wait
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
+)
+
+// Longest bounds one call of Pacer.Wait. A request that waits longer calls again, with its current candidates.
+const Longest = time.Second
+
+// Request asks for a turn on one of several proxies.
+type Request struct {
+	Host       string      `json:"host"`
+	Candidates []Candidate `json:"candidates"`
+	// Client is the name of the token. Tokens take turns, so none gains from more connections.
+	Client string `json:"-"`
+	// Group, if set, is the same for all requests that may use the same proxies.
+	Group string `json:"group,omitempty"`
+	// NoSlowDown and PauseSite are the host's settings.
+	NoSlowDown bool `json:"noSlowDown,omitempty"`
+	PauseSite  bool `json:"pauseSite,omitempty"`
+	// Control skips the back-off, for a request that tests its only candidate.
+	Control bool `json:"control,omitempty"`
+	// Overflow allows a later rank although an earlier one is merely busy.
+	Overflow bool `json:"overflow,omitempty"`
+	// RefusedBy is the proxy on which the previous attempt was refused.
+	RefusedBy string `json:"refusedBy,omitempty"`
+	// Waited is the request's age, which gives its place in the queue. Patience is how long this call may wait.
+	Waited   time.Duration `json:"waited,omitempty"`
+	Patience time.Duration `json:"patience,omitempty"`
+}
+
+// Candidate is a proxy that a request may use.
+type Candidate struct {
+	Pool
+
+	// Proxy is the UID. Its Address changes when the instance is replaced.
+	Proxy   string `json:"proxy"`
+	Address string `json:"address"`
+	// Capacity is how many requests the proxy carries at once, and Slowness how many times as long as others it takes.
+	Capacity int     `json:"capacity"`
+	Slowness float64 `json:"slowness,omitempty"`
+	// A candidate is used only while the site refuses all those of a lower rank.
+	Rank int `json:"rank,omitempty"`
+	// Banned means that the proxy is in a ban's cooldown. It gets a turn only if this pacer has found that ban.
+	Banned bool `json:"banned,omitempty"`
+	// Served means that another pacer has seen the site serve the proxy.
+	Served bool `json:"served,omitempty"`
+}
+
+// Pool identifies the proxies that are paced together. A site may refuse a data center, and serve a vendor.
+type Pool struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"pool,omitempty"`
+	Rotating  bool   `json:"rotating,omitempty"`
+}
+
+// Result is the answer to a Request.
+type Result struct {
+	// Proxy is the UID of the candidate that got the turn. If none did, Due is the time until the next turn, or 0 if no
+	// candidate is usable.
+	Proxy string        `json:"proxy,omitempty"`
+	Due   time.Duration `json:"due,omitempty"`
+	// ID names a turn at the API.
+	ID string `json:"id,omitempty"`
+}
+
+// Observation ends a turn at the API.
+type Observation struct {
+	classify.Attempt
+
+	ID string `json:"id"`
+}
+
+// Verdict is the answer to an Observation.
+type Verdict struct {
+	classify.Verdict
+
+	// Limited is true if the site has shown a limit, or refuses the turn's proxy.
+	Limited bool `json:"limited,omitempty"`
+}
+
+// Finding says what limits the crawl of a host through one pool.
+type Finding struct {
+	Pool
+	classify.Finding
+
+	Host string `json:"host"`
+}

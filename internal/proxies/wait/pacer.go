@@ -1,0 +1,342 @@
+// Package wait queues requests for their turns at a site. A turn is the right to send one request through one proxy.
+//
+// A Pacer holds what package classify has learned about each host, and adds the lock, the clock and the timers. Each
+// gateway has one. So has the API, for the sites at which several gateways have met a limit.
+package wait
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/pace"
+	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/shares"
+)
+
+const (
+	maxHosts     = 1 << 13
+	maxAddresses = 1 << 15
+	// troubledFor is how long a host counts as troubled after a refusal, or after a request under a limit.
+	troubledFor = 30 * time.Second
+)
+
+// Pacer hands out turns. It is safe for concurrent use.
+type Pacer struct {
+	// shared is true at the API, which does not see the requests before a limit was met.
+	shared bool
+
+	mu        sync.Mutex
+	hosts     recent.Map[shares.SiteID, *host]
+	addresses recent.Map[addressKey, *address]
+	// troubled holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
+	troubled map[shares.SiteID]*host
+}
+
+type host struct {
+	queue
+
+	pacer *Pacer
+	name  string
+	sites []*site
+	timer *time.Timer
+	// troubledUntil is extended only by responses, because the turns of opaque tunnels show nothing.
+	troubledUntil time.Time
+}
+
+type site struct {
+	classify.Site
+
+	host  *host
+	pool  Pool
+	turns int
+}
+
+type addressKey struct {
+	site           *site
+	proxy, address string
+}
+
+type address struct {
+	classify.Address
+
+	site     *site
+	proxy    string
+	lastTurn int
+	// banned is true from a verdict of classify.Ban until the address is served.
+	banned bool
+}
+
+// Turn is the right to send one request. The zero value is none.
+type Turn struct {
+	ticket  classify.Ticket
+	address *address
+}
+
+// NewPacer returns a Pacer. shared means that gateways also crawl without it.
+func NewPacer(shared bool) *Pacer {
+	p := &Pacer{shared: shared, troubled: map[shares.SiteID]*host{}}
+	p.hosts.Limit = maxHosts
+	p.addresses.Limit = maxAddresses
+
+	return p
+}
+
+// Troubled reports whether a host has recently refused or limited requests.
+func (p *Pacer) Troubled(name string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	if len(p.troubled) == 0 {
+		return false
+	}
+
+	h := p.troubled[shares.IDOf(name)]
+
+	return h != nil && time.Now().Before(h.troubledUntil)
+}
+
+// TryTake returns a turn on c, if that is due now. It does not use r.Candidates.
+func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	now := time.Now()
+	a := p.addressOf(p.hostOf(r.Host), r, c, now)
+
+	if !r.Control && a.site.Next(&a.Address, now).After(now) {
+		return Turn{}, false
+	}
+
+	return a.take(now), true
+}
+
+// Wait waits for a turn, for at most r.Patience and Longest. The caller must end a turn with Observe.
+func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	now := time.Now()
+	h := p.hostOf(r.Host)
+	w := &waiter{Request: r, since: now.Add(-r.Waited), done: make(chan struct{}), options: make([]option, len(r.Candidates))}
+
+	for i, c := range r.Candidates {
+		w.options[i] = option{c, p.addressOf(h, &r, c, now)}
+	}
+
+	h.add(w)
+	h.advance(now)
+
+	if !w.turn.Valid() && !w.due.IsZero() {
+		p.await(ctx, w)
+	}
+
+	if w.turn.Valid() {
+		return w.turn, Result{Proxy: w.turn.address.proxy}
+	}
+
+	h.remove(w)
+
+	if w.due.IsZero() {
+		return Turn{}, Result{}
+	}
+
+	return Turn{}, Result{Due: max(time.Until(w.due), 1)}
+}
+
+// await unlocks p.mu while it waits.
+func (p *Pacer) await(ctx context.Context, w *waiter) {
+	p.mu.Unlock()
+	defer p.mu.Lock()
+
+	select {
+	case <-w.done:
+	case <-ctx.Done():
+	case <-time.After(min(w.Patience, Longest)):
+	}
+}
+
+// Vouch sets the field Served of r's candidates, for another pacer.
+func (p *Pacer) Vouch(r *Request) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	h := p.hostOf(r.Host)
+
+	for i, c := range r.Candidates {
+		r.Candidates[i].Served = p.addressOf(h, r, c, time.Now()).Known()
+	}
+}
+
+// Forget drops what has been learned about a host.
+func (p *Pacer) Forget(id shares.SiteID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	p.hosts.Set(id, nil)
+	delete(p.troubled, id)
+}
+
+// ForgetHost is Forget for a host's name.
+func (p *Pacer) ForgetHost(name string) { p.Forget(shares.IDOf(name)) }
+
+// Findings returns what limits the troubled hosts.
+func (p *Pacer) Findings() (all []Finding) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	now := time.Now()
+
+	for id, h := range p.troubled {
+		if len(h.waiting) == 0 && now.After(h.troubledUntil) {
+			delete(p.troubled, id)
+		}
+
+		all = append(all, h.findings(now)...)
+	}
+
+	return all
+}
+
+// Valid reports whether t is a turn.
+func (t Turn) Valid() bool { return t.address != nil }
+
+// Observe ends the turn. An attempt without a status says nothing about the site.
+func (t Turn) Observe(attempt classify.Attempt) Verdict {
+	a := t.address
+	h := a.site.host
+
+	h.pacer.mu.Lock()
+	defer h.pacer.mu.Unlock()
+
+	now := time.Now()
+	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused()}
+	a.banned = v.Concern == classify.Ban || a.banned && a.Paused()
+
+	if attempt.Refused() || attempt.Status != 0 && (v.Limited || attempt.Reset > 0 && attempt.Remaining == 0) {
+		h.troubledUntil = pace.Later(h.troubledUntil, now.Add(troubledFor+attempt.Wait))
+		h.pacer.markTroubled(h)
+	}
+
+	h.advance(now)
+
+	return v
+}
+
+// Findings returns what limits the turn's host.
+func (t Turn) Findings() []Finding {
+	h := t.address.site.host
+
+	h.pacer.mu.Lock()
+	defer h.pacer.mu.Unlock()
+
+	return h.findings(time.Now())
+}
+
+// The methods below require the pacer's mutex.
+
+func (p *Pacer) hostOf(name string) *host {
+	id := shares.IDOf(name)
+
+	h, _ := p.hosts.Get(id)
+	if h != nil {
+		return h
+	}
+
+	h = p.troubled[id]
+	if h == nil {
+		h = &host{pacer: p, name: name}
+	}
+
+	p.hosts.Set(id, h)
+
+	return h
+}
+
+func (p *Pacer) addressOf(h *host, r *Request, c Candidate, now time.Time) *address {
+	s := h.siteOf(c.Pool)
+	s.Policy = classify.Policy{Rotating: c.Rotating, NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
+	key := addressKey{s, c.Proxy, c.Address}
+
+	a, _ := p.addresses.Get(key)
+	if a == nil {
+		a = &address{site: s, proxy: c.Proxy}
+		p.addresses.Set(key, a)
+	}
+
+	if c.Served {
+		s.Vouch(&a.Address, now)
+	}
+
+	return a
+}
+
+func (p *Pacer) markTroubled(h *host) {
+	id := shares.IDOf(h.name)
+	if current, _ := p.hosts.Get(id); current != h || p.troubled[id] == h { // it may have been forgotten
+		return
+	}
+
+	// Without room, the hosts are still paced, and their next response lists them again.
+	if len(p.troubled) >= maxHosts {
+		clear(p.troubled)
+	}
+
+	p.troubled[id] = h
+}
+
+func (h *host) siteOf(pool Pool) *site {
+	for _, s := range h.sites {
+		if s.pool == pool {
+			return s
+		}
+	}
+
+	s := &site{host: h, pool: pool}
+	s.Shared = h.pacer.shared
+	h.sites = append(h.sites, s)
+
+	return s
+}
+
+// advance serves the queue, and sets the timer for its next turn.
+func (h *host) advance(now time.Time) {
+	if len(h.waiting) == 0 {
+		return
+	}
+
+	next := h.serve(now)
+
+	switch {
+	case next.IsZero():
+	case h.timer != nil:
+		h.timer.Reset(next.Sub(now))
+	default:
+		h.timer = time.AfterFunc(next.Sub(now), func() {
+			h.pacer.mu.Lock()
+			defer h.pacer.mu.Unlock()
+
+			h.advance(time.Now())
+		})
+	}
+}
+
+func (h *host) findings(now time.Time) (all []Finding) {
+	for _, s := range h.sites {
+		if f, ok := s.Finding(now); ok {
+			all = append(all, Finding{Pool: s.pool, Finding: f, Host: h.name})
+		}
+	}
+
+	return all
+}
+
+func (a *address) take(now time.Time) Turn {
+	a.site.turns++
+	a.lastTurn = a.site.turns
+
+	return Turn{ticket: a.site.Take(&a.Address, now), address: a}
+}
+
+func (a *address) paused() bool { return a.site.Paused(&a.Address) }
