@@ -16,7 +16,7 @@ import (
 
 const (
 	// A reset beyond epochFrom is a Unix time in seconds, and one beyond a thousand times that in milliseconds.
-	epochFrom = 1e9
+	epochFrom = 1e8
 	// maxReset bounds the wait that a rate limit header can ask for.
 	maxReset = time.Hour
 )
