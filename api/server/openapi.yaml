@@ -434,7 +434,7 @@ paths:
     post:
       operationId: gatewayPaceFindings
       summary: Publish the limits that a gateway has found by itself
-      requestBody: {required: true, content: {application/json: {schema: {type: array, items: {type: object}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
       responses:
         "204": {description: The findings are stored.}
         default: {$ref: "#/components/responses/Problem"}

@@ -88,3 +88,8 @@ type Finding struct {
 
 	Host string `json:"host"`
 }
+
+// Findings is the message with which a gateway publishes them.
+type Findings struct {
+	Findings []Finding `json:"findings"`
+}

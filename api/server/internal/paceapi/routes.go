@@ -144,10 +144,10 @@ func (s *Routes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine
 
 // Publish serves reservation.PathFindings.
 func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine) error {
-	var findings []wait.Finding
+	var message wait.Findings
 
-	err := httpapi.Decode(r, &findings)
-	for _, f := range findings {
+	err := httpapi.Decode(r, &message)
+	for _, f := range message.Findings {
 		err = cmp.Or(err, check(r, f.Host, f.Pool))
 
 		if f.PerMinute < 0 || f.Next < 0 || f.Next > maxWait || !slices.Contains([]string{"", classify.ScopeAddress, classify.ScopeSite}, f.Scope) {
@@ -159,7 +159,7 @@ func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return err
 	}
 
-	s.store(r, e, findings)
+	s.store(r, e, message.Findings)
 	w.WriteHeader(http.StatusNoContent)
 
 	return nil

@@ -118,7 +118,7 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.Finding) {
 
 	for token, own := range byToken {
 		// The next call repeats them.
-		_, _ = callPacer[struct{}](ctx, b, token, reservation.PathFindings, own)
+		_, _ = callPacer[struct{}](ctx, b, token, reservation.PathFindings, wait.Findings{Findings: own})
 	}
 }
 
