@@ -17,15 +17,17 @@ import (
 func TestSessionCredentialsStayOnOneAddress(t *testing.T) {
 	for _, field := range []string{"Cookie", "Authorization", "X-Api-Key"} {
 		t.Run(field, func(t *testing.T) {
+			var forbidden, banned atomic.Int32
+
 			s := newSite(t, "targets: [{target: example.com, bans: [{status: 418}]}]", func(w http.ResponseWriter, r *http.Request, proxy string) {
 				switch {
 				case proxy != "a":
 					t.Errorf("%s was sent through %s", r.URL.Path, proxy)
-				case r.URL.Path == "/admin":
+				case r.URL.Path == "/admin" && forbidden.Add(1) <= 2:
 					w.WriteHeader(http.StatusForbidden)
 				case r.URL.Path == "/dropped":
 					panic(http.ErrAbortHandler)
-				case r.URL.Path == "/banned":
+				case r.URL.Path == "/banned" && banned.Add(1) == 1:
 					w.WriteHeader(http.StatusTeapot)
 				}
 			})
@@ -34,7 +36,7 @@ func TestSessionCredentialsStayOnOneAddress(t *testing.T) {
 				result, _ := s.do("session=cart,intercept:crawler-token", http.MethodGet, secureShop+path, field+": x\r\n\r\n")
 				got = append(got, result)
 			}
-			equal(t, "responses", got, []string{"", "403", "502 upstream_failed", "", "418"})
+			equal(t, "responses", got, []string{"", "", "502 upstream_failed", "", ""})
 		})
 	}
 }

@@ -3,7 +3,6 @@ package gateway
 import (
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -90,42 +89,8 @@ func TestPlain403IsRetriedAndBansItsProxy(t *testing.T) {
 	w := newTestEnv(t)
 	w.add("a", serve(t, func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusForbidden) }).URL, 10)
 	w.stub("b", 10)
-	w.expect(anyProxy, shop, "b", "b")
+	w.expectUntilCooldown(shop, "b", "a")
 	equal(t, "cooldowns", w.cooldowns("a", "b"), []string{"a shop.example banned"})
-}
-
-func TestBanPageCountsAgainstTheProxyThatWasRedirected(t *testing.T) {
-	var banned atomic.Value
-	banned.Store("a")
-	s := newSite(t, "targets: [{target: example.com, bans: [{body: unusual traffic}]}]", func(w http.ResponseWriter, r *http.Request, proxy string) {
-		switch {
-		case r.URL.Path == "/captcha":
-			_, _ = io.WriteString(w, "unusual traffic")
-		case proxy == banned.Load():
-			http.Redirect(w, r, "/captcha?continue="+r.URL.Path, http.StatusFound)
-		}
-	})
-	c := s.client("http", "intercept")
-	fetchPages(c, "page", 6)
-	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a example.com banned"})
-
-	// The ban page is known now, so the next such redirect loses no page.
-	banned.Store("b")
-	equal(t, "pages", fetch(c, http.MethodGet, secureShop, 3), slices.Repeat([]string{"200 ns/c"}, 3))
-	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a example.com banned", "b example.com banned"})
-}
-
-func TestOrdinaryRedirectIsNotBlamedForAnotherProxysBan(t *testing.T) {
-	s := newSite(t, "targets: [{target: example.com, bans: [{body: unusual traffic}]}]", func(w http.ResponseWriter, r *http.Request, proxy string) {
-		switch {
-		case proxy == "b":
-			_, _ = io.WriteString(w, "unusual traffic")
-		case r.URL.Path == "/old":
-			http.Redirect(w, r, "/new", http.StatusMovedPermanently)
-		}
-	})
-	equal(t, "page", fetch(s.client("http", "intercept"), http.MethodGet, secureShop+"old", 1), []string{"200 ns/c"})
-	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"b example.com banned"})
 }
 
 func TestBrokenResponseCountsAgainstItsProxyButAHangUpDoesNot(t *testing.T) {

@@ -51,13 +51,14 @@ func TestRevealingProxyGetsNoRetry(t *testing.T) {
 }
 
 func TestRevealingProxyServesIfNoOtherCan(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: shop.example, bans: [{body: b}]}]")
+	w := newTestEnv(t)
 	w.addRevealing("a")
 	w.stub("b", 10)
 
 	w.expect("name=a:crawler-token", "http://other.example/", "a")
 
-	// The site bans b in the first attempt.
+	header := w.expect(anyProxy, shop, "b")
+	check(w.api.Report(t.Context(), header.Get(headerLease), client.Report{Result: client.Banned}))
 	w.expect(anyProxy, shop, "a", "a")
 	equal(t, "cooldowns", w.cooldowns("b"), []string{"b shop.example banned"})
 }

@@ -40,6 +40,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/gateway/slots"
 )
 
 const (
@@ -52,6 +53,7 @@ const (
 // testEnv is a gateway in front of the real API and lease engine. The gateway's clock is fake.
 type testEnv struct {
 	t           *testing.T
+	network     *memoryNetwork
 	gateway     *Gateway
 	address     string
 	api         *client.Client
@@ -79,8 +81,12 @@ func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *
 
 // newSerialTestEnv is like newTestEnvWith, for a test that must not run beside others.
 func newSerialTestEnv(t *testing.T, targetsFile string, edits ...func(*Options)) *testEnv {
+	return newTestEnvOn(t, nil, targetsFile, edits...)
+}
+
+func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edits ...func(*Options)) *testEnv {
 	log := slog.New(slog.DiscardHandler)
-	w := &testEnv{t: t, secrets: fake.NewFakeClient(), clock: clocktesting.NewFakeClock(time.Now()), metrics: prometheus.NewRegistry()}
+	w := &testEnv{t: t, network: network, secrets: fake.NewFakeClient(), clock: clocktesting.NewFakeClock(time.Now()), metrics: prometheus.NewRegistry()}
 	tokens := filepath.Join(t.TempDir(), "tokens.yaml")
 	check(os.WriteFile(tokens, fmt.Appendf(nil, `tokens:
 - {name: crawler, sha256: "%x", scopes: [crawler]}
@@ -102,18 +108,23 @@ func newSerialTestEnv(t *testing.T, targetsFile string, edits ...func(*Options))
 	}))
 	check(api.Watch(t.Context(), &w.proxies))
 	desktest.Run(t, w.desk)
-	apiURL := serve(t, func(rw http.ResponseWriter, r *http.Request) {
+	apiURL := w.serve(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == reservation.PathReserve {
 			w.calls.Add(1)
 		}
 		hideFakeClock(r)
 		api.ServeHTTP(rw, r)
-	}).URL
-	w.api = must(client.New(client.Options{URL: apiURL, Token: "crawler-token"}))
+	})
+	w.api = must(client.New(client.Options{URL: apiURL, Token: "crawler-token", HTTPClient: &http.Client{Transport: network.transport(t)}}))
 	o := Options{
 		APIURL: apiURL, Wait: 30 * time.Second, IdleTimeout: time.Minute, HedgeAfter: time.Minute, LeaseTTL: 30 * time.Minute, Grace: 2 * time.Minute, MaxConnections: 100,
 		Clock: w.clock, Metrics: w.metrics, Log: log,
 	}
+
+	if network != nil {
+		o.APITransport = network.transport(t)
+	}
+
 	for _, edit := range edits {
 		edit(&o)
 	}
@@ -122,7 +133,8 @@ func newSerialTestEnv(t *testing.T, targetsFile string, edits ...func(*Options))
 }
 
 func (w *testEnv) start(o Options) {
-	g, l := must(New(o)), must(net.Listen("tcp", "127.0.0.1:0"))
+	g := must(New(o))
+	l := w.network.listen()
 	w.gateway, w.address = g, l.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan struct{})
@@ -168,6 +180,23 @@ func (w *testEnv) add(name, proxyURL string, maxLeases int32, edits ...func(*cra
 	return p
 }
 
+// serve starts a server on the environment's network, and returns its URL.
+func (w *testEnv) serve(h http.HandlerFunc) string {
+	l := w.network.listen()
+	s := &http.Server{Handler: h, ReadHeaderTimeout: time.Hour}
+
+	var serving sync.WaitGroup
+
+	serving.Go(func() { _ = s.Serve(l) })
+	w.t.Cleanup(func() {
+		_ = s.Close()
+
+		serving.Wait()
+	})
+
+	return "http://" + l.Addr().String()
+}
+
 // stub registers a proxy that responds to everything with its name, and accepts CONNECT.
 func (w *testEnv) stub(name string, maxLeases int32) *crawl.Proxy {
 	return w.add(name, serve(w.t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }).URL, maxLeases)
@@ -175,9 +204,9 @@ func (w *testEnv) stub(name string, maxLeases int32) *crawl.Proxy {
 
 // write sends a request on a new connection. rest holds further headers, a blank line and the body.
 func (w *testEnv) write(login, method, target, rest string) net.Conn {
-	conn := must(net.Dial("tcp", w.address))
+	conn := must(w.network.dial(w.t.Context(), "tcp", w.address))
 	w.t.Cleanup(func() { _ = conn.Close() })
-	check(conn.SetDeadline(time.Now().Add(time.Minute)))
+	check(conn.SetDeadline(time.Now().Add(time.Minute + min(w.gateway.options.TurnWait, slots.MaxTurnWait))))
 	must(fmt.Fprintf(conn, "%s %s HTTP/1.1\r\nHost: shop.example\r\nProxy-Authorization: Basic %s\r\n%s",
 		method, target, base64.StdEncoding.EncodeToString([]byte(login)), rest))
 	return conn
@@ -210,6 +239,16 @@ func (w *testEnv) expect(login, target string, wanted ...string) (header http.He
 	return header
 }
 
+// expectUntilCooldown repeats a request with the same result, until a proxy has a cooldown.
+func (w *testEnv) expectUntilCooldown(target, want, proxy string) {
+	w.t.Helper()
+	eventually.Until(w.t, proxy+" has a cooldown", func() bool {
+		w.expect(anyProxy, target, want)
+
+		return len(w.cooldowns(proxy)) > 0
+	})
+}
+
 // expectAfterWait checks the response to a request that times out while waiting for a lease. It uses a second
 // gateway with a short wait, and repeats the request if the wait expired before the API's first reply.
 func (w *testEnv) expectAfterWait(login, target, want string) {
@@ -227,9 +266,11 @@ func (w *testEnv) expectAfterWait(login, target, want string) {
 	eventually.Until(w.t, "the API's queue is empty", func() bool { return w.queued() == 0 })
 }
 
-// replica starts another gateway on the same API.
+// replica starts another gateway on the same API. Its Wait caps every wait, unless edit sets TurnWait.
 func (w *testEnv) replica(edit func(*Options)) *testEnv {
-	second, o := &testEnv{t: w.t}, w.gateway.options
+	second := &testEnv{t: w.t, network: w.network}
+	o := w.gateway.options
+	o.TurnWait = 0
 	o.Metrics = prometheus.NewRegistry()
 	edit(&o)
 	second.start(o)

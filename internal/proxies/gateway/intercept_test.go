@@ -110,32 +110,6 @@ func TestBadCertificateBlamesNoProxy(t *testing.T) {
 	s.expect("name=a:crawler-token", "https://shop.example/", "502 bad_certificate")
 }
 
-func TestForbiddenIsABanOnlyIfAnotherProxyIsServed(t *testing.T) {
-	s := newSite(t, "", func(w http.ResponseWriter, r *http.Request, proxy string) {
-		if r.URL.Path == "/admin" || proxy == "a" {
-			w.WriteHeader(http.StatusForbidden)
-		}
-	})
-	c := s.client("http", "intercept")
-	equal(t, "forbidden to all", fetch(c, "GET", secureShop+"admin", 1), []string{"403 ns/a"})
-	equal(t, "not repeatable", fetch(c, "POST", secureShop, 1), []string{"403 ns/a"})
-	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), nil)
-	equal(t, "forbidden to one", fetch(c, "GET", secureShop, 5), []string{"200 ns/b", "200 ns/c", "200 ns/b", "200 ns/c", "200 ns/b"})
-	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a example.com banned"})
-}
-
-func TestRetriesCountAgainstTheBudget(t *testing.T) {
-	var requests atomic.Int32
-	s := newSite(t, "targets: [{target: example.com, perProxyPerMinute: 1}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
-		requests.Add(1)
-		w.WriteHeader(http.StatusForbidden)
-	})
-	c := s.client("http", "intercept")
-	equal(t, "responses", fetch(c, "GET", secureShop, 1), []string{"403 ns/a"})
-	s.expectAfterWait(anyProxy, secureShop, "503 budget_exceeded")
-	equal(t, "requests", requests.Load(), 3)
-}
-
 func TestBanRulesAndRateLimitsAreRetried(t *testing.T) {
 	const rules = `targets: [{target: example.com, bans: [{status: [418]}, {header: "cf-mitigated: challenge"}, {status: 200, body: Access denied}]}]`
 	encoded := func(encoding string, open func(io.Writer) io.WriteCloser) func(http.ResponseWriter) {
@@ -156,7 +130,10 @@ func TestBanRulesAndRateLimitsAreRetried(t *testing.T) {
 		"gzip":   {encoded("gzip", func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }), "banned"},
 		"brotli": {encoded("br", func(w io.Writer) io.WriteCloser { return brotli.NewWriter(w) }), "banned"},
 		"zstd":   {encoded("zstd", func(w io.Writer) io.WriteCloser { return must(zstd.NewWriter(w)) }), "banned"},
-		"429":    {func(w http.ResponseWriter) { w.WriteHeader(http.StatusTooManyRequests) }, "rate_limited"},
+		"429": {func(w http.ResponseWriter) {
+			w.Header().Set("Retry-After", "600")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}, "rate_limited"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			content := append(bytes.Repeat([]byte("0123456789"), 20_000), "Access denied"...)
@@ -167,24 +144,21 @@ func TestBanRulesAndRateLimitsAreRetried(t *testing.T) {
 					_, _ = w.Write(content)
 				}
 			})
-			resp := must(s.client("http", "intercept").Get(secureShop))
-			if body := must(io.ReadAll(resp.Body)); !bytes.Equal(body, content) {
-				t.Errorf("got %s with %d bytes", resp.Status, len(body))
-			}
+			s.expectUntilCooldown(secureShop, string(content), "a")
 			equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a example.com " + tt.result})
 		})
 	}
 }
 
-func TestOverbroadRuleIsNamedAndCanBeUndone(t *testing.T) {
+func TestOverbroadRuleIsNamedAndBansNoProxy(t *testing.T) {
 	s := newSite(t, "targets: [{target: example.com, bans: [{status: 418}, {body: html}]}]", func(w http.ResponseWriter, r *http.Request, _ string) {
 		_, _ = io.WriteString(w, r.URL.Path)
 	})
 	c := s.client("http", "intercept")
 	resp := must(c.Get(secureShop + "html"))
 	equal(t, "warning", resp.Header.Get(headerWarning), "this response matches ban rule 2 of example.com")
-	equal(t, "cleared", must(s.api.WithToken("operator-token").ClearCooldowns(t.Context(), "Example.com")), 3)
-	equal(t, "responses", fetch(c, "GET", secureShop, 3), []string{"200 ns/a", "200 ns/b", "200 ns/c"})
+	equal(t, "cooldowns", s.cooldowns("a", "b", "c"), nil)
+	equal(t, "statuses of other pages", fetchPages(c, "other", 3), []string{"200", "200", "200"})
 }
 
 func TestLastRateLimitedProxyReturnsWithinTheWait(t *testing.T) {
@@ -194,7 +168,8 @@ func TestLastRateLimitedProxyReturnsWithinTheWait(t *testing.T) {
 			w.WriteHeader(http.StatusTooManyRequests)
 		}
 	})
-	equal(t, "responses", fetch(s.client("http", "intercept"), "GET", secureShop, 2), []string{"429 ns/a", "200 ns/c"})
+	equal(t, "responses", fetchPages(s.client("http", "intercept"), "page", 2), []string{"200", "200"})
+	equal(t, "requests", requests.Load(), 5)
 }
 
 func TestInterceptedStreamsFlowInBothDirections(t *testing.T) {

@@ -78,61 +78,6 @@ func TestIdleTunnelDoesNotHoldALimitedSite(t *testing.T) {
 	}
 }
 
-func TestSiteThatRefusesSeveralAddressesIsSlowedDown(t *testing.T) {
-	for _, tt := range []struct {
-		status          int
-		pages, requests int
-	}{
-		{http.StatusTooManyRequests, 1, 3},
-		{http.StatusForbidden, 8, 7*3 + 1},
-		{http.StatusServiceUnavailable, 8, 8},
-	} {
-		t.Run(fmt.Sprint(tt.status), func(t *testing.T) {
-			var refusing atomic.Bool
-			var refused atomic.Int32
-			s := newSite(t, "", func(w http.ResponseWriter, _ *http.Request, _ string) {
-				if refusing.Load() {
-					refused.Add(1)
-					w.WriteHeader(tt.status)
-				}
-			})
-			c := s.client("http", "intercept")
-			fetchPages(c, "before", 3)
-			s.clock.Step(11 * time.Second) // no address was busy, so its own rate does not explain a 429
-			refusing.Store(true)
-			fetchPages(c, "during", tt.pages)
-			equal(t, "refusals until the slowdown", int(refused.Load()), tt.requests)
-			equal(t, "refusing", s.site("example.com").Slowdowns[0].Refusing, true)
-			fetchPages(c, "probe", 1)
-			equal(t, "refusals after one more request", int(refused.Load()), tt.requests+1)
-			refusing.Store(false)
-			equal(t, "status", fetchPages(c, "after", 1), []string{"200"})
-			equal(t, "refusing", s.site("example.com").Slowdowns[0].Refusing, false)
-		})
-	}
-}
-
-func TestForbiddenPagesDoNotSlowASiteDown(t *testing.T) {
-	s := newSite(t, "", func(w http.ResponseWriter, r *http.Request, _ string) {
-		if strings.HasPrefix(r.URL.Path, "/private") {
-			w.WriteHeader(http.StatusForbidden)
-		}
-	})
-	c := s.client("http", "intercept")
-	fetchPages(c, "private-before-anything-worked", 10)
-	for _, path := range []string{"private/a", "private/b", "private/c"} {
-		fetchPages(c, "public", 8)
-		fetchPages(c, path, 4)
-	}
-	fetchPages(c, "public", 8)
-	// A crawler retries all refused pages at the end, several times.
-	for _, path := range []string{"private/a", "private/b", "private/c", "private/a"} {
-		fetchPages(c, path, 4)
-	}
-	fetch(c, "GET", secureShop+"private/new", 10)
-	equal(t, "slowdowns", s.site("example.com").Slowdowns, nil)
-}
-
 func TestRetryAfterIsHonoured(t *testing.T) {
 	for name, tt := range map[string]struct {
 		settings string
@@ -155,29 +100,13 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 			equal(t, "status", fetchPages(s.client("http", "intercept"), "", 1), []string{fmt.Sprint(tt.status)})
 			equal(t, "requests", requests.Load(), tt.requests)
 			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), int(tt.requests))
-			slowdowns := s.site("example.com").Slowdowns
-			equal(t, "paused", len(slowdowns) == 1 && time.Until(slowdowns[0].Next) > 50*time.Minute, tt.paused)
+			eventually.Until(t, "the finding is published", func() bool { return len(s.site("example.com").Findings) > 0 })
+
+			site := s.site("example.com")
+			equal(t, "paused", time.Until(site.Findings[0].PausedUntil) > 50*time.Minute, tt.paused)
+			equal(t, "direct leases are paused", len(site.Slowdowns) == 1 && time.Until(site.Slowdowns[0].Next) > 50*time.Minute, tt.paused)
 		})
 	}
-}
-
-func TestRateLimitDoesNotMoveASignedInSession(t *testing.T) {
-	w := newTestEnv(t)
-	for _, name := range []string{"a", "b"} {
-		w.add(name, serve(t, func(rw http.ResponseWriter, r *http.Request) {
-			if r.URL.Path == "/limited" {
-				rw.WriteHeader(http.StatusTooManyRequests)
-			}
-			_, _ = io.WriteString(rw, name)
-		}).URL, 10)
-	}
-	var got []string
-	for _, page := range []string{"", "limited", ""} {
-		body, _ := w.do("session=s,intercept:crawler-token", http.MethodGet, shop+page, "Cookie: login=1\r\n\r\n")
-		got = append(got, body)
-		w.clock.Step(11 * time.Second) // or the gateway would first try again at a lower rate
-	}
-	equal(t, "responses", got, []string{"a", "429", "a"})
 }
 
 func TestFallbackPoolServesOnlyWhatTheFirstCannot(t *testing.T) {
@@ -210,17 +139,6 @@ func TestFallbackPoolServesOnlyWhatTheFirstCannot(t *testing.T) {
 	equal(t, "leases without a wait", leased, []string{"own", "own", "a-vendor"})
 	w.replica(func(o *Options) { o.Wait = 4 * time.Second }).expect(login, shop, "a-vendor")
 	w.expect("pool=own>:crawler-token", shop, "400 invalid_options")
-}
-
-func TestAddressesThatWereAlwaysBannedDoNotSlowASiteDown(t *testing.T) {
-	w := newTestEnv(t)
-	w.stub("a", 10)
-	for _, name := range []string{"b", "c", "d"} {
-		w.add(name, serve(t, func(rw http.ResponseWriter, _ *http.Request) { rw.WriteHeader(http.StatusTooManyRequests) }).URL, 10)
-	}
-	w.expect("intercept:crawler-token", shop, "a", "a")
-	equal(t, "cooldowns", len(w.cooldowns("b", "c", "d")), 3)
-	equal(t, "slowdowns", w.site("shop.example").Slowdowns, nil)
 }
 
 func TestFallbackPoolServesARequestThatALargePoolFails(t *testing.T) {

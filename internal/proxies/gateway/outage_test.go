@@ -3,6 +3,7 @@ package gateway
 import (
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
@@ -110,13 +111,24 @@ func TestGatewayServesThroughAnOutage(t *testing.T) {
 }
 
 func TestOwnCooldownReachesTheAPIAfterAnOutage(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: strict.example, bans: [{body: a}]}]")
+	var banned atomic.Bool
+
+	log := slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		banned.CompareAndSwap(false, a.Value.String() == "a target has banned a proxy")
+
+		return a
+	}})
+	w := newTestEnvWith(t, "targets: [{target: strict.example, bans: [{body: a}]}]", func(o *Options) { o.Log = slog.New(log) })
 	w.stub("a", 10)
 	w.stub("b", 10)
 	g := w.link(false)
 	g.expect(anyProxy, shop, "a", "b")
 	g.cutOff()
-	g.expect(anyProxy, "http://strict.example/", "b", "b", "b")
+	eventually.Until(t, "the gateway finds the ban", func() bool {
+		g.expect(anyProxy, "http://strict.example/", "b")
+
+		return banned.Load()
+	})
 	g.cut.Store(false)
 	eventually.Until(t, "the ban is reported", func() bool { return len(w.cooldowns("a", "b")) > 0 })
 	equal(t, "cooldowns", w.cooldowns("a", "b"), []string{"a strict.example banned"})

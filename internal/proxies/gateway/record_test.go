@@ -33,6 +33,7 @@ func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 		case r.URL.Path == "/missing":
 			rw.WriteHeader(http.StatusNotFound)
 		case r.URL.Path == "/limited":
+			rw.Header().Set("Retry-After", "3600") // too long to repeat the request
 			rw.WriteHeader(http.StatusTooManyRequests)
 		default:
 			_, _ = io.WriteString(rw, "page")
@@ -49,8 +50,8 @@ func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 	must(io.Copy(io.Discard, tunnel))
 	check(tunnel.Close())
 	w.expect("name=dead:crawler-token", shop, "502 upstream_failed")
-	second.do(throughA, http.MethodPost, shop+"limited", "\r\n") // a GET would be repeated
-	w.stop()                                                     // sends the last batch
+	second.do(throughA, http.MethodPost, shop+"limited", "\r\n")
+	w.stop() // sends the last batch
 	second.stop()
 	log.Close()
 

@@ -30,11 +30,12 @@ func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
 		return page(200, strconv.Itoa(r.connection))
 	})
 	w.expect(anyProxy, shop, "1", "2", "4")
-	w.expect(anyProxy, shop+"busy", "429")
-	w.expect("session=a:crawler-token", shop, "9", "9")
-	if w.expect("session=b:crawler-token", shop, "10", "10").Get(headerWarning) == "" {
+	w.expect("session=a:crawler-token", shop, "5", "5")
+	if w.expect("session=b:crawler-token", shop, "6", "6").Get(headerWarning) == "" {
 		t.Error("a session without a placeholder got no warning")
 	}
+
+	w.expect(anyProxy, shop+"busy", "429")
 	equal(t, "cooldowns", w.cooldowns("vendor"), nil)
 }
 

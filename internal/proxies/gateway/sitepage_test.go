@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"example.com/fairlead/api/client"
@@ -46,12 +47,15 @@ func TestASiteShowsItsEntryAndBanRules(t *testing.T) {
 
 func TestASiteListsTheSessionsThatMoved(t *testing.T) {
 	const cart = "session=cart:crawler-token"
+
+	var banned atomic.Bool
+
 	w := newTestEnvWith(t, "targets: [{target: shop.example, bans: [{status: 418}]}]")
 	w.add("a", serve(t, func(rw http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/banned":
+		switch {
+		case r.Host == "shop.example" && banned.Load():
 			rw.WriteHeader(http.StatusTeapot)
-		case "/dropped":
+		case r.URL.Path == "/dropped":
 			panic(http.ErrAbortHandler)
 		}
 		_, _ = io.WriteString(rw, "a")
@@ -61,7 +65,8 @@ func TestASiteListsTheSessionsThatMoved(t *testing.T) {
 	w.expect("name=b:crawler-token", shop, "b") // the gateway now knows both
 	equal(t, "moves at first", movesOf(w.site("shop.example")), nil)
 
-	w.expect(cart, shop+"banned", "b", "b")
+	banned.Store(true)
+	w.expect(cart, shop, "b", "b")
 	equal(t, "moves after a ban", movesOf(w.site("shop.example")), []string{"crawler cart: ns/a to ns/b, cooldown"})
 	w.expect(cart, cdn+"dropped", "b", "b")
 	equal(t, "moves after a failure", movesOf(w.site("cdn.example")), []string{"crawler cart: ns/a to ns/b, unhealthy"})

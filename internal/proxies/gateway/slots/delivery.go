@@ -27,9 +27,11 @@ type delivery struct {
 	ratios [3]float64
 	took   time.Duration
 	at     time.Time
-	// requests counts those in progress, apart from tunnels. None has ended since stalledSince.
+	// requests counts those in progress, apart from tunnels. None has ended since stalledSince, and stall compares that
+	// time with what is typical. It counts only until one ends, because that may have been one slow page.
 	requests     int
 	stalledSince time.Time
+	stall        float64
 }
 
 type typicalKey struct{ host, namespace string }
@@ -72,6 +74,7 @@ func (p *proxy) end(s *Slot, now time.Time) {
 	if s.timed {
 		s.timed = false
 		p.delivery.requests--
+		p.delivery.stall = 0
 		p.delivery.stalledSince = now
 	}
 }
@@ -90,9 +93,8 @@ func (f *fleet) noteStall(p *proxy, host string, now time.Time) {
 
 	ratio := float64(age+negligible) / float64(t.duration+negligible)
 	if t.samples >= minSamples && ratio > max(2*tolerance, p.slowness(now)) {
-		d.ratios = [...]float64{ratio, ratio, ratio}
+		d.stall = ratio
 		d.took = age
-		d.at = now
 		f.slowUntil = now.Add(slowFor)
 	}
 }
@@ -118,9 +120,10 @@ func (p *proxy) record(host *typical, took time.Duration, now time.Time) {
 func (p *proxy) slowness(now time.Time) float64 {
 	ratio := slices.Min(p.delivery.ratios[:])
 	if ratio <= 1 || now.Sub(p.delivery.at) > slowFor {
-		return 1
+		ratio = 1
 	}
-	return ratio
+
+	return max(ratio, p.delivery.stall)
 }
 
 // load counts this gateway's requests and tunnels on p.

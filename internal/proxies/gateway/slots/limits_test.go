@@ -49,7 +49,7 @@ func simulate(t *testing.T, firstSeed, seeds uint64) {
 				s.injectFaults()
 				s.checkRecovery()
 				s.stop()
-				s.sites.checkLimits(t, len(s.gateways)+1)
+				s.sites.checkLimits(t, time.Time{}, len(s.gateways), 1)
 			})
 		})
 	}
@@ -202,6 +202,8 @@ func (s *simulation) checkRecovery() {
 	from := time.Now()
 	// Leases under a limit per proxy come in bursts, which are a little more than a minute apart.
 	time.Sleep(63 * time.Second)
+	s.sites.checkLimits(s.t, from, len(s.gateways), 0)
+
 	// A turn is lost if it comes just as its request gives up, which is frequent if turns are as rare as that.
 	for host, least := range map[string]int{"paced.example": perMinute * 9 / 10, "rare.example": rarely / 2, "rationed.example": proxies * perProxy * 85 / 100} {
 		if n := len(s.sites.since(from, host, "")); n < least {
@@ -257,10 +259,11 @@ func (s *sites) since(from time.Time, host, proxy string) []visit {
 }
 
 // checkLimits checks the limits as docs/proxies/site-limits.md states them. Each of the senders spaces its own requests
-// evenly, but those of different senders can coincide.
-func (s *sites) checkLimits(t *testing.T, senders int) {
+// evenly, but those of different senders can coincide when a fault moves the limit from one to another. A minute
+// may then have `coinciding` requests too many, for each gateway at a rate that gateways spend by themselves.
+func (s *sites) checkLimits(t *testing.T, from time.Time, gateways, coinciding int) {
 	within := func(window time.Duration, limit int, host, proxy string) {
-		visits := s.since(time.Time{}, host, proxy)
+		visits := s.since(from, host, proxy)
 		for i := limit; i < len(visits); i++ {
 			if took := visits[i].start.Sub(visits[i-limit].start); took < window {
 				t.Errorf("%s %s got %d requests in %s, want at most %d in %s: %v", host, proxy, limit+1, took, limit, window, visits[i-limit:i+1])
@@ -268,13 +271,18 @@ func (s *sites) checkLimits(t *testing.T, senders int) {
 			}
 		}
 	}
-	within(10*time.Second, perMinute/6+senders, "paced.example", "")
-	within(time.Minute, perMinute+senders, "paced.example", "")
-	within(time.Minute, rarely+senders, "rare.example", "")
+
+	// The requests at both ends of a window may have taken different times from their turns to the site.
+	const jitter = 50 * time.Millisecond
+
+	within(10*time.Second-jitter, perMinute/6+gateways, "paced.example", "")
+	within(time.Minute-jitter, perMinute+coinciding*gateways, "paced.example", "")
+	within(time.Minute-jitter, rarely+coinciding, "rare.example", "")
+
 	for n := range proxies {
 		within(time.Minute, perProxy, "rationed.example", fmt.Sprintf("p%03d", n))
 	}
-	if most := mostAtOnce(s.since(time.Time{}, "narrow.example", "")); len(most) > concurrent {
+	if most := mostAtOnce(s.since(from, "narrow.example", "")); len(most) > concurrent {
 		t.Errorf("narrow.example got %d concurrent requests, want at most %d: %v", len(most), concurrent, most)
 	}
 }
