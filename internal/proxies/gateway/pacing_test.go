@@ -201,10 +201,8 @@ func TestSignedInSessionIsRefusedOnItsOwnAddress(t *testing.T) {
 				var got []string
 
 				for _, path := range []string{"", "refused", ""} {
-					started := time.Now()
 					result, _ := s.do("session=s:crawler-token", http.MethodGet, shop+path, "Cookie: login=1\r\n\r\n")
 					got = append(got, result)
-					t.Log(path, time.Since(started))
 				}
 
 				equal(t, "responses", got, []string{"a", fmt.Sprint(status), "a"})
@@ -232,7 +230,7 @@ func TestBanPageCountsAgainstTheProxyThatWasRedirected(t *testing.T) {
 
 		// The ban page is known now, so the next such redirect loses no page.
 		banned.Store("b")
-		equal(t, "results", s.crawl(2*time.Minute), []string{"c"})
+		equal(t, "results", s.crawl(3*time.Minute), []string{"c"})
 		equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a shop.example banned", "b shop.example banned"})
 	})
 }

@@ -86,7 +86,8 @@ func untilReset(text, date string) time.Duration {
 	switch {
 	case err != nil:
 		at, _ := time.Parse(time.RFC3339, text)
-		seconds = at.Sub(now).Seconds()
+		asDate, _ := http.ParseTime(text)
+		seconds = cmp.Or(at, asDate).Sub(now).Seconds()
 	case seconds > 1000*epochFrom:
 		seconds = seconds/1000 - float64(now.Unix())
 	case seconds > epochFrom:

@@ -87,7 +87,7 @@ func (b *Broker) SharesPacer() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	return b.share.Portion() < 1 && !b.link.down && b.clock.Now().After(b.noPacerUntil)
+	return b.share.Portion() < 1 && b.hasPacer()
 }
 
 // AwaitSharedTurn is wait.Pacer.Wait at the API.
@@ -107,7 +107,7 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.Finding) {
 	b.mu.Lock()
 	for _, f := range findings {
 		for token, a := range b.accounts {
-			if a.feed.namespaces.Has(f.Namespace) && len(byToken[token]) < maxCandidates && !b.link.down {
+			if a.feed.namespaces.Has(f.Namespace) && len(byToken[token]) < maxCandidates && b.hasPacer() {
 				byToken[token] = append(byToken[token], f)
 
 				break
@@ -121,6 +121,9 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.Finding) {
 		_, _ = callPacer[struct{}](ctx, b, token, reservation.PathFindings, wait.Findings{Findings: own})
 	}
 }
+
+// hasPacer reports whether the API is available, and recent enough to have a pacer. It requires b.mu.
+func (b *Broker) hasPacer() bool { return !b.link.down && b.clock.Now().After(b.noPacerUntil) }
 
 func callPacer[Out, In any](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
 	// A canceled call could leave a turn that nobody ends.
