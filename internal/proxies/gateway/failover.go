@@ -4,17 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
-	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pace"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -25,15 +21,6 @@ const maxAttempts = 4
 
 // maxRepeats limits the further attempts on a proxy that dropped a connection, but is still the best choice.
 const maxRepeats = 8
-
-// proxyError is a failure of a proxy, or of the proxy's connection to the target.
-type proxyError struct {
-	proxy string
-	err   error
-}
-
-func (e *proxyError) Error() string { return "proxy " + e.proxy + ": " + e.err.Error() }
-func (e *proxyError) Unwrap() error { return e.err }
 
 // attempt is one use of a proxy for a request. It holds a slot, which is the right to send one request or tunnel
 // at a time through that proxy.
@@ -49,7 +36,7 @@ type attempt struct {
 	waited time.Duration
 }
 
-// failover selects one proxy after another for a request, and assigns the blame for failures.
+// failover selects one proxy after another for a request. Its methods in blame.go assign the blame for failures.
 type failover struct {
 	*peer
 	target target
@@ -129,6 +116,7 @@ func (f *failover) getSlot(ctx context.Context, r slots.Request) (a attempt, err
 		other.Exclude = slices.Clone(f.tried)
 		other.Dropped = f.dropped
 		a, err = f.acquire(ctx, other)
+
 		a.detour = r.Session != ""
 		if err == nil && a.Proxy.UID == f.dropped && f.repeats < maxRepeats {
 			f.attempts--
@@ -152,6 +140,7 @@ func (f *failover) getPreferred(ctx context.Context, r slots.Request) (attempt, 
 			return a, err
 		}
 	}
+
 	return f.acquire(ctx, r)
 }
 
@@ -168,107 +157,6 @@ func (f *failover) slotRequest() slots.Request {
 // The parameter cause is the reason to give the client if the session moves to another proxy.
 func (f *failover) markTried(a attempt, cause string) {
 	f.tried, f.cause = append(f.tried, a.Proxy.UID), cause
-}
-
-// fail records an attempt that yielded no response from the target, and reports whether another proxy could
-// help. It reports the failure to the API only if the proxy itself is unreachable and is not rotating.
-func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
-	if f.skipUnroutable(a, err) {
-		return ctx.Err() == nil
-	}
-	if f.awaitCapacity(ctx, a, err) {
-		return true
-	}
-	f.metrics.of(a.Slot).failures.Inc()
-	f.markTried(a, client.MovedUnhealthy)
-	// An invalid certificate may come from a proxy that intercepts TLS. If a second proxy gets one too, it is the
-	// target's. Later failures of other kinds do not replace that error, because it names its remedy.
-	_, invalid := errors.AsType[upstream.CertificateError](err)
-	_, invalidBefore := errors.AsType[upstream.CertificateError](f.err)
-	if !invalidBefore {
-		// The headers of a refusal name f.latest, and its body names the proxy of f.err.
-		f.latest, f.err = a, &proxyError{a.Proxy.Name, err}
-	}
-	if invalid && invalidBefore || ctx.Err() != nil {
-		return false
-	}
-	if _, ok := errors.AsType[upstream.UnreachableError](err); ok && !a.Proxy.Rotating {
-		f.options.Log.InfoContext(ctx, "proxy is unreachable", "proxy", a.Proxy.Name, "error", err)
-		f.report(ctx, a.Slot, client.Report{Result: client.Unreachable})
-	} else {
-		f.suspects = append(f.suspects, a.Slot)
-	}
-	return true
-}
-
-// awaitCapacity reports whether err is a vendor's 429 to a CONNECT, and the request can wait for one of the connections
-// that the vendor allows.
-func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool {
-	refused, ok := errors.AsType[*upstream.RefusedError](err)
-	if !ok || refused.Head.Status != http.StatusTooManyRequests || f.control || time.Since(f.arrived) >= f.options.TurnWait {
-		return false
-	}
-
-	f.slots.Saturated(a.Slot)
-	f.pool.CloseIdle(a.Proxy.UID)
-
-	f.attempts--
-	f.repeats++
-	f.latest = a
-	f.err = &proxyError{a.Proxy.Name, err}
-
-	// The vendor may limit the rate of new connections instead.
-	waits := f.rest(ctx, pace.Backoff(time.Since(f.arrived))/4)
-	f.waited = time.Since(f.arrived)
-
-	return waits
-}
-
-// finalError returns the error for the client when no further attempt is possible. The parameter err is the error
-// that f.next returned, or nil if that call did not fail.
-func (f *failover) finalError(err error) error {
-	switch {
-	case f.err == nil || errors.Is(err, context.Canceled):
-		return err
-	case err == nil || errors.Is(err, slots.ErrNoOther):
-		return f.err
-	}
-	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
-}
-
-// recordSuccess records that an attempt reached the target, which shows that the earlier failures were not the
-// target's fault. The proxies in f.suspects become a last resort for this host, and f.refusedExit is
-// reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
-func (f *failover) recordSuccess(ctx context.Context, a attempt) {
-	f.slots.Blame(f.suspects, f.target.host, a.Slot)
-	if f.refusedExit != nil {
-		f.report(ctx, f.refusedExit, client.Report{Result: client.Banned})
-	}
-	if a.detour {
-		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
-	}
-	if a.detour || a.nextExit {
-		f.moved = f.cause
-	}
-}
-
-// moveIfDetoured moves the session of a tunnel to the proxy of a, if that is not its own. If the client already has the
-// reply to its CONNECT, the session's next response reports the move.
-func (f *failover) moveIfDetoured(ctx context.Context, a *attempt, replied bool) {
-	if !a.detour {
-		return
-	}
-	a.detour = false
-	f.moved = f.cause
-	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
-	if replied {
-		f.slots.AnnounceMove(f.slotRequest(), a.Slot, f.cause)
-	}
-}
-
-func (f *failover) report(ctx context.Context, s *slots.Slot, r client.Report) {
-	r.Target = f.target.host
-	f.slots.Report(ctx, s, r)
 }
 
 // route returns the upstream route through the attempt's proxy, with the placeholders in the proxy's

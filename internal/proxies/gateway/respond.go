@@ -53,6 +53,7 @@ func (x *exchange) concludeResponse(r *response, err error) {
 		r.outcome.Failed = true
 	case err == nil && r.result != traffic.Banned && r.result != traffic.RateLimited:
 		r.outcome.Answered = true
+
 		r.outcome.ServerError = r.head.Status >= http.StatusInternalServerError
 		if r.result == traffic.OK && x.stream == nil {
 			r.outcome.Took = x.options.Clock.Since(r.began)

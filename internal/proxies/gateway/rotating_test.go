@@ -31,6 +31,7 @@ func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
 	})
 	w.expect(anyProxy, shop, "1", "2", "4")
 	w.expect("session=a:crawler-token", shop, "5", "5")
+
 	if w.expect("session=b:crawler-token", shop, "6", "6").Get(headerWarning) == "" {
 		t.Error("a session without a placeholder got no warning")
 	}

@@ -82,6 +82,7 @@ func (s *Spender) Balance(host string, cutOff bool, now time.Time) Balance {
 	if recalled && limit.PerProxy < Unlimited {
 		pause = max(pause, UsageWindow)
 	}
+
 	if resume := standby.Add(pause); recalled && resume.After(b.Next) {
 		b.Next = resume
 	}

@@ -32,6 +32,7 @@ func TestWhenAShareMayBeSpent(t *testing.T) {
 		}
 		s.Renew(granted, renewed.Add(grace), renewed)
 		now := renewed.Add(tt.after)
+
 		b := s.Balance("shop.example", tt.cutOff, now)
 		if got := b.Usable && b.Exceeded(now) == ""; got != tt.want {
 			t.Errorf("%s: may spend = %t, want %t", name, got, tt.want)

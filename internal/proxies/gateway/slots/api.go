@@ -141,6 +141,7 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	if order, ok := any(in).(reservation.Order); ok && order.FromShare {
 		req.Header.Set(reservation.HeaderFromShare, "true")
 	}
+
 	if order, ok := any(in).(reservation.Order); ok && order.EarlyTrial {
 		req.Header.Set(reservation.HeaderEarlyTrial, "true")
 	}

@@ -145,9 +145,11 @@ func (w *waiter) prefersWaiting(p *proxy, load int, now time.Time) bool {
 func (b *Broker) TypicalDuration(s *Slot, host string) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	t := b.fleet.typicalOf(host, s.proxy)
 	if t.samples < minSamples || b.fleet.limited(host) {
 		return 0
 	}
+
 	return t.duration
 }

@@ -27,6 +27,7 @@ func (f *fleet) remainingPools(a *account, r Request) *Selection {
 	if len(r.Exclude) < triedBeforeFallback {
 		return r.Selection
 	}
+
 	skipped := 0
 	for i, pool := range r.Selection.pools {
 		if slices.ContainsFunc(f.ring(a.confine(pool)), func(p *proxy) bool { return slices.Contains(r.Exclude, p.UID) }) {

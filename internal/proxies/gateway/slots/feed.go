@@ -76,6 +76,7 @@ func (b *Broker) apply(from *feed, u reservation.Update) {
 		u.Removed = slices.DeleteFunc(f.setTargets(u), func(uid string) bool { return !from.namespaces.HasKey(f.proxies[uid].Name) })
 		b.tunnels.closeBlocked(f)
 	}
+
 	for _, id := range u.Cleared {
 		b.options.Forget(id)
 	}

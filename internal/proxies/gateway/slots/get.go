@@ -143,6 +143,7 @@ func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
 		return Use{}, err
 	}
 	w, now := b.unusedWaiter, b.clock.Now()
+
 	r = b.narrow(a, r, now)
 	if r.Dropped != "" && b.fleet.allFull(&waiter{Request: r}, now) {
 		r.only = r.Dropped
@@ -278,6 +279,7 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 	if w.Session != "" {
 		b.sessions.describe(w, s)
 	}
+
 	if rules.Budgeted {
 		g := b.gateOf(w.Host, now)
 		s.site = g.balance.Site

@@ -282,6 +282,7 @@ func (s *sites) checkLimits(t *testing.T, from time.Time, gateways, coinciding i
 	for n := range proxies {
 		within(time.Minute, perProxy, "rationed.example", fmt.Sprintf("p%03d", n))
 	}
+
 	if most := mostAtOnce(s.since(from, "narrow.example", "")); len(most) > concurrent {
 		t.Errorf("narrow.example got %d concurrent requests, want at most %d: %v", len(most), concurrent, most)
 	}

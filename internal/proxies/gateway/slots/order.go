@@ -141,6 +141,7 @@ func (b *Broker) handleRefusal(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
 	}
+
 	if r.Final || w.Hurry || r.RetryAfter > FutileWait && w.tunnel == nil {
 		b.deliver(w, nil, r)
 		return

@@ -100,6 +100,7 @@ func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool
 			return
 		}
 	}
+
 	if next := g.nextOn(p); now.Before(next) {
 		if c.due.IsZero() || next.Before(c.due) {
 			c.due = next
@@ -109,6 +110,7 @@ func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool
 		}
 		return
 	}
+
 	if p.saturated(p.load()) {
 		c.saturated = true
 		return
@@ -153,6 +155,7 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 		return false
 	}
 	g := b.gateOf(w.Host, now)
+
 	return g.admits(w, p, now) && !p.saturated(p.load()-p.ordering-1) && !w.prefersWaiting(p, p.load()-1, now) && !b.placedByAPI(w, &g)
 }
 

@@ -48,12 +48,14 @@ func (b *Broker) advanceTunnel(w *waiter, now time.Time) {
 		b.deliver(w, nil, nil)
 		return
 	}
+
 	if g.admits(w, p, now) {
 		g.spend(w, p, now)
 		b.deliver(w, nil, nil)
 		return
 	}
 	w.exceeded = shares.LimitPerProxy
+
 	t := b.awaitShare(w, &g, g.nextOn(p), now)
 	if b.spills(&g, t, now) && w.mayOrder(now) && !w.uncounted && !b.stopping {
 		w.order = queued
