@@ -100,6 +100,15 @@ type history struct {
 	paused bool
 }
 
+// suggestsLimit reports whether o is probably due to a limit.
+func (h history) suggestsLimit(o Outcome, now time.Time) bool {
+	if recently(h.stuck, now) {
+		return o.Wait > 0 && h.passed.After(h.stuck)
+	}
+
+	return o.Explicit() || recently(h.passed, now)
+}
+
 func recently(t, now time.Time) bool { return now.Sub(t) < rememberFor }
 
 // Observe ends the attempt, and decides the request's next step.
@@ -157,7 +166,7 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	// only once the request's control has been refused too.
 	h := s.history[o.kind()]
 	suspect := q.Contradictions > 0
-	limit := !suspect && (o.Wait > 0 || q.Cleared || !recently(h.stuck, now) && (recently(h.passed, now) || o.Explicit()))
+	limit := !suspect && (q.Cleared || h.suggestsLimit(o, now))
 	weight := 0.0
 
 	switch {
@@ -196,9 +205,9 @@ func (t Ticket) nextStep(attempt *Attempt, limit bool, now time.Time) Verdict {
 		return Verdict{}
 	case q.Refusals > 1 && t.address.lastServed.After(t.own.Sent), waitsAlone && othersServed && q.Refusals > controlEvery:
 		return s.contradict(attempt, now)
-	case waitsAlone && q.Refusals%(2*ownWaitFrom) != 0:
+	case waitsAlone && limit && q.Refusals%(2*ownWaitFrom) != 0:
 		return Verdict{Action: Retry, After: attempt.Wait}
-	case attempt.Wait > 0 && !waitsAlone, attempt.Wait == 0 && !controlDue:
+	case limit && attempt.Wait > 0 && !waitsAlone, !controlDue && !waitsAlone:
 		return Verdict{Action: Retry}
 	case attempt.NoControl:
 		return s.withoutControl(attempt, now)
@@ -328,7 +337,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 	alone := !s.all.Paused() && s.all.lastServed.After(now.Add(-pausedFor))
 
 	switch {
-	case alone && !a.Known() && a.Probes() >= banProbes && !a.withSite, pausedFor >= banAfter && (alone || o.Rule):
+	case alone && !a.Known() && a.Probes() >= banProbes && s.wakeUntil.Before(now.Add(idleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
 		v.Concern = Ban
 	case pausedFor >= banAfter/2:
 		v.Concern = Block

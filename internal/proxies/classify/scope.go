@@ -30,10 +30,11 @@ type stream struct {
 	// lastServed is when the latest request that was served had been sent.
 	lastServed time.Time
 
-	// kind is that of the pause's first refusal. It is novel if only other kinds have paused the site before, as when an
-	// outage interrupts a limited crawl. proven is true if the refusals are known not to concern their pages.
-	kind          kind
-	novel, proven bool
+	// kind is that of the pause's first refusal. The pause is explained if another limit accounts for it, or if only other
+	// kinds have paused the site before, as when an outage interrupts a limited crawl. proven is true if the refusals are
+	// known not to concern their pages.
+	kind              kind
+	explained, proven bool
 }
 
 // chance recognizes a site that refuses some requests at any rate. Its fields are counts of the site's responses.
@@ -78,7 +79,7 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 		s.history[a.kind].paused = s.history[a.kind].paused || a.Known() && (a.proven || retried)
 	}
 
-	ownRun := !a.withSite || a.Served() >= minOwnRun
+	ownRun := !s.pausedWithSite(a, now) || a.Served() >= minOwnRun
 	s.each.Served(&a.Lane, t.own, s.causeOf(&a.stream, retried, ownRun), now)
 	s.whole.Served(&s.all.Lane, t.whole, s.causeOf(&s.all, retried, true), now)
 	s.countChance()
@@ -93,11 +94,16 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	}
 }
 
+// pausedWithSite reports whether the whole site has been paused during the pause of an address.
+func (s *Site) pausedWithSite(a *Address, now time.Time) bool {
+	return s.all.Paused() || s.wakeUntil.After(now.Add(-a.PausedFor(now)))
+}
+
 func (s *Site) causeOf(m *stream, retried, own bool) pace.Cause {
 	switch {
 	case s.NoSlowDown, !m.proven && !retried:
 		return pace.NoLimit
-	case m.novel, !own:
+	case m.explained, !own:
 		return pace.AnyLimit
 	}
 
@@ -165,21 +171,21 @@ func (s *Site) refused(t Ticket, o Outcome, weight float64, proven bool, now tim
 	}
 
 	// A site that asks a fresh address to wait, after others were refused, means all of them.
-	if o.Wait > 0 && (s.PauseSite || s.all.IsProbe(t.whole) && !wasPaused) {
+	if o.Wait > 0 && (s.PauseSite || s.all.IsProbe(t.whole) && !wasPaused && (a.Known() || s.all.Probes() > 0)) {
 		s.all.Announce(now.Add(o.Wait))
 		s.all.excess = certain
 	}
 
 	sitePauses := s.all.Paused() || s.all.excess > threshold
 	if !s.Rotating && (wasPaused || a.excess > threshold || sitePauses && weight > 0) {
-		a.withSite = sitePauses || wasPaused && a.withSite
-		s.pause(&a.stream, o, proven)
+		s.pause(&a.stream, o, proven, false)
 		s.each.Refused(&a.Lane, t.own, 1, now)
 		a.Announce(now.Add(o.Wait))
 	}
 
 	if sitePauses {
-		s.pause(&s.all, o, proven)
+		// If only the address went beyond its limit, that explains the refusal.
+		s.pause(&s.all, o, proven, s.each.Exceeds(t.own) && !s.whole.Exceeds(t.whole))
 		s.whole.Refused(&s.all.Lane, t.whole, s.spread(), now)
 	}
 }
@@ -194,9 +200,9 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 	recovered := a.IsProbe(t.own) && (o.Wait > 0 || a.refused.Before(s.wakeUntil))
 
 	switch {
-	case !a.Known() && s.works() && !s.Rotating && !proven: // it may have been banned all along
+	case !a.Known() && s.works() && !s.Rotating: // it may have been banned all along
 		return certain, 0
-	case a.Paused() && !recovered, s.NoSlowDown:
+	case a.Paused() && !recovered, s.isOutcast(a), s.NoSlowDown:
 		return weight, 0
 	}
 
@@ -220,10 +226,10 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 }
 
 // pause records the evidence for a pause that is about to begin or to be extended.
-func (s *Site) pause(m *stream, o Outcome, proven bool) {
+func (s *Site) pause(m *stream, o Outcome, proven, explained bool) {
 	if !m.Paused() {
 		m.kind = o.kind()
-		m.novel = s.isNovel(m.kind)
+		m.explained = explained || s.isNovel(m.kind)
 		m.proven = false
 		s.chance.loneAt = 0
 	}

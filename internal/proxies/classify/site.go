@@ -22,6 +22,8 @@ const (
 	idleAfter = 3 * time.Second
 	// firstWidth is the number of concurrent requests with which an address starts.
 	firstWidth = 8
+	// outcastDelay is how long an address that has never been served leaves the probe of a paused site to others.
+	outcastDelay = 250 * time.Millisecond
 	// maxSpread is how many times as often a site with many addresses is probed as a single address.
 	maxSpread = 3
 	// A served response is believed to have used up the allowance only if it resets within these bounds. A shorter time
@@ -69,8 +71,6 @@ type Site struct {
 type Address struct {
 	stream
 
-	// withSite is true if the whole site was paused during the address's pause.
-	withSite bool
 	// refused is when the latest refusal arrived.
 	refused time.Time
 }
@@ -94,7 +94,10 @@ func (s *Site) Next(a *Address, now time.Time) time.Time {
 		return next
 	}
 
-	if a.Probes() > 0 && !s.all.Paused() {
+	switch {
+	case s.all.Paused() && s.isOutcast(a): // any other address is a better probe
+		next = next.Add(outcastDelay)
+	case !s.all.Paused() && a.Probes() > 0:
 		next = pace.Later(next, s.nextProbe)
 	}
 
@@ -149,6 +152,11 @@ func (s *Site) use(a *Address, now time.Time) {
 }
 
 func (s *Site) works() bool { return !s.all.lastServed.IsZero() }
+
+// isOutcast reports whether the site has only ever refused an address, although it has served others.
+func (s *Site) isOutcast(a *Address) bool {
+	return !s.Rotating && a.Paused() && !a.Known() && s.works()
+}
 
 func (s *Site) spread() int { return min(max(s.working/2, 1), maxSpread) }
 

@@ -17,7 +17,8 @@ import (
 
 const (
 	// margin keeps a rate below what was measured.
-	margin = 0.95
+	margin       = 0.95
+	latelyMargin = 0.8
 	// A ceiling is at most headroom times the measurement. A run includes its pause, so the measurement is often low.
 	firstHeadroom = 1.3
 	headroom      = 1.6
@@ -30,6 +31,8 @@ type Controller struct {
 	rate, concurrency Limit
 	// byCount is true if the site blocks after a number of requests, whatever their rate. Spacing them only costs time.
 	byCount bool
+	// took is a moving average of the responses' durations.
+	took time.Duration
 	// blocked is the latest run that ended in a long pause.
 	blocked run
 	// taken is the time of the latest turn in any lane, and measured that of the latest measurement.
@@ -46,6 +49,11 @@ type run struct {
 func (c *Controller) Next(l *Lane, now time.Time) time.Time {
 	next := l.NextSpaced()
 	full := !c.concurrency.Aged(now.Sub(c.taken)).Admits(l.pending)
+
+	// The request that tests a limit on concurrency is spaced. Otherwise a limit on the rate would seem to confirm it.
+	if c.concurrency.tests(l.pending) {
+		next = Later(next, l.taken.Add(c.took/time.Duration(l.pending+1)))
+	}
 
 	if l.pause != nil {
 		next = Later(next, l.pause.until)
@@ -96,9 +104,9 @@ func (c *Controller) Take(l *Lane, now time.Time) Turn {
 	l.pending++
 	l.width = max(l.width, l.pending)
 
-	// Only one probe is in progress at a time, unless it hangs.
+	// A probe that has taken far longer than the refusals is probably being served, so another may follow.
 	if l.pause != nil {
-		l.pause.until = now.Add(max(longPause, Backoff(l.PausedFor(now))))
+		l.pause.until = now.Add(max(4*l.pause.took, minProbeGap, Backoff(l.PausedFor(now))/4))
 	}
 
 	return t
@@ -119,6 +127,7 @@ func (c *Controller) Refused(l *Lane, t Turn, spread int, now time.Time) {
 		return
 	}
 
+	l.pause.took = max(l.pause.took, now.Sub(t.Sent))
 	step := Backoff(l.PausedFor(now)) / time.Duration(spread)
 
 	// As many requests as last time probably earn the same pause, so the probes gather around its end.
@@ -150,7 +159,13 @@ func (c *Controller) Served(l *Lane, t Turn, cause Cause, now time.Time) {
 	if l.IsProbe(t) {
 		if cause != NoLimit {
 			c.learn(l, t, cause, now)
-			l.Restart(1, t.Sent)
+
+			// Without a rate, only the width keeps the waiting requests from being sent at once.
+			if !c.rate.Active() {
+				l.width = 1
+			}
+
+			l.Restart(max(l.width, l.pending+1), t.Sent)
 			l.measurable = true
 			l.next = t.Sent.Add(c.interval())
 		}
@@ -159,6 +174,9 @@ func (c *Controller) Served(l *Lane, t Turn, cause Cause, now time.Time) {
 	}
 
 	l.served++
+	c.took += (now.Sub(t.Sent) - c.took) / 4
+	l.recent = l.lately(now) + 1
+	l.recentAt = now
 
 	if float64(t.beside) >= c.concurrency.ceiling {
 		l.crowded++
@@ -179,6 +197,11 @@ func (c *Controller) Expects(t Turn) bool {
 	tooMany := c.concurrency.confirmed() && float64(t.beside) >= c.concurrency.ceiling
 
 	return tooFast || tooMany || c.byCount
+}
+
+// Exceeds reports whether t went beyond what the site is known to accept.
+func (c *Controller) Exceeds(t Turn) bool {
+	return t.paced && c.rate.probing() || c.concurrency.Active() && float64(t.beside) >= c.concurrency.ceiling
 }
 
 // Binding returns the limit that t was held to: a rate per minute, or else a number of concurrent requests. Both are 0

@@ -1,6 +1,9 @@
 package pace
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// The first back-off is firstPause. Each further one is twice the time that has passed, until a pause is longPause,
@@ -8,6 +11,8 @@ const (
 	firstPause = 250 * time.Millisecond
 	longPause  = 4 * time.Second
 	maxBackoff = time.Minute
+	// minProbeGap is the least time between two probes that are in progress together.
+	minProbeGap = 100 * time.Millisecond
 	// A lane that is at its width may widen by one after each widenEvery, so that long responses hold up no other.
 	widenEvery = 250 * time.Millisecond
 )
@@ -37,6 +42,10 @@ type Lane struct {
 	// served counts the run's responses, and crowded those whose request was beyond the ceiling of the concurrency.
 	served, crowded int
 
+	// recent counts the responses up to recentAt, with a weight that decays by the minute.
+	recent   float64
+	recentAt time.Time
+
 	pause *pause
 }
 
@@ -50,6 +59,8 @@ type pause struct {
 	// refused is when the latest refusal arrived. until is the time of the next probe, and probes counts the refused ones.
 	refused, until time.Time
 	probes         int
+	// took is the longest time that a refusal took to arrive.
+	took time.Duration
 }
 
 // Turn is one request's place in a lane.
@@ -68,6 +79,11 @@ func (l *Lane) Restart(width int, now time.Time) {
 	l.measurable = false
 	l.served = 0
 	l.crowded = 0
+}
+
+// lately returns about how many requests were served in the last minute.
+func (l *Lane) lately(now time.Time) float64 {
+	return l.recent * math.Exp(-now.Sub(l.recentAt).Minutes())
 }
 
 // Since returns the start of the current run.

@@ -77,4 +77,9 @@ func (l Limit) Measured(floor, ceiling float64, least time.Duration) Limit {
 // probing reports whether the limit has passed its ceiling.
 func (l Limit) probing() bool { return l.Active() && l.age >= l.plateau }
 
+// tests reports whether a request beside those in progress would go just beyond a confirmed bound on concurrency.
+func (l Limit) tests(pending int) bool {
+	return l.confirmed() && float64(pending) >= l.ceiling && l.Value() <= 2*(l.ceiling+1)
+}
+
 func (l Limit) confirmed() bool { return l.plateau > confirmedPlateau }
