@@ -26,7 +26,8 @@ type TrafficCounts struct {
 	Requests int64 `json:"requests"`
 	// Succeeded counts responses with a status below 400 that match no ban rule.
 	Succeeded int64 `json:"succeeded"`
-	// Banned counts responses that have status 403 or match a ban rule.
+	// Banned counts responses that have status 403 or match a ban rule, unless the gateway has found that they are a
+	// limit (RateLimited) or concern their page (HTTPErrors).
 	Banned      int64 `json:"banned"`
 	RateLimited int64 `json:"rateLimited"`
 	// HTTPErrors counts the site's other responses with a status of 400 or above.
@@ -168,6 +169,19 @@ type SiteProxy struct {
 
 // Failing reports whether the proxy is failing for the site or cooling down for it.
 func (p SiteProxy) Failing() bool { return !p.FailingSince.IsZero() || p.Cooldown != nil }
+
+// DescribeFailure returns the proxy's failure for people: banned, refused, rate_limited, failed, or "" for none. A proxy is
+// banned only while it has a ban's cooldown, because a 403 or a ban page may still turn out to be a limit.
+func (p SiteProxy) DescribeFailure() string {
+	switch {
+	case p.Cooldown != nil && (p.Failure == "" || p.Failure == string(Banned)):
+		return string(p.Cooldown.Result)
+	case p.Failure == string(Banned):
+		return "refused"
+	}
+
+	return p.Failure
+}
 
 // SiteDetails is a site with a page of its proxies: the failing ones first, then the busiest.
 type SiteDetails struct {

@@ -137,7 +137,7 @@ func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 	for i, p := range proxies {
 		r := e.createLease(p, w.req, now)
 		if w.site != nil {
-			w.site.spend(r, p, w.client, now)
+			w.site.spend(r, p, w, now)
 		}
 		w.moved = cmp.Or(e.bind(p, r), w.moved)
 		w.grant.Leases[i] = r.lease(r.ttl, r.grantedAt.Add(r.ttl))

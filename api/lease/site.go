@@ -239,19 +239,20 @@ func (s *site) dropIfUnused() {
 }
 
 // spend counts the new lease r on p against the limits of s.
-func (s *site) spend(r *record, p *proxy, c *client, now instant) {
+func (s *site) spend(r *record, p *proxy, w *waiter, now instant) {
 	r.joinSite(s)
-	r.undo.usage = s.takeTurn(r.target, p, c, now)
+	r.undo.usage = s.takeTurn(w, p, now)
 }
 
-// takeTurn counts a request to host through p against the rates of s, and returns its entry in the usage, if any.
-func (s *site) takeTurn(host string, p *proxy, c *client, now instant) *usage {
+// takeTurn counts the request of w through p against the rates of s, and returns its entry in the usage, if any.
+func (s *site) takeTurn(w *waiter, p *proxy, now instant) *usage {
 	s.grants++
-	s.lastGrant[c] = s.grants
+	s.lastGrant[w.client] = s.grants
 	pause := s.pause()
 	s.turn.take(s.engine, pause, now)
 	s.lastTurn = s.turn.next - pause
-	if slow := s.engine.slowdownOf(host, p); slow != nil {
+
+	if slow := s.engine.slowdownFor(w.req.Target, p, w.req.Reservation); slow != nil {
 		slow.spend(s.engine, now)
 	}
 	return s.countUsage(p, now)

@@ -141,3 +141,58 @@ func TestSlowdownReplacesOnlyTheCooldownsThatItExplains(t *testing.T) {
 	cooling := slices.DeleteFunc(names, func(name string) bool { return len(w.facts(name).Cooldowns) == 0 })
 	w.assertEqual("cooling down", []string{"old-ban", "stated"}, cooling)
 }
+
+// follow passes on the pace that a gateway has found for "shop".
+func (w *fixture) follow(namespace string, pace reservation.Pace, perMinute float64, next time.Duration) {
+	w.t.Helper()
+
+	found := reservation.FoundPace{
+		TargetPace: reservation.TargetPace{Host: "shop", Namespace: namespace, Pace: pace, PerMinute: perMinute}, Next: next,
+	}
+	_, err := w.SyncReservations(w.t.Context(), "crawler", reservation.Sync{Found: []reservation.FoundPace{found}})
+	w.must(err)
+}
+
+func TestDirectLeasesFollowAGatewaysFinding(t *testing.T) {
+	order := func(r *lease.Request) { r.Reservation = true }
+
+	t.Run("a rate lasts while it is repeated", func(t *testing.T) {
+		w := newWithLimits(t)
+
+		for range 4 {
+			w.follow("crawl", reservation.Recovering, 30, 0)
+			w.acquire(target("shop"))
+			w.assertLimited("shop", "slowDown", 2*time.Second)
+			w.acquire(target("shop"), order)
+			w.advance(2 * time.Second)
+		}
+
+		w.advance(3 * time.Second)
+		w.assertEqual("slowdowns", 0, len(w.Slowdowns("shop")))
+		w.grant(target("shop"), count(50, 0))
+	})
+	t.Run("a pause lasts beyond the gateway's next attempt", func(t *testing.T) {
+		w := newWithLimits(t)
+		w.follow("crawl", reservation.Refusing, 0, 20*time.Second)
+		w.assertLimited("shop", "slowDown", 21*time.Second)
+		w.acquire(target("shop"), order)
+
+		waiter := w.wait(target("shop"))
+		w.follow("crawl", reservation.Recovering, 60, 0)
+		w.advance(time.Second)
+		waiter.granted()
+	})
+	t.Run("other namespaces are not slowed", func(t *testing.T) {
+		w := newWithLimits(t)
+		w.follow("other", reservation.Refusing, 0, time.Minute)
+		w.grant(target("shop"), count(50, 0))
+	})
+	t.Run("the slowdown of a 0.6.0 gateway takes precedence", func(t *testing.T) {
+		w := newWithLimits(t)
+		w.follow("crawl", reservation.Recovering, 600, 0)
+		w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true, SlowDown: true})
+		w.follow("crawl", reservation.Recovering, 600, 0)
+		w.assertEqual("pace", reservation.Refusing, w.Slowdowns("shop")["crawl"].Pace)
+		refusal[*lease.BudgetError](w, target("shop"), order)
+	})
+}

@@ -159,3 +159,57 @@ func TestTrial(t *testing.T) {
 		w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
 	})
 }
+
+func TestEarlyTrial(t *testing.T) {
+	early := func(r *lease.Request) {
+		r.Target = "shop"
+		r.Only = "uid-a"
+		r.Reservation = true
+		r.EarlyTrial = true
+	}
+	newBan := func(t *testing.T) *fixture {
+		w := newFixture(t, candidate("a"))
+		l := w.acquire(target("shop"))
+		w.reportBan(l)
+		w.release(l.ID)
+		w.advance(time.Second)
+
+		return w
+	}
+
+	t.Run("a pass lifts the ban", func(t *testing.T) {
+		w := newBan(t)
+		trial := w.acquire(early)
+		w.assertEqual("trial", true, trial.Trial)
+		w.refused(early)
+		w.refused(target("shop"))
+
+		w.report(trial, lease.Report{Result: lease.ResultOK})
+		w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
+		w.assertEqual("the next lease is a trial", false, w.acquire(target("shop")).Trial)
+	})
+	t.Run("a failure leaves the deadline and the strikes", func(t *testing.T) {
+		w := newBan(t)
+		before := w.facts("a").Cooldowns
+
+		// A gateway reports nothing of an early trial that is refused.
+		w.release(w.acquire(early).ID)
+		w.assertEqual("cooldowns", before, w.facts("a").Cooldowns)
+		w.refused(target("shop"))
+
+		w.advance(lease.DefaultBan)
+		w.assertEqual("the lease after the deadline is a trial", true, w.acquire(target("shop")).Trial)
+	})
+	t.Run("a rate limit is not tried early", func(t *testing.T) {
+		w := newFixture(t, candidate("a"))
+		w.report(w.acquire(target("shop")), lease.Report{Result: lease.ResultRateLimited, RetryAfter: time.Minute})
+		w.refused(early)
+	})
+	t.Run("the ban holds if the trial is not granted", func(t *testing.T) {
+		w := newBan(t)
+		w.Put(candidate("a", unhealthy))
+		w.refused(early)
+		w.Put(candidate("a"))
+		w.refused(target("shop"))
+	})
+}

@@ -49,7 +49,7 @@ func (e *Engine) tryTurn(w *waiter, now instant) {
 		if w.limited(p) {
 			return
 		}
-		w.site.takeTurn(w.req.Target, p, w.client, now)
+		w.site.takeTurn(w, p, now)
 	}
 	e.finishWaiter(w)
 }

@@ -159,9 +159,11 @@ func showSite(ctx context.Context, api *client.Client, cmd *cobra.Command, outpu
 	}
 	t := newFittedTable(w, append([]string{"PROXY", "EXIT IP", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
 	for _, p := range site.Proxies {
-		failure, ends := p.Failure, ""
+		failure := p.DescribeFailure()
+		ends := ""
+
 		if c := p.Cooldown; c != nil {
-			failure, ends = cmp.Or(failure, string(c.Result)), fromNow(time.Until(c.Until))
+			ends = fromNow(time.Until(c.Until))
 		}
 		if p.Unavailable != "" {
 			failure = strings.TrimSuffix(p.Unavailable+", "+failure, ", ")

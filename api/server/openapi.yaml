@@ -1461,7 +1461,7 @@ components:
       properties:
         requests: {type: integer, description: The sum of the next five fields.}
         succeeded: {type: integer, description: "A status below 400, and no ban rule matches."}
-        banned: {type: integer, description: "Status 403, or a ban rule matches."}
+        banned: {type: integer, description: "Status 403, or a ban rule matches, unless the gateway has found the refusal to be a limit or to concern its page."}
         rateLimited: {type: integer, description: Status 429.}
         httpErrors: {type: integer, description: Any other status of 400 or above from the site.}
         failed: {type: integer, description: No response from the site.}

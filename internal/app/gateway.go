@@ -33,8 +33,9 @@ const (
 
 // gatewaySettings are shared by `fairlead gateway` and `fairlead dev`.
 type gatewaySettings struct {
+	address string
+	// waitGiven reports whether --gateway-wait is set, in which case it caps every wait.
 	waitGiven func() bool
-	address   string
 	// accessLog is the path of the access log, or "".
 	accessLog string
 	files     gatewayFiles
@@ -175,9 +176,7 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 		return nil, nil, err
 	}
 	s.options.Clock, s.options.Log, s.options.Metrics = clock.RealClock{}, slog.Default(), registry
-	if !s.waitGiven() {
-		s.options.TurnWait = slots.MaxTurnWait
-	}
+	s.options.TurnWait = s.turnWait()
 	s.options.LeaseTTL = cmp.Or(s.options.LeaseTTL, defaultGatewayTTL)
 	if err := s.files.load(&s.options); err != nil {
 		return nil, nil, err
@@ -193,6 +192,15 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	s.listenOnLoopback(ctx)
 	proxy, err := gateway.New(s.options)
 	return proxy, s.listener, err
+}
+
+// turnWait returns how long a request that can be served waits.
+func (s *gatewaySettings) turnWait() time.Duration {
+	if s.waitGiven() {
+		return s.options.Wait
+	}
+
+	return slots.MaxTurnWait
 }
 
 func (s *gatewaySettings) listen(ctx context.Context, fallback ...string) (err error) {

@@ -127,7 +127,7 @@ func tone(state any) string {
 	switch strings.ToLower(fmt.Sprint(state)) {
 	case "synced", "ready", "healthy", "succeeded", "true", "create":
 		return "good"
-	case "outofsync", "blocked", "waiting", "draining", "stopped", "warning", "replace", "missing", "rate-limited":
+	case "outofsync", "blocked", "waiting", "draining", "stopped", "warning", "replace", "missing", "rate-limited", "refused":
 		return "warn"
 	case "error", "failed", "unhealthy", "degraded", "false", "not ready", "prune", "banned":
 		return "bad"

@@ -178,9 +178,9 @@ func clientDetail(r *request) error {
 
 // failure names the latest failure of a proxy for a site, or else the cause of its cooldown.
 func failure(p client.SiteProxy) string {
-	return resultName(cmp.Or(p.Failure, string(cmp.Or(p.Cooldown, &client.Cooldown{}).Result)))
+	return resultName(p.DescribeFailure())
 }
 
 func resultName(result string) string {
-	return map[string]string{"banned": "Banned", "rate_limited": "Rate-limited", "failed": "Failed"}[result]
+	return map[string]string{"banned": "Banned", "refused": "Refused", "rate_limited": "Rate-limited", "failed": "Failed"}[result]
 }

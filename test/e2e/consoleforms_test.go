@@ -195,13 +195,18 @@ func (s *stack) teachSiteInConsole(b *browser, gateway *url.URL) {
 	b.submit(map[string]string{"target": "127.0.0.1", "banBody": "page /captcha", "banStatus": "200, 503"}, "page /captcha")
 	b.click("#back", "perMinute: 600", "page /captcha")
 	b.checkLayout("sites-configured")
-	eventually.Sees(s.t, "the page counts as a ban", time.Minute, func() (bool, string) {
+
+	// The rule makes the page a refusal. The site still serves the proxy its other pages, so that is not banned.
+	const finding = "of its pages are refused from addresses that get others"
+
+	eventually.Sees(s.t, "the page counts as refused", time.Minute, func() (bool, string) {
 		getThrough(s.t, gateway, s.echo+"/captcha")
-		out := s.fairlead("status", "--cooling-down")
-		return strings.Contains(out, "127.0.0.1 (banned)"), out
+		out := s.fairlead("sites", "127.0.0.1")
+
+		return strings.Contains(out, finding), out
 	})
-	b.open(s.http+"/sites/127.0.0.1", "600", "Banned")
-	b.hides("`")
+	b.open(s.http+"/sites/127.0.0.1", "600", finding, "the latest had status 200")
+	b.hides("`", "cooldown ends")
 }
 
 func (s *stack) awaitPageThrough(gateway *url.URL, path, want string) {

@@ -3,9 +3,7 @@
 package e2e
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -33,7 +31,7 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	check := func(name, options, settings string, site *shop) (host string) {
 		var url string
 		t.Run(name, func(t *testing.T) {
-			site.limit = cmp.Or(site.limit, size.pagesPerAddress)
+			site.limit = size.pagesPerAddress
 			if site.blockPage {
 				url = w.serveOn(t, blockPageHost, site)
 			} else {
@@ -44,14 +42,18 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 				t.Error("the banned address was never used")
 			}
 		})
+
+		if site.banned != "" && !t.Failed() {
+			s.crawlUntilBanned(url, site)
+		}
+
 		if host = s.hostOf(url); strings.HasPrefix(options, "any") && !t.Failed() {
 			s.checkStatistics(host, site, strings.HasSuffix(options, "intercept"))
 		}
 		return host
 	}
 	check("limit per address", "any", opaque, &shop{})
-	// The gateway favours fast proxies, so one could reach a limit, and the console would show two banned addresses.
-	banning := &shop{banned: banned, limit: math.MaxInt}
+	banning := &shop{banned: banned}
 	host := check("banned address, intercepted", "any,intercept", "", banning)
 	if size.variants {
 		check("limit per address, intercepted", "any,intercept", "", &shop{})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -80,19 +81,33 @@ type shop struct {
 	// blockPage makes the site refuse with status 200 and an "Access denied" page, instead of 403.
 	blockPage bool
 
-	mu       sync.Mutex
-	requests map[string]int // by address
+	mu sync.Mutex
+	// These are keyed by address. refusing is true if its latest request was refused.
+	counts   map[string]served
+	refusing map[string]bool
 }
 
 func (s *shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	address, _, _ := net.SplitHostPort(r.RemoteAddr)
 	s.mu.Lock()
-	if s.requests == nil {
-		s.requests = map[string]int{}
+	if s.counts == nil {
+		s.counts = map[string]served{}
+		s.refusing = map[string]bool{}
 	}
-	s.requests[address]++
-	allowed := s.requests[address] <= s.limit && address != s.banned
+
+	n := s.counts[address]
+
+	allowed := n.Pages < int64(s.limit) && address != s.banned
+	if allowed {
+		n.Pages++
+	} else {
+		n.Refused++
+	}
+
+	s.counts[address] = n
+	s.refusing[address] = !allowed
 	s.mu.Unlock()
+
 	w.Header().Set("Content-Type", "text/plain")
 	if allowed {
 		_, _ = io.WriteString(w, r.URL.Path) // #nosec G705 -- plain text
@@ -107,7 +122,29 @@ func (s *shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (s *shop) requestsFrom(address string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.requests[address]
+
+	return int(s.counts[address].Pages + s.counts[address].Refused)
+}
+
+func (s *shop) liftLimit() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.limit = math.MaxInt
+}
+
+// refusesOnlyBanned reports whether every other address was served its latest request.
+func (s *shop) refusesOnlyBanned() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	for address, refusing := range s.refusing {
+		if refusing && address != s.banned {
+			return false
+		}
+	}
+
+	return true
 }
 
 // gallery returns the URL of a page with one image on each of n other hosts.

@@ -5,6 +5,8 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
+	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -26,15 +28,8 @@ type served struct{ Pages, Refused int64 }
 func (s *shop) log() map[string]served {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	log := map[string]served{}
-	for address, n := range s.requests {
-		pages := min(n, s.limit)
-		if address == s.banned {
-			pages = 0
-		}
-		log[address] = served{int64(pages), int64(n - pages)}
-	}
-	return log
+
+	return maps.Clone(s.counts)
 }
 
 func (s *stack) hostOf(site string) string {
@@ -82,7 +77,7 @@ func (s *stack) accessLog(host string) map[string]served {
 			continue
 		}
 		n := log[e.ExitIP]
-		if e.Result == "banned" {
+		if e.Result == "banned" || e.Result == "rate_limited" {
 			n.Refused++
 		} else {
 			n.Pages++
@@ -90,6 +85,26 @@ func (s *stack) accessLog(host string) map[string]served {
 		log[e.ExitIP] = n
 	}
 	return log
+}
+
+// crawlUntilBanned lifts the site's limit, and requests pages until the gateway has reported the banned address and has
+// returned to those that were only limited. A short crawl ends before the probes that tell the two apart.
+func (s *stack) crawlUntilBanned(siteURL string, site *shop) {
+	c := newKeepAliveClient(s.t, s.gatewayURL("any,intercept"), []string{filepath.Join(s.dir, "gateway-ca.crt")})
+
+	site.liftLimit()
+	eventually.Sees(s.t, "the site's ban is reported", time.Minute, func() (bool, string) {
+		c.wantPages(siteURL, 1)
+
+		var details client.SiteDetails
+
+		_, body := s.request(http.MethodGet, "/v1/sites/"+s.hostOf(siteURL), "")
+		if err := json.Unmarshal(body, &details); err != nil {
+			s.t.Fatal(err)
+		}
+
+		return len(details.Bans) == 1 && details.Bans[0].ExitIP == site.banned && site.refusesOnlyBanned(), string(body)
+	})
 }
 
 // findBannedProxy navigates in the console from the overview to the proxy that site has banned.
@@ -107,9 +122,10 @@ func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
 	}
 	want[site.banned] = strings.Replace(want[site.banned], "OK", "Banned", 1)
 	got := browse(b, chromedp.Evaluate[map[string]string](`Object.fromEntries([...document.querySelectorAll("#proxies tbody tr")].map(row =>
-		[row.querySelector("small").innerText, [row.querySelector(".badge"), row.cells[2], row.cells[4]].map(e => e.innerText.trim()).join(" ")]))`))
+		[row.querySelector("small").innerText, [row.querySelector(".badge").innerText.trim(), row.cells[2].innerText.trim(),
+			Number(row.cells[4].innerText) + Number(row.cells[5].innerText)].join(" ")]))`))
 	if diff := cmp.Diff(want, got); diff != "" {
-		s.t.Errorf("state, requests and bans by address (-site +page):\n%s", diff)
+		s.t.Errorf("state, requests and refusals by address (-site +page):\n%s", diff)
 	}
 	b.click("#proxies .name", name, "Cooldowns", "Mean latency")
 	b.click("#day", "Bars are per 60 minutes")

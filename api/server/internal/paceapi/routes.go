@@ -148,11 +148,7 @@ func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine
 
 	err := httpapi.Decode(r, &message)
 	for _, f := range message.Findings {
-		err = cmp.Or(err, check(r, f.Host, f.Pool))
-
-		if f.PerMinute < 0 || f.Next < 0 || f.Next > maxWait || !slices.Contains([]string{"", classify.ScopeAddress, classify.ScopeSite}, f.Scope) {
-			err = httpapi.BadRequest("invalid_body", "the finding for %s is out of range", f.Host)
-		}
+		err = cmp.Or(err, check(r, f.Host, f.Pool), checkRanges(f))
 	}
 
 	if err != nil {
@@ -256,4 +252,15 @@ func check(r *http.Request, host string, pool wait.Pool) error {
 	}
 
 	return cmp.Or(httpapi.CheckName("namespace", pool.Namespace), httpapi.CheckName("pool", pool.Name))
+}
+
+func checkRanges(f wait.Finding) error {
+	knownScope := f.Scope == "" || f.Scope == classify.ScopeAddress || f.Scope == classify.ScopeSite
+	negative := f.PerMinute < 0 || f.Next < 0 || min(f.Concurrent, f.Refusals, f.Status, f.Pages) < 0
+
+	if !knownScope || negative || f.Next > maxWait {
+		return httpapi.BadRequest("invalid_body", "the finding for %s is out of range", f.Host)
+	}
+
+	return nil
 }
