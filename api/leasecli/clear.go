@@ -12,8 +12,8 @@ import (
 
 func (c *connection) clearCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "clear-cooldowns TARGET",
-		Short:   "End the bans and rate limits of all proxies for a target",
+		Use:   "clear-cooldowns TARGET",
+		Short: "End the bans and rate limits of all proxies for a target",
 		Long: `Ends the bans and rate limits of all proxies for a target. The gateways also forget what they have
 learned about its limits, and crawl it at full speed until it refuses again.`,
 		Example: `  fairlead lease clear-cooldowns shop.example`,
