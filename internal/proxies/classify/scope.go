@@ -14,6 +14,8 @@ const (
 	// minOwnRun is how many responses an address's run needs to be a measurement, if the whole site was refused with it.
 	// A limit of the site would leave each address a share that is too small to count.
 	minOwnRun = 4
+	// Addresses that have never been served count against the site once more than maxStrangers are refused in a row.
+	maxStrangers = 2
 	// A refusal is lone if no other comes within loneAfter responses. A site that sends such refusals is noisy for the
 	// next noisyFor responses. Under a learned limit they also come from slight overshoots, so it takes two within
 	// twoLoneWithin.
@@ -64,6 +66,8 @@ func (c *chance) noisy() bool { return c.served < c.noisyUntil }
 // served applies a response that is not a refusal. retried is true if its page had been refused before.
 func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	a := t.address
+
+	s.strangers = 0
 
 	if !a.Known() {
 		s.working++
@@ -200,7 +204,9 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 	recovered := a.IsProbe(t.own) && (o.Wait > 0 || a.refused.Before(s.wakeUntil))
 
 	switch {
-	case !a.Known() && s.works() && !s.Rotating: // it may have been banned all along
+	case !a.Known() && s.works() && !s.Rotating && (!proven || s.strangers < maxStrangers): // it may have been banned all along
+		s.strangers++
+
 		return certain, 0
 	case a.Paused() && !recovered, s.isOutcast(a), s.NoSlowDown:
 		return weight, 0

@@ -57,8 +57,8 @@ type Site struct {
 	wakeFrom, wakeUntil time.Time
 	// nextProbe spaces the probes of addresses that stay paused while the site is not.
 	nextProbe time.Time
-	// working counts the addresses that have been served.
-	working int
+	// working counts the addresses that have been served, and strangers the refusals of others since the latest response.
+	working, strangers int
 	// lastRefused is the latest address whose refusal counted against the whole site.
 	lastRefused *Address
 
