@@ -86,6 +86,7 @@ func (s SiteDetails) Notes() (notes []string) {
 	if s.Entry != nil {
 		notes = append(notes, s.Entry.notes(s.Limits != nil)...)
 	}
+
 	for _, f := range s.Findings {
 		notes = append(notes, f.describe())
 	}

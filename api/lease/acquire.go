@@ -25,6 +25,7 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	if req.EarlyTrial {
 		e.tryEarlyTrial(w, now)
 	}
+
 	if !w.done {
 		e.tryOrEnqueue(w, now)
 	}

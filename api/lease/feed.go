@@ -190,6 +190,7 @@ func (e *Engine) paceOf(host, namespace string) reservation.TargetPace {
 		if s.namespace != namespace || s.found {
 			continue
 		}
+
 		current.Pace = s.pace
 		if s.pace == reservation.Recovering {
 			current.PerMinute = min(s.perMinute, shares.Unlimited)

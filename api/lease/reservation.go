@@ -45,6 +45,7 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 			e.observe(r, *o, now)
 		}
 	}
+
 	for _, found := range sync.Found {
 		e.follow(found, now)
 	}

@@ -121,6 +121,7 @@ func (e *Engine) observe(r *record, o reservation.Observation, now instant) {
 		return
 	}
 	s := e.slowdownOf(o.Target, p)
+
 	refusing := s != nil && !s.found && s.pace == reservation.Refusing
 	switch {
 	case refusing && o.Refused:
@@ -144,6 +145,7 @@ func (e *Engine) slowDown(p *proxy, o reservation.Observation, now instant) {
 		s = e.newSlowdown(o.Target, team.NamespaceOf(p.Key))
 		s.found = true
 	}
+
 	if s.found {
 		s.found = false
 		s.grants = o.Served

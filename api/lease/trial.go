@@ -65,6 +65,7 @@ func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 		return
 	}
 	e.clearOthers(p, target, now)
+
 	if c.until <= now || c.early {
 		e.clearCooldown(p, c)
 		e.serveWaiters(p, now)

@@ -149,6 +149,7 @@ func (e *Engine) proxyDelays(w *waiter, now instant) (delays []time.Duration, sl
 			continue
 		}
 		usable = true
+
 		slowed = min(slowed, e.slowdownFor(w.req.Target, p, w.req.Reservation).delay(now))
 		if len(delays) == 0 || !math.IsInf(w.site.limits.perProxy, 1) {
 			delays = w.site.appendDelays(delays, p, w.minCount, now)

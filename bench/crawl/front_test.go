@@ -29,6 +29,7 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/gateway/slots"
 )
 
 // front is the proxy that the client uses.
@@ -155,7 +156,7 @@ func (r *rig) startAPI(targetsFile string, exits []*exit) string {
 func (r *rig) startGateway(o gateway.Options) string {
 	g := must(gateway.New(gateway.Options{
 		APIURL: o.APIURL, Authority: o.Authority, TargetRoots: o.TargetRoots,
-		Wait: 10 * time.Second, IdleTimeout: 90 * time.Second, LeaseTTL: 12 * time.Second, Grace: 2 * time.Minute,
+		Wait: 10 * time.Second, TurnWait: slots.MaxTurnWait, IdleTimeout: 90 * time.Second, LeaseTTL: 12 * time.Second, Grace: 2 * time.Minute,
 		MaxConnections: 10000, Statistics: true,
 		Clock: clock.RealClock{}, Metrics: prometheus.NewRegistry(), Log: newLog(),
 	}))

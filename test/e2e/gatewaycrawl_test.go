@@ -41,12 +41,11 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 			if site.banned != "" && site.requestsFrom(site.banned) == 0 {
 				t.Error("the banned address was never used")
 			}
+
+			if site.banned != "" && !t.Failed() {
+				s.crawlUntilBanned(t, url, site)
+			}
 		})
-
-		if site.banned != "" && !t.Failed() {
-			s.crawlUntilBanned(url, site)
-		}
-
 		if host = s.hostOf(url); strings.HasPrefix(options, "any") && !t.Failed() {
 			s.checkStatistics(host, site, strings.HasSuffix(options, "intercept"))
 		}

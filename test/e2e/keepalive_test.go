@@ -42,12 +42,14 @@ func newKeepAliveClient(t *testing.T, proxy *url.URL, authorities []string) *kee
 		},
 	}}
 	t.Cleanup(c.client.CloseIdleConnections)
+
 	return c
 }
 
 // wantPages fetches n pages of a shop, which must all arrive.
 func (c *keepAliveClient) wantPages(site string, n int) {
 	c.t.Helper()
+
 	for i := range n {
 		page := fmt.Sprint("/", i)
 		if code, body := c.get(site + page); code != http.StatusOK || body != page {
@@ -58,14 +60,17 @@ func (c *keepAliveClient) wantPages(site string, n int) {
 
 func (c *keepAliveClient) get(page string) (code int, body string) {
 	c.t.Helper()
+
 	resp, err := c.client.Get(page)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
+
 	data, err := io.ReadAll(resp.Body)
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	return resp.StatusCode, string(data)
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
@@ -89,18 +90,18 @@ func (s *stack) accessLog(host string) map[string]served {
 
 // crawlUntilBanned lifts the site's limit, and requests pages until the gateway has reported the banned address and has
 // returned to those that were only limited. A short crawl ends before the probes that tell the two apart.
-func (s *stack) crawlUntilBanned(siteURL string, site *shop) {
-	c := newKeepAliveClient(s.t, s.gatewayURL("any,intercept"), []string{filepath.Join(s.dir, "gateway-ca.crt")})
+func (s *stack) crawlUntilBanned(t *testing.T, siteURL string, site *shop) {
+	c := newKeepAliveClient(t, s.gatewayURL("any,intercept"), []string{filepath.Join(s.dir, "gateway-ca.crt")})
 
 	site.liftLimit()
-	eventually.Sees(s.t, "the site's ban is reported", time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the site's ban is reported", time.Minute, func() (bool, string) {
 		c.wantPages(siteURL, 1)
 
 		var details client.SiteDetails
 
 		_, body := s.request(http.MethodGet, "/v1/sites/"+s.hostOf(siteURL), "")
 		if err := json.Unmarshal(body, &details); err != nil {
-			s.t.Fatal(err)
+			t.Fatal(err)
 		}
 
 		return len(details.Bans) == 1 && details.Bans[0].ExitIP == site.banned && site.refusesOnlyBanned(), string(body)
