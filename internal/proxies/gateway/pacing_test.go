@@ -467,7 +467,12 @@ func TestGatewaysPaceThemselvesIfTheAPIHasNoPacer(t *testing.T) {
 
 func TestNextPlaceInAFullPoolGoesToTheTokenThatHoldsTheFewest(t *testing.T) {
 	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
-		s.addProxies(4, func(http.ResponseWriter, *http.Request, string) { time.Sleep(time.Second) }, "a")
+		var requests atomic.Int64
+
+		// A page takes a second on average. Equal times would free all places at the same instant.
+		s.addProxies(4, func(http.ResponseWriter, *http.Request, string) {
+			time.Sleep(time.Duration(700+requests.Add(1)*137%500) * time.Millisecond)
+		}, "a")
 
 		var crawlers sync.WaitGroup
 
@@ -493,9 +498,9 @@ func TestNextPlaceInAFullPoolGoesToTheTokenThatHoldsTheFewest(t *testing.T) {
 			}
 		}
 
-		// Each token has two of the four places, and a page takes 1.05 s.
-		expectBetween(t, "pages of the token with 3 connections", pages["/operator"], 60, 90)
-		expectBetween(t, "pages of the token with 30 connections", pages["/crawler"], 60, 90)
+		// Each token has two of the four places.
+		expectBetween(t, "pages of the token with 3 connections", pages["/operator"], 70, 90)
+		expectBetween(t, "pages of the token with 30 connections", pages["/crawler"], 70, 90)
 	})
 }
 

@@ -133,7 +133,7 @@ func oddResponses() map[string]transparency {
 		"HTTP/2 status line":  {response: "HTTP/2 200 OK\r\n" + fixedOK},
 		"status 999":          {response: "HTTP/1.1 999 Request denied\r\n" + fixedOK},
 		"site's 407":          {response: "HTTP/1.1 407 Sign in\r\n" + fixedOK},
-		"503 without a date":  {response: "HTTP/1.1 503 Down\r\n" + fixedOK},
+		"503 without a date":  {response: "HTTP/1.1 503 Down\r\n" + fixedOK, curl: []string{"-d", ""}}, // a GET would be repeated
 		"early hints":         {response: "HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" + statusOK + fixedOK},
 		"chunked twice":       {response: statusOK + strings.Repeat("Transfer-Encoding: chunked\r\n", 2) + chunkedOK},
 		"chunked and length":  {response: statusOK + "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n" + chunkedOK},

@@ -327,9 +327,7 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		w.account.freeCapacity(c.proxy, now)
 		b.order(w, c.proxy, false, true)
 	case c.due.IsZero():
-		w.full = (c.busy || c.saturated) && w.Session == "" && !w.account.atQuota()
-		// The API knows nothing of a capacity that a vendor has shown.
-		b.handleNoSlot(w, c.busy || c.saturated, mayOrder && (c.busy || !c.saturated) && !b.mustYield(w, now), now)
+		b.awaitCapacity(w, c, mayOrder, now)
 	case c.busy:
 		b.throttleUntil(w, &g, c.due, now)
 		b.handleNoSlot(w, true, mayOrder, now)
@@ -337,6 +335,16 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		w.exceeded = shares.LimitPerProxy
 		b.awaitLimits(w, &g, c.due, now)
 	}
+}
+
+// awaitCapacity handles a request for which pick has found neither a proxy nor a turn to wait for.
+func (b *Broker) awaitCapacity(w *waiter, c choice, mayOrder bool, now time.Time) {
+	usable := c.busy || c.saturated
+	w.full = usable && w.Session == "" && !w.account.atQuota()
+
+	// The API knows nothing of a capacity that a vendor has shown.
+	onlySaturated := c.saturated && !c.busy
+	b.handleNoSlot(w, usable, mayOrder && !onlySaturated && !b.mustYield(w, now), now)
 }
 
 // handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is
