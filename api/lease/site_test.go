@@ -193,6 +193,6 @@ func TestDirectLeasesFollowAGatewaysFinding(t *testing.T) {
 		w.observe(w.acquire(target("shop")), reservation.Observation{Refused: true, SlowDown: true})
 		w.follow("crawl", reservation.Recovering, 600, 0)
 		w.assertEqual("pace", reservation.Refusing, w.Slowdowns("shop")["crawl"].Pace)
-		refusal[*lease.BudgetError](w, target("shop"), order)
+		w.assertEqual("the limit on an order", "slowDown", refusal[*lease.BudgetError](w, target("shop"), order).Limit)
 	})
 }
