@@ -92,11 +92,16 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var requests atomic.Int32
-			s := newSite(t, "targets: [{target: example.com, "+tt.settings+"}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+			s := newSite(t, "targets: [{target: example.com, "+tt.settings+"}]", func(w http.ResponseWriter, r *http.Request, _ string) {
+				if strings.HasPrefix(r.URL.Path, "/before") {
+					return
+				}
+
 				requests.Add(1)
 				w.Header().Set("Retry-After", "3600")
 				w.WriteHeader(tt.status)
 			})
+			fetchPages(s.client("http", "intercept"), "before", 3)
 			equal(t, "status", fetchPages(s.client("http", "intercept"), "", 1), []string{fmt.Sprint(tt.status)})
 			equal(t, "requests", requests.Load(), tt.requests)
 			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), int(tt.requests))
