@@ -16,10 +16,14 @@ const (
 	controlEvery = 5
 	// A request whose page alone is asked to wait does so by itself from its ownWaitFrom-th refusal on.
 	ownWaitFrom = 3
+	// A wait beyond maxUntestedWait applies to an address only if a control gets it too.
+	maxUntestedWait = 2 * time.Minute
 	// Without a control, a request is refused at least blindAttempts times. It also waits for a response to any other
 	// request, and for up to blindFor if the site says that the refusal is temporary.
 	blindAttempts = 4
 	blindFor      = 10 * time.Second
+	// outageFor replaces blindFor for a 503 from a site that has worked.
+	outageFor = 30 * time.Second
 	// An address is banned once it has been refused for longer than common limiters block. One that has never been served
 	// is banned after banProbes further refusals.
 	banAfter  = 90 * time.Second
@@ -162,6 +166,11 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	q.Refusals++
 	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
 
+	// A long wait may concern only this page, and would cost its address dearly.
+	if o.Wait > maxUntestedWait && q.Refusals == 1 && !attempt.NoControl && !attempt.NoRetry && !a.Paused() && !s.PauseSite {
+		return Verdict{Action: Control}
+	}
+
 	// Unless this page is suspect, the refusal counts against the lanes. One of a kind that has concerned pages does so
 	// only once the request's control has been refused too.
 	h := s.history[o.kind()]
@@ -176,7 +185,7 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 		weight = 1
 	}
 
-	s.refused(t, o, weight, limit, now)
+	s.refused(t, attempt, weight, limit, now)
 
 	v := t.nextStep(attempt, limit, now)
 	if limit && v.Concern == Unknown {
@@ -240,7 +249,7 @@ func (t Ticket) observeControl(attempt *Attempt, now time.Time) Verdict {
 		s.history[o.kind()].passed = now
 	}
 
-	s.refused(t, o, 2, known, now)
+	s.refused(t, attempt, 2, known, now)
 
 	// A limiter that refuses the control in another way has let the page through.
 	if known && o.kind() != q.Refusal.kind() {
@@ -297,8 +306,10 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 	switch {
 	case recently(h.stuck, now) && !recently(h.passed, now):
 		return Verdict{Concern: Page}
-	case s.works() && (temporary || recently(h.passed, now)), attempt.Inquiry.Refusals < blindAttempts:
+	case s.works() && (k == explicit || recently(h.passed, now)), attempt.Inquiry.Refusals < blindAttempts:
 		return Verdict{Action: Retry}
+	case temporary && s.works():
+		leastWait = outageFor
 	case temporary, s.all.Pending() > 0 && !s.works():
 		leastWait = blindFor
 	case s.Shared, s.works():

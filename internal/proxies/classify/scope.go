@@ -156,7 +156,8 @@ func (a *Address) believe(o Outcome, sent time.Time) {
 }
 
 // refused applies a refusal of the given weight. proven is true if it is known not to concern its page.
-func (s *Site) refused(t Ticket, o Outcome, weight float64, proven bool, now time.Time) {
+func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, now time.Time) {
+	o := attempt.Outcome
 	a := t.address
 	wasPaused := a.Paused()
 	threshold, _ := s.tolerance()
@@ -174,8 +175,9 @@ func (s *Site) refused(t Ticket, o Outcome, weight float64, proven bool, now tim
 		s.chance.loneAt = s.chance.served + loneAfter
 	}
 
-	// A site that asks a fresh address to wait, after others were refused, means all of them.
-	if o.Wait > 0 && (s.PauseSite || s.all.IsProbe(t.whole) && !wasPaused && (a.Known() || s.all.Probes() > 0)) {
+	// A site that asks a fresh address to wait, after others were refused, means all of them, unless it means the page.
+	fresh := s.all.IsProbe(t.whole) && !wasPaused && (a.Known() || s.all.Probes() > 0)
+	if o.Wait > 0 && (s.PauseSite || fresh && (attempt.Control || attempt.Inquiry.Refusals < ownWaitFrom)) {
 		s.all.Announce(now.Add(o.Wait))
 		s.all.excess = certain
 	}

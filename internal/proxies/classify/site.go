@@ -119,8 +119,10 @@ func (s *Site) Take(a *Address, now time.Time) Ticket {
 	return t
 }
 
-// Paused reports whether the site refuses an address, or all of them.
-func (s *Site) Paused(a *Address) bool { return s.all.Paused() || a.Paused() }
+// Refuses reports whether the site refuses an address, or all of them, for more than a few pages.
+func (s *Site) Refuses(a *Address) bool {
+	return s.all.Paused() && (s.all.proven || !s.works()) || a.Paused() && (a.proven || !a.Known())
+}
 
 // Limited reports whether the site as a whole is paused, or has shown a limit.
 func (s *Site) Limited() bool { return s.all.Paused() || s.each.Active() || s.whole.Active() }

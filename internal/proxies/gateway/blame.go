@@ -70,8 +70,14 @@ func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool
 		return false
 	}
 
-	f.slots.Saturated(a.Slot)
+	r := f.slotRequest()
+	r.Exclude = f.tried
+
 	f.pool.CloseIdle(a.Proxy.UID)
+
+	if !f.slots.Saturated(r, a.Slot) {
+		return false
+	}
 
 	f.attempts--
 	f.repeats++
@@ -81,6 +87,7 @@ func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool
 	// The vendor may limit the rate of new connections instead.
 	waits := f.rest(ctx, pace.Backoff(time.Since(f.arrived))/4)
 	f.waited = time.Since(f.arrived)
+	f.saturated = f.waited
 
 	return waits
 }

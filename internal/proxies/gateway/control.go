@@ -24,15 +24,15 @@ const (
 	controlFor   = 5 * time.Minute
 )
 
-// controls holds a served request for each token and origin. It is safe for concurrent use.
+// controls holds a served request for each token, selection of proxies and origin. It is safe for concurrent use.
 type controls struct {
 	mu     sync.Mutex
 	latest recent.Map[controlKey, *control]
 }
 
 type controlKey struct {
-	token, authority string
-	secure           bool
+	token, selection, authority string
+	secure                      bool
 }
 
 type control struct {
@@ -42,13 +42,16 @@ type control struct {
 }
 
 func (x *exchange) controlKey() controlKey {
-	return controlKey{x.login.token, x.target.authority, x.target.secure}
+	return controlKey{x.login.token, x.login.selection.Key(), x.target.authority, x.target.secure}
 }
 
 // recordControl stores the request of a served response, if repeating it is harmless and would reach the site.
 func (x *exchange) recordControl(r *response) {
-	cached := r.head.Get("Age") != ""
-	if x.request.Method != http.MethodGet || x.request.Length != 0 || r.head.Status != http.StatusOK || cached || x.upgrade || x.tiedToAddress() {
+	age := r.head.Get("Age")
+	cached := age != "" && age != "0"
+	safe := (x.request.Method == http.MethodGet || x.request.Method == http.MethodHead) && x.request.Length == 0
+
+	if !safe || r.head.Status != http.StatusOK || cached || x.upgrade || x.tiedToAddress() {
 		return
 	}
 

@@ -68,6 +68,8 @@ type failover struct {
 	dropped string
 	// waited is how long all attempts waited for their slots, or the request's age once it has been refused.
 	waited time.Duration
+	// saturated is the request's age when a vendor last had no capacity for it.
+	saturated time.Duration
 	// waitedInVain is how long the request last waited for a slot without getting one.
 	waitedInVain time.Duration
 	err          error
@@ -82,6 +84,7 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 	r := f.slotRequest()
 	r.Hurry = noWait
 	r.Waited = f.waited
+	r.Saturated = f.saturated
 	started := time.Now()
 	f.arrived = cmp.Or(f.arrived, started)
 	a, err := f.getSlot(ctx, r)

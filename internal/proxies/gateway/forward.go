@@ -68,6 +68,9 @@ type exchange struct {
 	inquiry   classify.Inquiry
 	firstSent time.Time
 	verdict   classify.Verdict
+	// poolsLeft counts the pools that were refused the page. After lastTry, any refusal goes to the client.
+	poolsLeft int
+	lastTry   bool
 
 	// needsAttempt is true if another attempt should start.
 	needsAttempt bool
@@ -167,11 +170,16 @@ func (x *exchange) run(ctx context.Context) error {
 	for x.final == nil {
 		if x.needsAttempt && x.attempts < maxAttempts {
 			x.needsAttempt, noSlot = false, nil
-			if a, err := x.next(ctx, len(x.pending) > 0); err == nil {
-				x.send(ctx, x.newResponse(a), true)
-			} else {
+
+			switch a, err := x.next(ctx, len(x.pending) > 0); {
+			case err != nil:
 				noSlot = err
+			case x.leavesAddress(ctx, a):
+				noSlot = limitedBySite(x.target.host, 0)
+			default:
+				x.send(ctx, x.newResponse(a), true)
 			}
+
 			continue
 		}
 		if len(x.pending) == 0 {

@@ -19,17 +19,20 @@ const minReportedWait = 4 * time.Second
 // handleRefusal has the pacer judge a refusal, and carries out the verdict.
 func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Outcome) {
 	c := x.usableControl()
-	attempt := classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: !x.mayRepeatRefused(o)}
-	v := x.observe(ctx, r, attempt)
+	v := x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: x.lastTry || !x.mayRepeatRefused(o)})
 
 	x.refusedBy = r.Proxy.UID
 	x.repeats++
 	x.attempts--
 	r.poolable = r.poolable && !r.Proxy.Rotating
 
-	// The response frees its slot before a control needs that.
+	// The next attempt may need the response's slot. One that is too large to set aside is requested again if need be.
 	x.needsAttempt = v.Action != classify.Deliver || x.fallsBack(r, v)
 	x.storeFallback(ctx, r)
+
+	if x.needsAttempt && !r.finished {
+		x.dropFallback(ctx)
+	}
 
 	if v.Action == classify.Control {
 		x.dropPending(ctx)
@@ -37,20 +40,55 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 		x.inquiry = v.Inquiry
 	}
 
-	x.needsAttempt = v.Action != classify.Deliver && x.waited+v.After < x.options.TurnWait
+	x.planRetry(ctx, r, o, v)
+	x.waited = time.Since(x.arrived)
+
+	// The idle timeout starts again with the next attempt.
+	if len(x.pending) == 0 {
+		x.lastProgress.Store(0)
+	}
+}
+
+// planRetry sets x.needsAttempt, and returns once that attempt may wait for its turn.
+func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcome, v classify.Verdict) {
+	if x.tiedToAddress() {
+		v.After = max(v.After, o.Wait)
+	}
 
 	switch {
 	case x.fallsBack(r, v):
 		x.markTried(r.attempt, client.MovedCooldown)
 		x.markTried(r.attempt, client.MovedCooldown) // a pool is left after two attempts
 		x.inquiry = classify.Inquiry{}
+		x.poolsLeft++
 		x.needsAttempt = true
-	case x.needsAttempt:
+	case v.Action != classify.Deliver && time.Since(x.arrived)+v.After < x.options.TurnWait:
 		x.chooseAddress(ctx, r, o, v)
 		x.needsAttempt = x.rest(ctx, v.After)
+	default:
+		x.lastTry = true
+		x.needsAttempt = x.fallback == nil
+	}
+}
+
+func (x *exchange) dropFallback(ctx context.Context) {
+	x.finish(ctx, x.fallback)
+	x.fallback = nil
+}
+
+// leavesAddress reports whether a would repeat a signed-in request from a second address, because its session has moved
+// since the refusal. It then returns the slot and the turn.
+func (x *exchange) leavesAddress(ctx context.Context, a attempt) bool {
+	if x.refusedBy == "" || x.refusedBy == a.Proxy.UID || !x.tiedToAddress() {
+		return false
 	}
 
-	x.waited = time.Since(x.arrived)
+	x.slots.AnnounceMove(x.slotRequest(), a.Slot, a.Moved)
+	x.slots.Put(a.Slot, slots.Result{})
+	x.pacing.cancel(ctx, a.turn)
+	x.moved = ""
+
+	return true
 }
 
 // mayRepeatRefused reports whether the request may be sent again after the refusal o. A 429 says that the site has not
@@ -61,7 +99,7 @@ func (x *exchange) mayRepeatRefused(o classify.Outcome) bool {
 
 // fallsBack reports whether a page that one pool is refused should be tried through the next.
 func (x *exchange) fallsBack(r *response, v classify.Verdict) bool {
-	return v.Concern == classify.Page && x.movable() && x.slots.CanFallBack(x.slotRequest(), r.Slot)
+	return v.Concern == classify.Page && x.poolsLeft+1 < len(x.login.selection.Pools) && x.movable() && x.slots.CanFallBack(x.slotRequest(), r.Slot)
 }
 
 // observe ends the turn of a refusal or of a control, reports what it has shown about the address, and returns the verdict.
@@ -70,10 +108,21 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 	attempt.Inquiry = x.inquiry
 	attempt.Elapsed = time.Since(x.firstSent)
 
+	// The wait of a signed-in request may concern its account, and must not keep others off the address.
+	tied := x.tiedToAddress()
+	if tied {
+		attempt.Wait = min(attempt.Wait, minReportedWait)
+	}
+
 	t := r.turn
 	r.turn = turn{}
 	v := x.pacing.observe(ctx, t, attempt)
 	x.inquiry = v.Inquiry
+
+	// A pacer that has lost the turn says to retry any request.
+	if attempt.NoRetry {
+		v.Action = classify.Deliver
+	}
 
 	if !attempt.Refused() {
 		return v.Verdict
@@ -87,18 +136,25 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 
 	r.result = resultOfRefusal(attempt.Outcome, v.Concern)
 
-	// A cooldown moves a session, whose next request would take its login to a second address. And an early trial must not
-	// lengthen the ban.
-	switch {
-	case x.tiedToAddress() || r.Proxy.Rotating || t.banned:
-	case v.Concern == classify.Ban, r.Trial && v.Concern != classify.Page && r.result == traffic.Banned:
-		x.options.Log.WarnContext(ctx, "a target has banned a proxy", "target", x.target.host, "proxy", r.Proxy.Name, "rule", r.rule)
-		x.report(ctx, r.Slot, client.Report{Result: client.Banned})
-	case attempt.Wait >= minReportedWait && v.Concern != classify.Page:
-		x.report(ctx, r.Slot, client.Report{Result: client.RateLimited, RetryAfter: attempt.Wait})
-	}
+	x.reportAddress(ctx, r, attempt.Outcome, v.Concern, t.banned)
 
 	return v.Verdict
+}
+
+// reportAddress starts a cooldown if a refusal has shown that its address is banned, or must wait for long.
+func (x *exchange) reportAddress(ctx context.Context, r *response, o classify.Outcome, concern classify.Concern, earlyTrial bool) {
+	// A cooldown moves a session, whose next request would take its login to a second address. Only a lasting ban page is
+	// worth that.
+	keepsSession := x.tiedToAddress() && (concern != classify.Ban || !o.Rule)
+
+	switch {
+	case keepsSession || r.Proxy.Rotating || earlyTrial:
+	case concern == classify.Ban, r.Trial && concern != classify.Page && r.result == traffic.Banned:
+		x.options.Log.WarnContext(ctx, "a target has banned a proxy", "target", x.target.host, "proxy", r.Proxy.Name, "rule", r.rule)
+		x.report(ctx, r.Slot, client.Report{Result: client.Banned})
+	case o.Wait >= minReportedWait && concern == classify.Limit:
+		x.report(ctx, r.Slot, client.Report{Result: client.RateLimited, RetryAfter: o.Wait})
+	}
 }
 
 // resultOfRefusal returns how the statistics count a refusal.

@@ -116,6 +116,12 @@ func (x *exchange) write(ctx context.Context, r *response) {
 		x.final = r
 		return
 	}
+
+	// An earlier 429 would tell the client that the site has not carried out the request.
+	if x.fallback != nil && !x.opaque && !x.repeatable() {
+		x.dropFallback(ctx)
+	}
+
 	if x.pinned {
 		x.storePin(r)
 	}

@@ -45,7 +45,8 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 		switch {
 		case err != nil && (t.proxy == "" || r.Hurry || !t.banned && !errors.Is(err, slots.ErrNoOther)):
 			return attempt{}, err
-		case err != nil: // the turn's proxy has just become unusable
+		case err != nil: // the turn's proxy is full, or has just become unusable
+			r.Saturated = time.Since(started)
 			last = nil
 		case use.Proxy.UID == t.proxy:
 			return attempt{Use: use, turn: t}, nil
@@ -70,6 +71,7 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.
 		r = r.On(t.proxy)
 		r.Dropped = ""
 		r.EarlyTrial = t.banned
+		r.Brief = r.Waited < f.options.TurnWait-f.options.Wait
 		r.Hurry = r.Hurry || t.banned
 	}
 
@@ -91,7 +93,7 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 	for started := time.Now(); ; {
 		request := f.turnRequest(r)
 		request.Waited += time.Since(started)
-		request.Overflow = request.Waited > f.options.Wait/2
+		request.Overflow = r.Saturated+time.Since(started) > f.options.Wait/2
 		left := f.options.TurnWait - request.Waited
 
 		if !r.Hurry {

@@ -18,6 +18,7 @@ import (
 const (
 	maxHosts     = 1 << 13
 	maxAddresses = 1 << 15
+	maxPools     = 64
 	// troubledFor is how long a host counts as troubled after a refusal, or after a request under a limit.
 	troubledFor = 30 * time.Second
 )
@@ -295,7 +296,7 @@ func (h *host) siteOf(pool Pool) *site {
 
 	s := &site{host: h, pool: pool}
 	s.Shared = h.pacer.shared
-	h.sites = append(h.sites, s)
+	h.sites = append(h.sites[max(len(h.sites)-maxPools, 0):], s)
 
 	return s
 }
@@ -338,5 +339,3 @@ func (a *address) take(now time.Time) Turn {
 
 	return Turn{ticket: a.site.Take(&a.Address, now), address: a}
 }
-
-func (a *address) paused() bool { return a.site.Paused(&a.Address) }

@@ -42,8 +42,8 @@ type option struct {
 }
 
 type group struct {
-	name     string
-	overflow bool
+	client, name string
+	overflow     bool
 }
 
 func (q *queue) add(w *waiter) {
@@ -81,7 +81,7 @@ func (q *queue) serveOne(blocked map[group]time.Time, now time.Time) bool {
 	slices.SortStableFunc(inOrder, func(v, w *waiter) int { return cmp.Compare(q.lastTurn[v.Client], q.lastTurn[w.Client]) })
 
 	for _, w := range inOrder {
-		g := group{w.Group, w.Overflow}
+		g := group{w.Client, w.Group, w.Overflow}
 		if due, ok := blocked[g]; ok && w.Group != "" {
 			w.due = due
 
@@ -141,7 +141,7 @@ func (w *waiter) lastRank() int {
 	last := math.MaxInt
 
 	for _, o := range w.options {
-		if !w.Overflow && !o.Banned && !o.address.paused() {
+		if !w.Overflow && !o.Banned && !o.address.site.Refuses(&o.address.Address) {
 			last = min(last, o.Rank)
 		}
 	}

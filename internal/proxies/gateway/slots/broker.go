@@ -95,7 +95,7 @@ type Broker struct {
 	throttles   recent.Map[shares.SiteID, *throttle]
 	link        link
 	deferred    []deferredReport
-	// Until noPacerUntil, the API is taken to be too old to pace requests.
+	// Until noPacerUntil, the gateway does not call the API's pacer.
 	noPacerUntil time.Time
 }
 

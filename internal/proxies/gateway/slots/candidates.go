@@ -79,6 +79,11 @@ func (w *waiter) candidateOf(p *proxy, now time.Time) wait.Candidate {
 		c.Slowness = slowness
 	}
 
+	// A pacer does not see the proxy's other hosts and tunnels.
+	if !p.hasRoom(now) {
+		c.Slowness = float64(p.MaxLeases)
+	}
+
 	return c
 }
 
@@ -138,12 +143,13 @@ func callPacer[Out, In any](ctx context.Context, b *Broker, token, path string, 
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
-	// An API of release 0.6.0 has no pacer.
+	// The gateway can pace by itself, so only the other calls show whether the API is down. That of release 0.6.0 has no pacer.
+	pause := probeTimeout
 	if errors.Is(err, errNotFound) {
-		b.noPacerUntil = b.clock.Now().Add(time.Minute)
-
-		return out, err
+		pause = time.Minute
 	}
 
-	return out, b.refusal(err)
+	b.noPacerUntil = b.clock.Now().Add(pause)
+
+	return out, err
 }

@@ -6,23 +6,37 @@ import (
 )
 
 // Saturated records that the proxy of s has refused a connection because it has too many. Requests then queue for those
-// that it accepts.
-func (b *Broker) Saturated(s *Slot) {
+// that it accepts. It returns false if the proxy accepts none, so that r had better use another.
+func (b *Broker) Saturated(r Request, s *Slot) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 
 	p := s.proxy
-	others := max(p.load()-p.ordering-1, 1)
-	accepted := min(float64(others), p.capacity.Value())
+	others := p.load() - p.ordering - 1
+	r.Selection = s.account.confine(r.Selection)
+	r.Exclude = append(slices.Clone(r.Exclude), p.UID)
+
+	if others < 1 && !b.fleet.isOutOfProxies(&waiter{Request: r}) {
+		return false
+	}
+
+	accepted := min(float64(max(others, 1)), p.capacity.Value())
 	p.capacity = p.capacity.Measured(accepted, accepted, 0)
 	p.capacityUsed = b.clock.Now()
 	b.fleet.slowUntil = p.capacityUsed.Add(slowFor)
+
+	return true
 }
 
 // The methods below require b.mu.
 
 // saturated reports whether the proxy would refuse a connection beside the given number.
 func (p *proxy) saturated(load int) bool { return p.capacity.Active() && !p.capacity.Admits(load) }
+
+// hasRoom reports whether the proxy can probably take another request at once.
+func (p *proxy) hasRoom(now time.Time) bool {
+	return (len(p.idle) > 0 || p.hasCapacity(now)) && !p.saturated(p.load())
+}
 
 // useCapacity lets a learned capacity grow while it is used up.
 func (p *proxy) useCapacity(now time.Time) {

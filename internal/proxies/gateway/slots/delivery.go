@@ -79,13 +79,18 @@ func (p *proxy) end(s *Slot, now time.Time) {
 	}
 }
 
+// stalled reports whether p has requests in progress, and has finished none for minStall.
+func (p *proxy) stalled(now time.Time) bool {
+	return p.delivery.requests > 0 && now.Sub(p.delivery.stalledSince) >= minStall
+}
+
 // noteStall counts the age of p's unfinished requests towards its slowness. A proxy that finishes nothing would
 // otherwise never count as slow.
 func (f *fleet) noteStall(p *proxy, host string, now time.Time) {
 	d := &p.delivery
 
 	age := now.Sub(d.stalledSince)
-	if d.requests == 0 || age < minStall {
+	if !p.stalled(now) {
 		return
 	}
 

@@ -57,9 +57,9 @@ func (b *Broker) choosePool(w *waiter, now time.Time) {
 	if len(w.Selection.pools) == 0 || w.only != "" {
 		return
 	}
-	overflow := w.waited(now) > b.options.Wait/2
+	overflow := w.Saturated+w.waited(now) > b.options.Wait/2
 	serves := func(p *proxy) bool {
-		atOnce := len(p.idle) > 0 || p.hasCapacity(now) && !b.link.down
+		atOnce := p.hasRoom(now) && (len(p.idle) > 0 || !b.link.down)
 		return b.fleet.suits(w, p, now) && (!b.link.down || p.slotOf(w.account, nil)) && (!overflow || atOnce)
 	}
 	for i, pool := range w.Selection.pools {

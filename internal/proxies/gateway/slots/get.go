@@ -47,6 +47,9 @@ func NewSelection(terms selector.Terms) *Selection {
 	return s
 }
 
+// Key is equal for selections of the same proxies.
+func (s *Selection) Key() string { return s.key }
+
 // Request describes the slot to get.
 type Request struct {
 	Token     string
@@ -67,6 +70,10 @@ type Request struct {
 	Tunnel bool
 	// Plain means that the request is not encrypted, so a proxy can add headers to it.
 	Plain bool
+	// Saturated is how long vendors have refused the earlier attempts for lack of capacity.
+	Saturated time.Duration
+	// Brief makes Get fail with ErrNoOther if the request's only proxy stays full for a second.
+	Brief bool
 	// EarlyTrial asks for a trial of a banned proxy before its cooldown has ended.
 	EarlyTrial bool
 	// Client, if set, is polled for a disconnect while the request waits.
@@ -214,6 +221,8 @@ func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
 		case w.finished:
 		case gone:
 			b.deliver(w, nil, context.Canceled)
+		case w.Brief && w.full && w.waited(b.clock.Now()) > time.Second:
+			b.deliver(w, nil, ErrNoOther)
 		case expired && !b.mayBeServed(w, time.Until(deadline)):
 			b.deliver(w, nil, b.timedOut(w))
 		default:

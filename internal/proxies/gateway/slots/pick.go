@@ -93,6 +93,12 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 // ordered even on a full proxy if one of its slots is idle, because freeCapacity releases the idle slot first.
 func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool, now time.Time) {
 	cost := float64(p.load()+1) * p.slowness(now)
+
+	// Where requests take long, a second one on a proxy that may be slow costs more than an even rotation gains.
+	if p.stalled(now) {
+		cost *= tolerance
+	}
+
 	if c.proxy != nil {
 		// A slow and busy proxy is not used yet, so any other is better, whatever its cost.
 		stuck := w.prefersWaiting(c.proxy, c.proxy.load(), now)
