@@ -145,6 +145,7 @@ func (t Ticket) Observe(attempt Attempt, now time.Time) Verdict {
 
 	if v.Concern == Page {
 		s.finding.Pages++
+		s.acquit(t.address)
 	}
 
 	v.Inquiry = *q
@@ -171,8 +172,8 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 		return Verdict{Action: Control}
 	}
 
-	// Unless this page is suspect, the refusal counts against the lanes. One of a kind that has concerned pages does so
-	// only once the request's control has been refused too.
+	// Unless this page is suspect, the refusal counts against the lanes. One of a kind that has concerned pages counts in
+	// full only once the request's control has been refused too.
 	h := s.history[o.kind()]
 	suspect := q.Contradictions > 0
 	limit := !suspect && (q.Cleared || h.suggestsLimit(o, now))
@@ -183,6 +184,8 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 		weight = certain
 	case limit, !suspect && !recently(h.stuck, now):
 		weight = 1
+	case !suspect && recently(h.passed, now) && q.Refusals == 1:
+		weight = doubtful
 	}
 
 	s.refused(t, attempt, weight, limit, now)
@@ -322,7 +325,7 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 
 	// Later requests get the site's answer at once, as they would without the gateway.
 	h.stuck = now
-	s.all.Release()
+	s.all.proven = false
 	s.wakeFrom = time.Time{}
 	s.wakeUntil = now
 

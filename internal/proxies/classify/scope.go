@@ -11,6 +11,8 @@ import (
 const (
 	// certain is a weight that pauses a lane by itself.
 	certain = 10
+	// doubtful is the weight of a refusal whose kind has concerned both pages and addresses. It counts only against its address.
+	doubtful = 0.4
 	// minOwnRun is how many responses an address's run needs to be a measurement, if the whole site was refused with it.
 	// A limit of the site would leave each address a share that is too small to count.
 	minOwnRun = 4
@@ -183,16 +185,26 @@ func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, 
 	}
 
 	sitePauses := s.all.Paused() || s.all.excess > threshold
-	if !s.Rotating && (wasPaused || a.excess > threshold || sitePauses && weight > 0) {
+	if !s.Rotating && (wasPaused && (weight > 0 || a.proven) || a.excess > threshold || sitePauses && weight >= 1) {
 		s.pause(&a.stream, o, proven, false)
 		s.each.Refused(&a.Lane, t.own, 1, now)
 		a.Announce(now.Add(o.Wait))
 	}
 
-	if sitePauses {
+	if sitePauses && (weight >= 1 || s.all.proven) {
 		// If only the address went beyond its limit, that explains the refusal.
 		s.pause(&s.all, o, proven, s.each.Exceeds(t.own) && !s.whole.Exceeds(t.whole))
 		s.whole.Refused(&s.all.Lane, t.whole, s.spread(), now)
+	}
+}
+
+// acquit ends the pauses that a page's own refusals may have caused.
+func (s *Site) acquit(a *Address) {
+	for _, m := range []*stream{&s.all, &a.stream} {
+		if !m.proven {
+			m.Release()
+			m.excess = 0
+		}
 	}
 }
 
@@ -210,7 +222,7 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 		s.strangers++
 
 		return certain, 0
-	case a.Paused() && !recovered, s.isOutcast(a), s.NoSlowDown:
+	case a.Paused() && !recovered, s.isOutcast(a), s.NoSlowDown, weight < 1:
 		return weight, 0
 	}
 
