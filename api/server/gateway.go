@@ -215,6 +215,7 @@ func readSync(r *http.Request) (sync reservation.Sync, err error) {
 	sync.Gateway, sync.Caller = r.Header.Get(reservation.HeaderGateway), gatewayCaller(r)
 	err = cmp.Or(httpapi.Decode(r, &sync), httpapi.CheckName("gateway", sync.Gateway))
 	if m := sync.Move; err == nil && m != nil {
+		m.Refused = r.Header.Get(reservation.HeaderRefused) != ""
 		m.Target, err = targetOf(m.Target)
 		err = cmp.Or(err, httpapi.CheckName("session", m.Session))
 		if m.Session == "" {

@@ -27,6 +27,10 @@ func (s *server) watchGrant(e *lease.Engine, req *lease.Request) func(lease.Gran
 // reports a refusal first. Without a cooldown or a byte limit, the session's proxy has therefore failed.
 func (s *server) watchMove(e *lease.Engine, client string, m *reservation.Move, poolLimits map[string]string) func() {
 	from, reason := e.SessionProxy(client, m.Session, m.Target)
+	if m.Refused {
+		reason = cmp.Or(reason, lease.MovedCooldown)
+	}
+
 	if pool, _ := s.fleet.PoolOf(from); poolLimits[pool] != "" {
 		reason = "byte_limit"
 	}

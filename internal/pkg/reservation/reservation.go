@@ -43,6 +43,8 @@ const (
 	HeaderFromShare = "Fairlead-Prepaid"
 	// HeaderEarlyTrial marks an order that asks for a trial of the banned proxy Only, before its cooldown has ended.
 	HeaderEarlyTrial = "Fairlead-Early-Trial"
+	// HeaderRefused marks a Move away from a proxy that the target has refused.
+	HeaderRefused = "Fairlead-Refused"
 )
 
 // MaxIDs limits the lease IDs in each Renew or Release list, so that a request fits the API's body limit.
@@ -176,6 +178,8 @@ type Move struct {
 	ID      string `json:"id"`
 	Session string `json:"session"`
 	Target  string `json:"target"`
+	// Refused is sent as HeaderRefused.
+	Refused bool `json:"-"`
 }
 
 // Caller describes the token of a call.

@@ -116,7 +116,7 @@ func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	}
 
 	if a.detour {
-		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
+		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, f.cause == client.MovedCooldown)
 	}
 
 	if a.detour || a.nextExit {
@@ -132,7 +132,7 @@ func (f *failover) moveIfDetoured(ctx context.Context, a *attempt, replied bool)
 	}
 	a.detour = false
 	f.moved = f.cause
-	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
+	f.slots.MoveSession(ctx, f.slotRequest(), a.Slot, f.cause == client.MovedCooldown)
 
 	if replied {
 		f.slots.AnnounceMove(f.slotRequest(), a.Slot, f.cause)

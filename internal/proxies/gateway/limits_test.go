@@ -85,8 +85,9 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 		requests int32
 		paused   bool
 	}{
-		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 3, true},
-		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 3, true},
+		// One page does not show that the whole site is meant.
+		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 3, false},
+		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 3, false},
 		"for the whole site":         {"retryAfter: site", http.StatusTooManyRequests, 1, true},
 		"without slowdowns":          {"slowDown: false", http.StatusTooManyRequests, 3, false},
 	} {

@@ -145,6 +145,11 @@ func send[Out, In any](ctx context.Context, a *api, method, token, path string, 
 	if order, ok := any(in).(reservation.Order); ok && order.EarlyTrial {
 		req.Header.Set(reservation.HeaderEarlyTrial, "true")
 	}
+
+	if sync, ok := any(in).(reservation.Sync); ok && sync.Move != nil && sync.Move.Refused {
+		req.Header.Set(reservation.HeaderRefused, "true")
+	}
+
 	defer func() {
 		// Other routes may work during an outage of the lease store.
 		if path == reservation.PathHeartbeat || path == reservation.PathSync {

@@ -142,9 +142,9 @@ func (b *Broker) applyLocally(s *Slot, r client.Report) bool {
 }
 
 // MoveSession asks the API to use the proxy of s for further requests of r.Session to r.Host. Without the API,
-// the session moves at this gateway only.
-func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
-	move := reservation.Sync{Move: &reservation.Move{ID: s.ID, Session: r.Session, Target: r.Host}}
+// the session moves at this gateway only. refused is true if the site has refused the session's proxy.
+func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot, refused bool) {
+	move := reservation.Sync{Move: &reservation.Move{ID: s.ID, Session: r.Session, Target: r.Host, Refused: refused}}
 	err := report(ctx, b, s, "move a session", reservation.PathSync, move)
 	b.mu.Lock()
 	defer b.mu.Unlock()
