@@ -16,8 +16,10 @@ const (
 	controlEvery = 5
 	// A request whose page alone is asked to wait does so by itself from its ownWaitFrom-th refusal on.
 	ownWaitFrom = 3
-	// A wait beyond maxUntestedWait applies to an address only if a control gets it too.
-	maxUntestedWait = 2 * time.Minute
+	// A wait beyond maxUntestedWait applies to an address only if a control gets it too, or if such waits have passed before.
+	maxUntestedWait = 4 * time.Second
+	// A 429 without a wait says that it is temporary. It is taken for the page's own only once it has outlasted windowFor.
+	windowFor = 65 * time.Second
 	// Without a control, a request is refused at least blindAttempts times. It also waits for a response to any other
 	// request, and for up to blindFor if the site says that the refusal is temporary.
 	blindAttempts = 4
@@ -167,8 +169,7 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	q.Refusals++
 	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
 
-	// A long wait may concern only this page, and would cost its address dearly.
-	if o.Wait > maxUntestedWait && q.Refusals == 1 && !attempt.NoControl && !attempt.NoRetry && !a.Paused() && !s.PauseSite {
+	if t.mustTestWait(attempt, now) {
 		return Verdict{Action: Control}
 	}
 
@@ -196,6 +197,14 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	}
 
 	return v
+}
+
+// mustTestWait reports whether a refusal asks for a long wait that may concern only its page.
+func (t Ticket) mustTestWait(attempt *Attempt, now time.Time) bool {
+	h := t.site.history[attempt.kind()]
+	known := h.passed.After(h.stuck) && recently(h.passed, now) || attempt.Inquiry.Cleared || t.site.Refuses(t.address) || t.site.PauseSite
+
+	return attempt.Wait > maxUntestedWait && !known && !attempt.NoControl && !attempt.NoRetry
 }
 
 // nextStep decides what follows a refusal of the client's request. limit is true if that is believed to be a limit.
@@ -283,7 +292,8 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 		needed = 1
 	}
 
-	if q.Contradictions >= needed {
+	temporary := q.Refusal.Explicit() && q.Refusal.Wait == 0 && attempt.Elapsed < windowFor && needed > 1
+	if q.Contradictions >= needed && !temporary {
 		h.stuck = now
 
 		return Verdict{Concern: Page}
@@ -291,7 +301,11 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 
 	// A limiter that this page keeps meeting just too early gives way after a rest.
 	after := q.Refusal.Wait
-	if !recently(h.stuck, now) {
+
+	switch {
+	case q.Contradictions >= needed:
+		after = pace.Backoff(attempt.Elapsed)
+	case !recently(h.stuck, now):
 		after = max(after, pace.Backoff(attempt.Elapsed)/4)
 	}
 

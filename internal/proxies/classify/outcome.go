@@ -5,6 +5,15 @@ import (
 	"time"
 )
 
+// StatusClosed stands for a connection that the site has closed instead of responding, as it does in nginx.
+const StatusClosed = 444
+
+// These are in common use, although no standard defines them.
+const (
+	statusBandwidth = 509
+	statusDenied    = 999
+)
+
 // Outcome is how a site responded to one attempt.
 type Outcome struct {
 	// Status is 0 if there was no response.
@@ -20,7 +29,13 @@ type Outcome struct {
 
 // Refused reports whether the response is one with which sites shed load.
 func (o Outcome) Refused() bool {
-	return o.Rule || o.Status == http.StatusTooManyRequests || o.Status == http.StatusForbidden || o.Status == http.StatusServiceUnavailable
+	switch o.Status {
+	case http.StatusTooManyRequests, http.StatusForbidden, http.StatusServiceUnavailable, statusBandwidth, statusDenied:
+		return true
+	}
+
+	// A client error that no standard defines, such as 420 or 430, is a site's own way to turn a client away.
+	return o.Rule || o.Status/100 == 4 && http.StatusText(o.Status) == ""
 }
 
 // Explicit reports whether the site has said that it limits its load.

@@ -119,6 +119,9 @@ func (s *Site) Take(a *Address, now time.Time) Ticket {
 	return t
 }
 
+// Paused reports whether the whole site is paused.
+func (s *Site) Paused() bool { return s.all.Paused() }
+
 // Refuses reports whether the site refuses an address, or all of them, for more than a few pages.
 func (s *Site) Refuses(a *Address) bool {
 	return s.all.Paused() && (s.all.proven || !s.works()) || a.Paused() && (a.proven || !a.Known())

@@ -16,6 +16,8 @@ const maxPins = 64
 var (
 	// credentialNames are the parts of header names that mark credentials, as in Cookie, X-Api-Key or X-CSRF-Token.
 	credentialNames = []string{"cookie", "auth", "token", "session", "api-key", "apikey"}
+	// commonFields spares most fields the search for those.
+	commonFields = []string{"Host", "User-Agent", "Accept", "Accept-Encoding", "Accept-Language", "Proxy-Authorization", "Proxy-Connection"}
 	// connectionSchemes are the authentication schemes that sign in a connection instead of a request (RFC 4559).
 	connectionSchemes = []string{"NTLM", "Negotiate", "Kerberos"}
 )
@@ -36,6 +38,10 @@ func (x *exchange) tiedToAddress() bool {
 }
 
 func isCredential(f http1.Field) bool {
+	if slices.ContainsFunc(commonFields, f.Is) {
+		return false
+	}
+
 	name := strings.ToLower(f.Name)
 	// Proxy-Authorization is the client's login to the gateway.
 	return !strings.HasPrefix(name, "proxy-") && slices.ContainsFunc(credentialNames, func(part string) bool { return strings.Contains(name, part) })

@@ -1,9 +1,11 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,7 +18,7 @@ import (
 // site serves it again, the refusal concerned that other page.
 
 const (
-	maxControls = 1 << 12
+	maxControls = 1 << 13
 	// maxControlHead bounds the size of a stored request.
 	maxControlHead = 4 << 10
 	// A stored request is replaced once it is renewControl old, and is not repeated after controlFor.
@@ -30,9 +32,11 @@ type controls struct {
 	latest recent.Map[controlKey, *control]
 }
 
+// controlKey has a section for the control of that section, and none for that of the whole origin.
 type controlKey struct {
 	token, selection, authority string
 	secure                      bool
+	section                     [2]uint32
 }
 
 type control struct {
@@ -41,8 +45,17 @@ type control struct {
 	served  time.Time
 }
 
-func (x *exchange) controlKey() controlKey {
-	return controlKey{x.login.token, x.login.selection.Key(), x.target.authority, x.target.secure}
+// controlKeys returns the keys of the request's controls. One of its own section is better, because a limit may spare others.
+func (x *exchange) controlKeys() [2]controlKey {
+	origin := controlKey{token: x.login.token, selection: x.login.selection.Key(), authority: x.target.authority, secure: x.target.secure}
+	own := origin
+
+	// A page at the top level is not worth a section.
+	if s := x.sections(); s[0] != 0 || s[2] != 0 || strings.Contains(x.target.path, "?") {
+		own.section = [2]uint32{s[0], s[1]}
+	}
+
+	return [2]controlKey{own, origin}
 }
 
 // recordControl stores the request of a served response, if repeating it is harmless and would reach the site.
@@ -55,7 +68,8 @@ func (x *exchange) recordControl(r *response) {
 		return
 	}
 
-	if latest := x.findControl(); latest != nil && time.Since(latest.served) < renewControl || x.request.Size > maxControlHead {
+	keys := x.controlKeys()
+	if latest := x.controls.find(keys[0]); latest != nil && time.Since(latest.served) < renewControl || x.request.Size > maxControlHead {
 		return
 	}
 
@@ -65,15 +79,17 @@ func (x *exchange) recordControl(r *response) {
 	x.controls.mu.Lock()
 	defer x.controls.mu.Unlock()
 
-	x.controls.latest.Set(x.controlKey(), c)
+	for _, key := range keys {
+		x.controls.latest.Set(key, c)
+	}
 }
 
-// findControl returns the latest stored request, or nil.
-func (x *exchange) findControl() *control {
-	x.controls.mu.Lock()
-	defer x.controls.mu.Unlock()
+// find returns a stored request, or nil.
+func (all *controls) find(key controlKey) *control {
+	all.mu.Lock()
+	defer all.mu.Unlock()
 
-	if c, _ := x.controls.latest.Get(x.controlKey()); c != nil && time.Since(c.served) < controlFor {
+	if c, _ := all.latest.Get(key); c != nil && time.Since(c.served) < controlFor {
 		return c
 	}
 
@@ -83,7 +99,9 @@ func (x *exchange) findControl() *control {
 // usableControl returns the request to compare the client's with, or nil. A request's credentials must not reach the site
 // from the address of a session, which may be signed in as someone else.
 func (x *exchange) usableControl() *control {
-	c := x.findControl()
+	keys := x.controlKeys()
+
+	c := cmp.Or(x.controls.find(keys[0]), x.controls.find(keys[1]))
 	if c == nil || x.pinned || x.login.session != "" && slices.ContainsFunc(c.request.Fields, isCredential) {
 		return nil
 	}

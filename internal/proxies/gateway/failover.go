@@ -48,6 +48,8 @@ type failover struct {
 	// the site has refused the request.
 	control   bool
 	refusedBy string
+	// refusals counts the refused attempts, and drops those whose connection closed after the request.
+	refusals, drops int
 	// attempts does not include the repeats, which also count the refusals.
 	attempts, repeats int
 	latest            attempt

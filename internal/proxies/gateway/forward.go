@@ -297,6 +297,8 @@ func (x *exchange) connectionFailed(ctx context.Context, r *response, err error)
 	case r.reused && x.repeatable(): // the other side closed an idle pooled connection; retry without blaming the proxy
 		x.send(ctx, r, false)
 		return
+	case !errors.Is(err, http1.ErrMalformed) && !errors.Is(err, http1.ErrTooLarge) && x.handleClose(ctx, r):
+		return
 	default:
 		x.needsAttempt = x.failRequest(ctx, r, responseError{err}) && x.movable()
 		r.outcome.Failed = !x.movable() && !r.reused

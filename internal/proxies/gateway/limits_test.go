@@ -85,16 +85,19 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 		requests int32
 		paused   bool
 	}{
-		// One page does not show that the whole site is meant.
-		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 3, false},
-		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 3, false},
+		// The first address also gets a control.
+		"429 from several addresses": {"retryAfter: proxy", http.StatusTooManyRequests, 4, true},
+		"503 from several addresses": {"retryAfter: proxy", http.StatusServiceUnavailable, 4, true},
 		"for the whole site":         {"retryAfter: site", http.StatusTooManyRequests, 1, true},
-		"without slowdowns":          {"slowDown: false", http.StatusTooManyRequests, 3, false},
+		"without slowdowns":          {"slowDown: false", http.StatusTooManyRequests, 4, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var requests atomic.Int32
-			s := newSite(t, "targets: [{target: example.com, "+tt.settings+"}]", func(w http.ResponseWriter, r *http.Request, _ string) {
-				if strings.HasPrefix(r.URL.Path, "/before") {
+
+			var limited atomic.Bool
+
+			s := newSite(t, "targets: [{target: example.com, "+tt.settings+"}]", func(w http.ResponseWriter, _ *http.Request, _ string) {
+				if !limited.Load() {
 					return
 				}
 
@@ -103,9 +106,10 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 				w.WriteHeader(tt.status)
 			})
 			fetchPages(s.client("http", "intercept"), "before", 3)
+			limited.Store(true)
 			equal(t, "status", fetchPages(s.client("http", "intercept"), "", 1), []string{fmt.Sprint(tt.status)})
 			equal(t, "requests", requests.Load(), tt.requests)
-			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), int(tt.requests))
+			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), min(int(tt.requests), 3))
 			eventually.Until(t, "the finding is published", func() bool { return len(s.site("example.com").Findings) > 0 })
 
 			site := s.site("example.com")

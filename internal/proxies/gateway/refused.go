@@ -8,13 +8,17 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
-// minReportedWait is the shortest announced wait that becomes a cooldown. A shorter one is over before it could matter to
-// other clients.
-const minReportedWait = 4 * time.Second
+const (
+	// minReportedWait is the shortest announced wait that becomes a cooldown, which closes an address to the whole host.
+	minReportedWait = time.Minute
+	// maxAccountWait is how long the wait of a signed-in request keeps others off its address.
+	maxAccountWait = 4 * time.Second
+)
 
 // handleRefusal has the pacer judge a refusal, and carries out the verdict.
 func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Outcome) {
@@ -22,13 +26,19 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 	v := x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: x.lastTry || !x.mayRepeatRefused(o)})
 
 	x.refusedBy = r.Proxy.UID
+	x.refusals++
 	x.repeats++
 	x.attempts--
 	r.poolable = r.poolable && !r.Proxy.Rotating
 
 	// The next attempt may need the response's slot. One that is too large to set aside is requested again if need be.
 	x.needsAttempt = v.Action != classify.Deliver || x.fallsBack(r, v)
-	x.storeFallback(ctx, r)
+
+	if r.head.Status == 0 {
+		x.finish(ctx, r)
+	} else {
+		x.storeFallback(ctx, r)
+	}
 
 	if x.needsAttempt && !r.finished {
 		x.dropFallback(ctx)
@@ -47,6 +57,30 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 	if len(x.pending) == 0 {
 		x.lastProgress.Store(0)
 	}
+}
+
+// handleClose treats a connection that closed without a response as a refusal, and reports whether it did. One such
+// connection is probably its proxy's fault. Several, to a site that has worked, are the site's.
+func (x *exchange) handleClose(ctx context.Context, r *response) bool {
+	o := classify.Outcome{Status: classify.StatusClosed}
+	x.drops++
+
+	switch {
+	case x.control:
+		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
+		x.finish(ctx, r)
+	case x.opaque || x.drops < maxAttempts-1 && x.refusals == 0 || x.lastTry || !x.movable() || x.usableControl() == nil:
+		return false
+	default:
+		// The earlier proxies were not at fault either.
+		x.tried = nil
+		x.suspects = nil
+		r.head = http1.Head{}
+		r.poolable = false
+		x.handleRefusal(ctx, r, o)
+	}
+
+	return true
 }
 
 // planRetry sets x.needsAttempt, and returns once that attempt may wait for its turn.
@@ -111,7 +145,7 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 	// The wait of a signed-in request may concern its account, and must not keep others off the address.
 	tied := x.tiedToAddress()
 	if tied {
-		attempt.Wait = min(attempt.Wait, minReportedWait)
+		attempt.Wait = min(attempt.Wait, maxAccountWait)
 	}
 
 	t := r.turn
@@ -160,6 +194,8 @@ func (x *exchange) reportAddress(ctx context.Context, r *response, o classify.Ou
 // resultOfRefusal returns how the statistics count a refusal.
 func resultOfRefusal(o classify.Outcome, concern classify.Concern) traffic.Result {
 	switch {
+	case o.Status == classify.StatusClosed:
+		return traffic.Failed
 	case o.Explicit() || concern == classify.Limit:
 		return traffic.RateLimited
 	case concern == classify.Page || !o.Rule && o.Status != http.StatusForbidden:

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 )
@@ -138,4 +140,62 @@ func TestSignedInSessionLeavesALastingBanPageBetweenRequests(t *testing.T) {
 		expectBetween(t, "its wait", time.Since(from), time.Minute, slots.MaxTurnWait+5*time.Second)
 		equal(t, "the next request", s.get(login, ""), "b")
 	})
+}
+
+func TestLimitOfOneSectionSparesTheOthers(t *testing.T) {
+	for name, request := range map[string]struct{ path, header string }{"endpoint": {"search?q=1", ""}, "key": {"items/1", "X-Api-Key: free\r\n"}} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				limiter := rate.NewLimiter(1, 2)
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
+					if (r.URL.Path == "/search" || r.Header.Get("X-Api-Key") == "free") && !limiter.Allow() {
+						w.WriteHeader(http.StatusTooManyRequests)
+					}
+				}, "a", "b", "c")
+
+				var limited sync.WaitGroup
+
+				limited.Go(func() {
+					for range 60 {
+						got, _ := s.do(anyProxy, http.MethodGet, shop+request.path, request.header+"\r\n")
+						equal(t, "length of a limited page", len(got), 1)
+					}
+				})
+
+				started := time.Now()
+
+				for page := range 400 {
+					got, _ := s.do(anyProxy, http.MethodGet, fmt.Sprint(shop, "items/", page+2), "X-Api-Key: paid\r\n\r\n")
+					equal(t, "length of another page", len(got), 1)
+				}
+
+				expectBetween(t, "time for the other pages", time.Since(started), 0, 600*roundTrip)
+				limited.Wait()
+			})
+		})
+	}
+}
+
+func TestBlockIsWaitedOutInAnyForm(t *testing.T) {
+	for name, refuse := range map[string]func(http.ResponseWriter){
+		"a site's own status": func(w http.ResponseWriter) { w.WriteHeader(430) },
+		"a closed connection": func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				from := time.Now().Add(5 * time.Second)
+				s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
+					if since := time.Since(from); since > 0 && since < 20*time.Second || r.URL.Path == "/broken" {
+						refuse(w)
+					}
+				}, "a", "b", "c")
+				equal(t, "results", s.crawl(time.Minute), []string{"a", "b", "c"})
+
+				started := time.Now()
+
+				equal(t, "a page that is always refused was served", len(s.get(anyProxy, "broken")) == 1, false)
+				expectBetween(t, "its time", time.Since(started), 0, 20*time.Second)
+			})
+		})
+	}
 }

@@ -81,7 +81,7 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.
 func (f *failover) turnRequest(r slots.Request) *wait.Request {
 	return &wait.Request{
 		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.control, RefusedBy: f.refusedBy,
-		Waited: r.Waited,
+		Waited: r.Waited, Refusals: f.refusals, Sections: f.sections(),
 	}
 }
 

@@ -20,16 +20,22 @@ type Request struct {
 	// NoSlowDown and PauseSite are the host's settings.
 	NoSlowDown bool `json:"noSlowDown,omitempty"`
 	PauseSite  bool `json:"pauseSite,omitempty"`
+	// Sections are those that the request belongs to.
+	Sections Sections `json:"sections"`
 	// Control skips the back-off, for a request that tests its only candidate.
 	Control bool `json:"control,omitempty"`
 	// Overflow allows a later rank although an earlier one is merely busy.
 	Overflow bool `json:"overflow,omitempty"`
-	// RefusedBy is the proxy on which the previous attempt was refused.
+	// Refusals counts the refused attempts, and RefusedBy is the proxy of the latest.
+	Refusals  int    `json:"refusals,omitempty"`
 	RefusedBy string `json:"refusedBy,omitempty"`
 	// Waited is the request's age, which gives its place in the queue. Patience is how long this call may wait.
 	Waited   time.Duration `json:"waited,omitempty"`
 	Patience time.Duration `json:"patience,omitempty"`
 }
+
+// Sections holds the hashes of some parts of a host, such as a directory. 0 is none.
+type Sections [4]uint32
 
 // Candidate is a proxy that a request may use.
 type Candidate struct {

@@ -31,6 +31,7 @@ type Pacer struct {
 	mu        sync.Mutex
 	hosts     recent.Map[shares.SiteID, *host]
 	addresses recent.Map[addressKey, *address]
+	sections  recent.Map[sectionKey, counts]
 	// troubled holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
 	troubled map[shares.SiteID]*host
 }
@@ -44,14 +45,19 @@ type host struct {
 	timer *time.Timer
 	// troubledUntil is extended only by responses, because the turns of opaque tunnels show nothing.
 	troubledUntil time.Time
+	// counts is nil until the first refusal. refusedAt is the time of the latest.
+	counts    *counts
+	refusedAt time.Time
 }
 
 type site struct {
 	classify.Site
 
-	host  *host
-	pool  Pool
-	turns int
+	host *host
+	pool Pool
+	// spared is true for the sections that the host's refusals leave out.
+	spared bool
+	turns  int
 }
 
 type addressKey struct {
@@ -71,8 +77,9 @@ type address struct {
 
 // Turn is the right to send one request. The zero value is none.
 type Turn struct {
-	ticket  classify.Ticket
-	address *address
+	ticket   classify.Ticket
+	address  *address
+	sections Sections
 }
 
 // NewPacer returns a Pacer. shared means that gateways also crawl without it.
@@ -80,6 +87,7 @@ func NewPacer(shared bool) *Pacer {
 	p := &Pacer{shared: shared, troubled: map[shares.SiteID]*host{}}
 	p.hosts.Limit = maxHosts
 	p.addresses.Limit = maxAddresses
+	p.sections.Limit = maxSections
 
 	return p
 }
@@ -110,10 +118,10 @@ func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
 		return Turn{}, false
 	}
 
-	return a.take(now), true
+	return a.take(r, now), true
 }
 
-// Wait waits for a turn, for at most r.Patience and Longest. The caller must end a turn with Observe.
+// Wait waits for a turn, for at most r.Patience and Longest. r must have a candidate. The caller must end a turn with Observe.
 func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -212,7 +220,9 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 	defer h.pacer.mu.Unlock()
 
 	now := time.Now()
-	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused()}
+	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.spared}
+	first := !attempt.Control && !attempt.Inquiry.Refusal.Refused()
+	h.count(t.sections, attempt.Status != 0 && !attempt.Refused(), first && attempt.Refused() && (a.Known() || a.site.spared), now)
 	a.banned = v.Concern == classify.Ban || a.banned && a.Paused()
 
 	if attempt.Refused() || attempt.Status != 0 && (v.Limited || attempt.Reset > 0 && attempt.Remaining == 0) {
@@ -256,7 +266,7 @@ func (p *Pacer) hostOf(name string) *host {
 }
 
 func (p *Pacer) addressOf(h *host, r *Request, c Candidate, now time.Time) *address {
-	s := h.siteOf(c.Pool)
+	s := h.siteOf(c.Pool, h.spares(r.Sections))
 	s.Policy = classify.Policy{Rotating: c.Rotating, NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
 	key := addressKey{s, c.Proxy, c.Address}
 
@@ -287,14 +297,14 @@ func (p *Pacer) markTroubled(h *host) {
 	p.troubled[id] = h
 }
 
-func (h *host) siteOf(pool Pool) *site {
+func (h *host) siteOf(pool Pool, spared bool) *site {
 	for _, s := range h.sites {
-		if s.pool == pool {
+		if s.pool == pool && s.spared == spared {
 			return s
 		}
 	}
 
-	s := &site{host: h, pool: pool}
+	s := &site{host: h, pool: pool, spared: spared}
 	s.Shared = h.pacer.shared
 	h.sites = append(h.sites[max(len(h.sites)-maxPools, 0):], s)
 
@@ -325,7 +335,7 @@ func (h *host) advance(now time.Time) {
 
 func (h *host) findings(now time.Time) (all []Finding) {
 	for _, s := range h.sites {
-		if f, ok := s.Finding(now); ok {
+		if f, ok := s.Finding(now); ok && !s.spared {
 			all = append(all, Finding{Pool: s.pool, Finding: f, Host: h.name})
 		}
 	}
@@ -333,9 +343,9 @@ func (h *host) findings(now time.Time) (all []Finding) {
 	return all
 }
 
-func (a *address) take(now time.Time) Turn {
+func (a *address) take(r *Request, now time.Time) Turn {
 	a.site.turns++
 	a.lastTurn = a.site.turns
 
-	return Turn{ticket: a.site.Take(&a.Address, now), address: a}
+	return Turn{ticket: a.site.Take(&a.Address, now), address: a, sections: r.Sections}
 }

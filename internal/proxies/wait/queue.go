@@ -43,6 +43,7 @@ type option struct {
 
 type group struct {
 	client, name string
+	site         *site
 	overflow     bool
 }
 
@@ -78,10 +79,12 @@ func (q *queue) serve(now time.Time) (next time.Time) {
 // serveOne hands out one turn, and reports whether there was one. blocked holds the groups that have none.
 func (q *queue) serveOne(blocked map[group]time.Time, now time.Time) bool {
 	inOrder := slices.Clone(q.waiting)
-	slices.SortStableFunc(inOrder, func(v, w *waiter) int { return cmp.Compare(q.lastTurn[v.Client], q.lastTurn[w.Client]) })
+	slices.SortStableFunc(inOrder, func(v, w *waiter) int {
+		return cmp.Or(cmp.Compare(v.refusedProbes(), w.refusedProbes()), cmp.Compare(q.lastTurn[v.Client], q.lastTurn[w.Client]))
+	})
 
 	for _, w := range inOrder {
-		g := group{w.Client, w.Group, w.Overflow}
+		g := group{w.Client, w.Group, w.options[0].address.site, w.Overflow}
 		if due, ok := blocked[g]; ok && w.Group != "" {
 			w.due = due
 
@@ -103,13 +106,23 @@ func (q *queue) serveOne(blocked map[group]time.Time, now time.Time) bool {
 		q.lastTurn[w.Client] = q.turns
 		q.remove(w)
 
-		w.turn = chosen.address.take(now)
+		w.turn = chosen.address.take(&w.Request, now)
 		close(w.done)
 
 		return true
 	}
 
 	return false
+}
+
+// refusedProbes orders the requests to a paused site. One that it keeps refusing is a poor probe, because it may be refused
+// for its own sake.
+func (w *waiter) refusedProbes() int {
+	if w.Control || !w.options[0].address.site.Paused() {
+		return 0
+	}
+
+	return w.Refusals
 }
 
 // choose returns the best option whose turn has come. If there is none, it sets w.due.

@@ -76,6 +76,9 @@ type proxy struct {
 	avoidUntil, avoidHostsUntil time.Time
 	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
 	strikes int
+	// struckBy is the host of the latest, and struckElsewhere is true if any of the others had another.
+	struckBy        string
+	struckElsewhere bool
 	// failing is set once fleet.avoided has counted a failure of this proxy, which saves the others a lookup.
 	failing  bool
 	delivery delivery

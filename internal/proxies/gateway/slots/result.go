@@ -163,7 +163,11 @@ func (f *fleet) succeed(p *proxy, host string, now time.Time) {
 func (f *fleet) strike(p *proxy, host string, now time.Time) {
 	f.avoid(p, host, now.Add(suspectFor))
 	p.strikes++
-	if p.strikes >= maxStrikes {
+	p.struckElsewhere = p.strikes > 1 && (p.struckElsewhere || p.struckBy != host)
+	p.struckBy = host
+
+	// One host may have blocked the proxy.
+	if p.strikes >= maxStrikes && p.struckElsewhere {
 		p.avoidUntil = now.Add(suspectFor)
 	}
 }
