@@ -46,6 +46,25 @@ func TestAGatewayGetsARefusedPoolReplaced(t *testing.T) {
 	}
 }
 
+func TestAGatewayGetsALargeRefusedPoolItsTrial(t *testing.T) {
+	var members []string
+
+	for n := range 80 {
+		members = append(members, fmt.Sprint("a", n+1))
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		w := newLiveCrawl(t, 8, members...)
+		w.run(15 * time.Second)
+		w.answer(func(string) bool { return false })
+		w.run(3 * time.Minute)
+
+		if len(w.replaced) != 1 {
+			t.Errorf("replaced %v, want one member", w.replaced)
+		}
+	})
+}
+
 func TestAGatewayGetsABannedMemberReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newLiveCrawl(t, 2, "a1", "a2", "a3")

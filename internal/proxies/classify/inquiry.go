@@ -367,7 +367,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 	switch {
 	case alone && !a.Known() && a.Probes() >= banProbes && s.wakeUntil.Before(now.Add(idleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
 		v.Concern = Ban
-	case pausedFor >= banAfter/2:
+	case max(pausedFor, s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice
 		v.Concern = Block
 	}
 }

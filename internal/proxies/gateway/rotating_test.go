@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -22,7 +23,7 @@ func (w *testEnv) addRotating(user string, reply func(rawRequest) string) {
 }
 
 func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
-	w := newTestEnv(t)
+	w := newTestEnv(t, func(o *Options) { o.Wait = 2 * time.Second })
 	w.addRotating("bob", func(r rawRequest) string {
 		if strings.Contains(r.head, "/busy") || r.connection == 3 {
 			return page(429, "")

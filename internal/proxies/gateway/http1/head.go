@@ -114,6 +114,7 @@ func (h *Head) parseRequest(text string) error {
 		strings.ContainsFunc(target, func(r rune) bool { return r < ' ' }) {
 		return fmt.Errorf("%w: the request line is not HTTP/1", ErrMalformed)
 	}
+
 	*h = Head{Method: method, Target: strings.ReplaceAll(target[:end], " ", "%20"), Old: target[end+1:] == "HTTP/1.0", Fields: h.Fields[:0], Size: len(text)}
 	if err := h.parseFields(rest, true); err != nil {
 		return err

@@ -101,6 +101,7 @@ func (p *Pool) open(ctx context.Context, proxy *reservation.Proxy, r Route, mete
 	for surplus := p.takeSurplus(proxy); surplus != nil; surplus = p.takeSurplus(proxy) {
 		p.Discard(surplus)
 	}
+
 	tcp, err := p.dial(ctx, r.Address)
 	if err != nil {
 		return nil, err
