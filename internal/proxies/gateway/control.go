@@ -24,6 +24,8 @@ const (
 	// A stored request is replaced once it is renewControl old, and is not repeated after controlFor.
 	renewControl = 5 * time.Second
 	controlFor   = 5 * time.Minute
+	// minControlGap spares most requests of a fast crawl the work.
+	minControlGap = 100 * time.Millisecond
 )
 
 // controls holds a served request for each token, selection of proxies and origin. It is safe for concurrent use.
@@ -45,9 +47,13 @@ type control struct {
 	served  time.Time
 }
 
+func (x *exchange) originKey() controlKey {
+	return controlKey{token: x.login.token, selection: x.login.selection.Key(), authority: x.target.authority, secure: x.target.secure}
+}
+
 // controlKeys returns the keys of the request's controls. One of its own section is better, because a limit may spare others.
 func (x *exchange) controlKeys() [2]controlKey {
-	origin := controlKey{token: x.login.token, selection: x.login.selection.Key(), authority: x.target.authority, secure: x.target.secure}
+	origin := x.originKey()
 	own := origin
 
 	// A page at the top level is not worth a section.
@@ -68,8 +74,12 @@ func (x *exchange) recordControl(r *response) {
 		return
 	}
 
+	if x.request.Size > maxControlHead || x.controls.find(x.originKey(), minControlGap) != nil {
+		return
+	}
+
 	keys := x.controlKeys()
-	if latest := x.controls.find(keys[0]); latest != nil && time.Since(latest.served) < renewControl || x.request.Size > maxControlHead {
+	if x.controls.find(keys[0], renewControl) != nil {
 		return
 	}
 
@@ -84,12 +94,12 @@ func (x *exchange) recordControl(r *response) {
 	}
 }
 
-// find returns a stored request, or nil.
-func (all *controls) find(key controlKey) *control {
+// find returns a stored request that was served within the given time, or nil.
+func (all *controls) find(key controlKey, within time.Duration) *control {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 
-	if c, _ := all.latest.Get(key); c != nil && time.Since(c.served) < controlFor {
+	if c, _ := all.latest.Get(key); c != nil && time.Since(c.served) < within {
 		return c
 	}
 
@@ -101,7 +111,7 @@ func (all *controls) find(key controlKey) *control {
 func (x *exchange) usableControl() *control {
 	keys := x.controlKeys()
 
-	c := cmp.Or(x.controls.find(keys[0]), x.controls.find(keys[1]))
+	c := cmp.Or(x.controls.find(keys[0], controlFor), x.controls.find(keys[1], controlFor))
 	if c == nil || x.pinned || x.login.session != "" && slices.ContainsFunc(c.request.Fields, isCredential) {
 		return nil
 	}

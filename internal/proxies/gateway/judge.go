@@ -50,6 +50,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	}
 
 	switch {
+	case !fromTarget && status >= http.StatusBadGateway && x.handleClose(ctx, r):
 	case !fromTarget:
 		x.needsAttempt = x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)) && x.movable()
 		x.storeFallback(ctx, r)

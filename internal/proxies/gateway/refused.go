@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -59,8 +61,8 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 	}
 }
 
-// handleClose treats a connection that closed without a response as a refusal, and reports whether it did. One such
-// connection is probably its proxy's fault. Several, to a site that has worked, are the site's.
+// handleClose treats a connection that closed without a response, or that a proxy could not open, as a refusal. It reports
+// whether it did. One such connection is probably its proxy's fault. Several, to a site that has worked, may pass.
 func (x *exchange) handleClose(ctx context.Context, r *response) bool {
 	o := classify.Outcome{Status: classify.StatusClosed}
 	x.drops++
@@ -81,6 +83,13 @@ func (x *exchange) handleClose(ctx context.Context, r *response) bool {
 	}
 
 	return true
+}
+
+// couldNotConnect reports whether err is a proxy's answer that it cannot reach the target now.
+func couldNotConnect(err error) bool {
+	refused, ok := errors.AsType[*upstream.RefusedError](err)
+
+	return ok && refused.Head.Status >= http.StatusBadGateway
 }
 
 // planRetry sets x.needsAttempt, and returns once that attempt may wait for its turn.
@@ -125,10 +134,10 @@ func (x *exchange) leavesAddress(ctx context.Context, a attempt) bool {
 	return true
 }
 
-// mayRepeatRefused reports whether the request may be sent again after the refusal o. A 429 says that the site has not
-// carried it out.
+// mayRepeatRefused reports whether the request may be sent again after the refusal o. A 429, or a 403 that asks for
+// a wait, says that the site has not carried it out.
 func (x *exchange) mayRepeatRefused(o classify.Outcome) bool {
-	return x.repeatable() || x.stream == nil && o.Status == http.StatusTooManyRequests
+	return x.repeatable() || x.stream == nil && o.Explicit() && o.Status/100 == 4
 }
 
 // fallsBack reports whether a page that one pool is refused should be tried through the next.

@@ -179,6 +179,10 @@ func TestLimitOfOneSectionSparesTheOthers(t *testing.T) {
 func TestBlockIsWaitedOutInAnyForm(t *testing.T) {
 	for name, refuse := range map[string]func(http.ResponseWriter){
 		"a site's own status": func(w http.ResponseWriter) { w.WriteHeader(430) },
+		"a proxy that cannot connect": func(w http.ResponseWriter) {
+			w.Header().Set("X-Squid-Error", "ERR_CONNECT_FAIL 111")
+			w.WriteHeader(http.StatusServiceUnavailable)
+		},
 		"a closed connection": func(http.ResponseWriter) { panic(http.ErrAbortHandler) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -84,6 +84,11 @@ func (x *exchange) pollDial(ctx context.Context, r *response, timeout time.Durat
 	r.cancelDial()
 	r.dialed = nil
 	x.removePending(r)
+
+	if couldNotConnect(err) && x.handleClose(ctx, r) {
+		return true
+	}
+
 	if err != nil {
 		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
 		x.retryOwnProxy(r, err)

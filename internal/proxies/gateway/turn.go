@@ -81,7 +81,7 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.
 func (f *failover) turnRequest(r slots.Request) *wait.Request {
 	return &wait.Request{
 		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.control, RefusedBy: f.refusedBy,
-		Waited: r.Waited, Refusals: f.refusals, Sections: f.sections(),
+		Waited: r.Waited, Refusals: f.refusals,
 	}
 }
 
@@ -92,6 +92,7 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 
 	for started := time.Now(); ; {
 		request := f.turnRequest(r)
+		request.Sections = f.sections()
 		request.Waited += time.Since(started)
 		request.Overflow = r.Saturated+time.Since(started) > f.options.Wait/2
 		left := f.options.TurnWait - request.Waited
@@ -115,14 +116,10 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 			return t, context.Canceled
 		case r.Hurry:
 			return t, slots.ErrNoOther
-		case f.givesUp(due, waitedSince(started, r)):
+		case f.givesUp(due, r.Waited+time.Since(started)):
 			return t, limitedBySite(r.Host, due)
 		}
 	}
-}
-
-func waitedSince(started time.Time, r slots.Request) time.Duration {
-	return r.Waited + time.Since(started)
 }
 
 // givesUp reports whether a request that has waited so long should not wait for a turn that is `due` away. One that has
