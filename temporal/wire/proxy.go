@@ -281,3 +281,9 @@ type Instance struct {
 	// Run is the ID of the workflow run that created the instance. Only ActivityCreate sets it.
 	Run string `json:"run,omitempty"`
 }
+
+// A healthy proxy that is not marked as rotating has this verdict and reason if each connection has another exit address.
+const (
+	VerdictExitRotates = "exit-rotates"
+	ReasonExitRotates  = "ExitRotates"
+)

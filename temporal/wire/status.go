@@ -65,12 +65,6 @@ const (
 	ReasonHealthy   = "Healthy"
 )
 
-// A healthy proxy that is not marked as rotating has this verdict and reason if each connection has another exit address.
-const (
-	VerdictExitRotates = "exit-rotates"
-	ReasonExitRotates  = "ExitRotates"
-)
-
 // verdicts maps probe verdicts to condition reasons.
 var verdicts = []struct{ verdict, reason string }{
 	{"healthy", ReasonHealthy},

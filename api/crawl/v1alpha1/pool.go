@@ -28,7 +28,8 @@ const (
 	ReasonProxiesFailing = "ProxiesFailing"
 	// ConditionExitsRotate is present while a pool that is not marked as rotating has members whose exit address changes
 	// with each connection. Its reason says whether that is so for all Ready members.
-	ConditionExitsRotate  = "ExitsRotate"
+	ConditionExitsRotate = "ExitsRotate"
+	// ReasonAllExitsRotate and ReasonSomeExitsRotate are the reasons of ConditionExitsRotate.
 	ReasonAllExitsRotate  = "AllProxies"
 	ReasonSomeExitsRotate = "SomeProxies"
 )

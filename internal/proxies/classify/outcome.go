@@ -8,11 +8,8 @@ import (
 // StatusClosed stands for a connection that the site has closed instead of responding, as it does in nginx.
 const StatusClosed = 444
 
-// These are in common use, although no standard defines them.
-const (
-	statusBandwidth = 509
-	statusDenied    = 999
-)
+// statusBandwidth is how shared hosts say that a site is over its limit.
+const statusBandwidth = 509
 
 // Outcome is how a site responded to one attempt.
 type Outcome struct {
@@ -30,7 +27,7 @@ type Outcome struct {
 // Refused reports whether the response is one with which sites shed load.
 func (o Outcome) Refused() bool {
 	switch o.Status {
-	case http.StatusTooManyRequests, http.StatusForbidden, http.StatusServiceUnavailable, statusBandwidth, statusDenied:
+	case http.StatusTooManyRequests, http.StatusForbidden, http.StatusServiceUnavailable, statusBandwidth:
 		return true
 	}
 

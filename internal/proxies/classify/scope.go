@@ -177,9 +177,7 @@ func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, 
 		s.chance.loneAt = s.chance.served + loneAfter
 	}
 
-	// A site that asks a fresh address to wait, after others were refused, means all of them, unless it means the page.
-	fresh := s.all.IsProbe(t.whole) && !wasPaused && (a.Known() || s.all.Probes() > 0)
-	if o.Wait > 0 && (s.PauseSite || fresh && (attempt.Control || attempt.Inquiry.Refusals < ownWaitFrom)) {
+	if o.Wait > 0 && s.waitCoversSite(t, attempt) {
 		s.all.Announce(now.Add(o.Wait))
 		s.all.excess = certain
 	}
@@ -196,6 +194,15 @@ func (s *Site) refused(t Ticket, attempt *Attempt, weight float64, proven bool, 
 		s.pause(&s.all, o, proven, s.each.Exceeds(t.own) && !s.whole.Exceeds(t.whole))
 		s.whole.Refused(&s.all.Lane, t.whole, s.spread(), now)
 	}
+}
+
+// waitCoversSite reports whether an announced wait applies to all addresses. A site that asks a fresh address to wait, after
+// others were refused, means all of them, unless it means the page.
+func (s *Site) waitCoversSite(t Ticket, attempt *Attempt) bool {
+	a := t.address
+	fresh := s.all.IsProbe(t.whole) && !a.Paused() && (a.Known() || s.all.Probes() > 0)
+
+	return s.PauseSite || fresh && (attempt.Control || attempt.Inquiry.Refusals < ownWaitFrom)
 }
 
 // acquit ends the pauses that a page's own refusals may have caused.

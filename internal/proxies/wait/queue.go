@@ -13,6 +13,9 @@ const (
 	refusedCost = 1000
 )
 
+// yieldFor is the age up to which a refused request leaves the probes of a paused site to others.
+const yieldFor = 20 * time.Second
+
 // queue holds the requests that wait for a turn at one host. It has no lock and no clock.
 type queue struct {
 	// waiting is ordered by age.
@@ -80,7 +83,7 @@ func (q *queue) serve(now time.Time) (next time.Time) {
 func (q *queue) serveOne(blocked map[group]time.Time, now time.Time) bool {
 	inOrder := slices.Clone(q.waiting)
 	slices.SortStableFunc(inOrder, func(v, w *waiter) int {
-		return cmp.Or(cmp.Compare(v.refusedProbes(), w.refusedProbes()), cmp.Compare(q.lastTurn[v.Client], q.lastTurn[w.Client]))
+		return cmp.Or(cmp.Compare(v.refusedProbes(now), w.refusedProbes(now)), cmp.Compare(q.lastTurn[v.Client], q.lastTurn[w.Client]))
 	})
 
 	for _, w := range inOrder {
@@ -117,8 +120,8 @@ func (q *queue) serveOne(blocked map[group]time.Time, now time.Time) bool {
 
 // refusedProbes orders the requests to a paused site. One that it keeps refusing is a poor probe, because it may be refused
 // for its own sake.
-func (w *waiter) refusedProbes() int {
-	if w.Control || !w.options[0].address.site.Paused() {
+func (w *waiter) refusedProbes(now time.Time) int {
+	if w.Control || w.Refusals < 2 || now.Sub(w.since) > yieldFor || !w.options[0].address.site.Paused() {
 		return 0
 	}
 

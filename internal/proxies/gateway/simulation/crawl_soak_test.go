@@ -19,7 +19,7 @@ func TestSoakGeneratedCrawls(t *testing.T) {
 		first = rand.Uint64N(1 << 40)
 	}
 
-	s := runSeeds(t, first, *seeds)
+	s := runSeeds(t, first, *seeds, func(*scenario) bool { return true })
 
 	if s.lossless*100 < s.crawls*99 || s.median > 1.25 || s.p95 > 1.6 || s.overRefused > 0 || s.banning > 0 {
 		t.Errorf("from seed %d: %s", first, s)

@@ -124,7 +124,7 @@ func (c *crawler) fetchUpTo(client, end int) {
 			c.lost.Add(1)
 
 			if *traced {
-				fmt.Fprintf(c.site.trace, "%9.3f page %d is lost: %q\n", time.Since(c.site.started).Seconds(), page, body)
+				_, _ = fmt.Fprintf(c.site.trace, "%9.3f page %d is lost: %q\n", time.Since(c.site.started).Seconds(), page, body)
 			}
 		}
 
@@ -192,15 +192,21 @@ func (s score) String() string {
 		s.lossless, s.crawls, s.median, s.p95, s.overRefused, s.long, s.banning, s.strict)
 }
 
-// runSeeds crawls the scenario of each seed, and logs the results.
-func runSeeds(t *testing.T, first, n uint64) score {
+// runSeeds crawls the first n scenarios from a seed on that `wanted` accepts, and logs the results.
+func runSeeds(t *testing.T, first, n uint64, wanted func(*scenario) bool) score {
 	var (
 		mu      sync.Mutex
 		results []result
 	)
 
 	t.Run("seed", func(t *testing.T) {
-		for seed := first; seed < first+n; seed++ {
+		for seed := first; n > 0; seed++ {
+			if !wanted(generate(seed)) {
+				continue
+			}
+
+			n--
+
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 
