@@ -51,7 +51,8 @@ func (f SiteFinding) describe() string {
 		proxies = "namespace " + f.Namespace
 	}
 
-	scope := "all addresses of " + proxies + " together"
+	// Addresses that reach their own limits together look like a limit of the whole site, so the sentence claims neither.
+	scope := proxies
 	if f.Scope == "address" {
 		scope = "each address of " + proxies
 	}

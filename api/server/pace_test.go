@@ -117,7 +117,7 @@ func TestFindingsAreVisibleOnlyInReadableNamespaces(t *testing.T) {
 func TestAFindingIsOneSentence(t *testing.T) {
 	for fields, want := range map[string]string{
 		`"scope":"address","perMinute":59.6`:              "The site limits each address of pool vendor, so the gateway sends 60 requests per minute",
-		`"scope":"site","perMinute":600`:                  "The site limits all addresses of pool vendor together, so the gateway sends 600 requests per minute",
+		`"scope":"site","perMinute":600`:                  "The site limits pool vendor, so the gateway sends 600 requests per minute",
 		`"scope":"address","concurrent":2`:                "The site limits each address of pool vendor, so the gateway sends 2 at a time",
 		`"scope":"site","paused":true,"next":30000000000`: "The site refuses every address of pool vendor, and is tried again at 12:00:30 UTC",
 		`"pages":3`: "No limit of the site slows down pool vendor, but 3 of its pages are refused from addresses that get others",

@@ -14,6 +14,8 @@ import (
 // An attempt needs a turn at its site (see package wait), and a slot on a proxy. Usually it gets the slot first, and the
 // turn is there for the taking. At a host that has refused or limited requests, the turn comes first and names the proxy.
 
+const roundPause = 20 * time.Millisecond
+
 // acquire gets a turn and a slot for r. The caller must end both.
 func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error) {
 	started := time.Now()
@@ -23,8 +25,12 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 	// last is a proxy on which the request has had a slot, but no turn.
 	var last *slots.Slot
 
-	for {
+	for round := 0; ; round++ {
 		var t turn
+
+		if err := f.pauseRound(ctx, round, waitedBefore+time.Since(started)); err != nil {
+			return attempt{}, err
+		}
 
 		if mustQueue {
 			var err error
@@ -43,7 +49,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 		}
 
 		switch {
-		case err != nil && (t.proxy == "" || r.Hurry || !t.banned && !errors.Is(err, slots.ErrNoOther)):
+		case err != nil && (t.proxy == "" || r.Hurry || f.control || !t.banned && !errors.Is(err, slots.ErrNoOther)):
 			return attempt{}, err
 		case err != nil: // the turn's proxy is full, or has just become unusable
 			r.Saturated = time.Since(started)
@@ -63,6 +69,19 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 
 		mustQueue = true
 	}
+}
+
+// pauseRound spaces and bounds the rounds of acquire, because the pacer and the broker can keep disagreeing about a proxy.
+func (f *failover) pauseRound(ctx context.Context, round int, waited time.Duration) error {
+	switch {
+	case round < 2:
+	case waited > f.options.TurnWait:
+		return limitedBySite(f.target.host, 0)
+	case !f.rest(ctx, roundPause):
+		return context.Canceled
+	}
+
+	return nil
 }
 
 // slotFor gets a slot on the proxy of t, or else on any. A session always gets its own.
