@@ -29,8 +29,9 @@ const (
 	// ConditionExitsRotate is present while a pool that is not marked as rotating has members whose exit address changes
 	// with each connection. Its reason says whether that is so for all Ready members.
 	ConditionExitsRotate = "ExitsRotate"
-	// ReasonAllExitsRotate and ReasonSomeExitsRotate are the reasons of ConditionExitsRotate.
-	ReasonAllExitsRotate  = "AllProxies"
+	// ReasonAllExitsRotate means that the exit of every Ready member rotates.
+	ReasonAllExitsRotate = "AllProxies"
+	// ReasonSomeExitsRotate means that only some do.
 	ReasonSomeExitsRotate = "SomeProxies"
 )
 

@@ -162,14 +162,19 @@ func TestLimitOfOneSectionSparesTheOthers(t *testing.T) {
 					}
 				})
 
-				started := time.Now()
+				var started time.Time
 
 				for page := range 400 {
+					// Finding the section takes a varying number of refusals.
+					if page == 200 {
+						started = time.Now()
+					}
+
 					got, _ := s.do(anyProxy, http.MethodGet, fmt.Sprint(shop, "items/", page+2), "X-Api-Key: paid\r\n\r\n")
 					equal(t, "length of another page", len(got), 1)
 				}
 
-				expectBetween(t, "time for the other pages", time.Since(started), 0, 600*roundTrip)
+				expectBetween(t, "time for the last 200 other pages", time.Since(started), 0, 300*roundTrip)
 				limited.Wait()
 			})
 		})
