@@ -117,7 +117,7 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 		left := f.options.TurnWait - request.Waited
 
 		if !r.Hurry {
-			request.Patience = left
+			request.Timeout = left
 		}
 
 		f.slots.AddCandidates(request, r)

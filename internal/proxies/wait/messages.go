@@ -29,9 +29,9 @@ type Request struct {
 	// Refusals counts the refused attempts, and RefusedBy is the proxy of the latest.
 	Refusals  int    `json:"refusals,omitempty"`
 	RefusedBy string `json:"refusedBy,omitempty"`
-	// Waited is the request's age, which gives its place in the queue. Patience is how long this call may wait.
-	Waited   time.Duration `json:"waited,omitempty"`
-	Patience time.Duration `json:"patience,omitempty"`
+	// Waited is the request's age, which gives its place in the queue. Timeout is how long this call may wait.
+	Waited  time.Duration `json:"waited,omitempty"`
+	Timeout time.Duration `json:"timeout,omitempty"`
 }
 
 // Sections holds the hashes of some parts of a host, such as a directory. 0 is none.

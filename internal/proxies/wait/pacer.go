@@ -121,7 +121,7 @@ func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
 	return a.take(r, now), true
 }
 
-// Wait waits for a turn, for at most r.Patience and Longest. r must have a candidate. The caller must end a turn with Observe.
+// Wait waits for a turn, for at most r.Timeout and Longest. r must have a candidate. The caller must end a turn with Observe.
 func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -162,7 +162,7 @@ func (p *Pacer) await(ctx context.Context, w *waiter) {
 	select {
 	case <-w.done:
 	case <-ctx.Done():
-	case <-time.After(min(w.Patience, Longest)):
+	case <-time.After(min(w.Timeout, Longest)):
 	}
 }
 

@@ -131,7 +131,7 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.Finding) {
 func (b *Broker) hasPacer() bool { return !b.link.down && b.clock.Now().After(b.noPacerUntil) }
 
 func callPacer[Out, In any](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
-	// A canceled call could leave a turn that nobody ends.
+	// A canceled call could leave a turn open at the API.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait.Longest+probeTimeout)
 	defer cancel()
 
