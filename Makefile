@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate quick test verify gate test-unit test-ec2 test-gcp test-hetzner soak compat bench chaos chaos-ec2 chaos-gcp chaos-hetzner chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -74,6 +74,10 @@ generate: ## generate deepcopy functions, CRDs, RBAC and docs/reference from the
 override PKG := $(value PKG)
 override RUN := $(value RUN)
 export PKG RUN
+
+quick: ## lint and test the packages that the working tree has changed; BASE=main includes your commits; RUN selects tests
+	@BASE='$(BASE)' deploy/tools/quick.sh
+
 test_stages = test
 verify_stages = verify lint race devserver node
 test: gate ## run the package tests and the tutorial; needs no root; PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
@@ -85,7 +89,7 @@ test verify:
 gate:
 	@deploy/tools/test.sh $(or $(STAGES),$(foreach goal,$(MAKECMDGOALS),$($(goal)_stages)))
 
-test-unit: ## run the Go tests that do not require root, the concurrent ones under the race detector
+test-unit: ## run most of the gate: every Go test that needs no root, the concurrent ones under the race detector
 	@deploy/tools/test.sh verify race
 
 test-ec2: ## run the provider tests in REGION of your real AWS account; this creates billable instances

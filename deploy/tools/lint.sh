@@ -1,6 +1,7 @@
 #!/bin/bash
 # lint.sh: runs the static checks of the main module. lint.sh DIR runs golangci-lint on the module in DIR instead.
 # lint.sh --style [--fix] [DIR...] runs only the checks of new and changed lines, in the given directories or everywhere.
+# lint.sh --quick [DIR...] runs golangci-lint and the style checks on the given packages, and checks links and scripts.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 # The analysers spend much of their time in the garbage collector at its default setting.
@@ -25,7 +26,7 @@ check() {
   echo "lint: $1 ($((SECONDS - started)) s)"
 }
 
-# in_module DIR: golangci-lint checks one module at a time.
+# in_module DIR [PACKAGE...]: golangci-lint checks one module at a time.
 # Its cache stores findings with absolute paths, and the paths of another checkout match no exclusion rule
 # (golangci/golangci-lint#6656). Every checkout is therefore linted through the same symbolic link, one at a time.
 in_module() (
@@ -34,7 +35,8 @@ in_module() (
   flock 8
   ln -sfn "$root" "$lint_dir/checkout"
   cd "$lint_dir/checkout/$1"
-  "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" ./...
+  shift
+  "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" "${@:-./...}"
 )
 
 # style [--fix] [DIR...]: --fix inserts the missing blank lines.
@@ -112,9 +114,23 @@ untagged_tests() (
   go list -test -export -f ' ' $(go list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' ./...) > /dev/null
 )
 
+# finish: exits, after naming the checks that failed.
+finish() {
+  [ ${#failed[@]} -gt 0 ] || exit 0
+  printf 'lint: failed: %s\n' "${failed[@]}" >&2
+  exit 1
+}
+
 if [ "${1:-}" = --style ]; then
   style "${@:2}"
   exit
+elif [ "${1:-}" = --quick ]; then
+  shift
+  [ $# = 0 ] || check 'the packages' in_module . "$@"
+  [ $# = 0 ] || check 'the style of new and changed lines' style "$@"
+  check 'links to and within the manual' go -C "$root" run ./internal/tools/linklint
+  check 'shell scripts' scripts
+  finish
 elif [ $# -gt 0 ]; then
   in_module "$1"
   exit
@@ -132,8 +148,4 @@ check 'shell scripts' scripts
 check 'test names match build tags' test_names
 check 'the tests of make test compile' untagged_tests
 check 'generated files are up to date' "$here/generate.sh" --check
-
-if [ ${#failed[@]} -gt 0 ]; then
-  printf 'lint: failed: %s\n' "${failed[@]}" >&2
-  exit 1
-fi
+finish
