@@ -16,12 +16,14 @@ import (
 const victim = `{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: victim, namespace: default},
   spec: {provider: process, healthCheck: {interval: 2s}}}`
 
-// TestTour follows the tutorial and the examples that `fairlead dev` prints, and then kills the stack.
+// TestTour follows the quick starts, the tutorial and the examples that `fairlead dev` prints, and then kills the stack.
 func TestTour(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
 	s.start()
+	s.followFirstCrawl()
+	s.followFirstAddon()
 	s.followTutorial()
 	checkExamples(t, s)
 	s.kubectl("delete", "proxies,addons", "--all", "--timeout=3m")

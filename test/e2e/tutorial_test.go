@@ -19,27 +19,41 @@ var (
 	// shellSetting matches the commands whose effect a later command relies on.
 	shellSetting = regexp.MustCompile(`^(export|cd) `)
 	// report matches the commands that change nothing, and whose output may lag behind the previous command.
-	report = regexp.MustCompile(`^fairlead (sites|addon (diff|objects|releases))\b`)
+	report = regexp.MustCompile(`^fairlead (sites \S+\n|connect .* \| sort\n|addon (diff|objects|releases))`)
 	// varying matches what differs between runs: addresses, the names of pool members, dates and times.
 	varying = regexp.MustCompile(`127\.\d+\.\d+\.\d+|demo-\w{5}|\d{4}-\d\d-\d\d|\d\d:\d\d:[\d.]+`)
 )
 
-// tutorialStep is a command of the tutorial, and the output that the page shows for it.
+// stackSettings points kubectl and fairlead at the stack of a tutorialCheckout.
+const stackSettings = `export KUBECONFIG="$PWD/.fairlead/kubeconfig" FAIRLEAD_TOKEN_FILE="$PWD/.fairlead/operator.token" PATH="$PWD/.bin:$PATH"
+`
+
+// tutorialStep is a command of a page, and the output that the page shows for it.
 type tutorialStep struct{ command, output string }
 
-// followTutorial runs the commands of docs/tutorial.md as printed, with only the ports replaced. Each must succeed and
-// print what the page shows, in which … stands for any text.
+// followTutorial runs the commands of docs/tutorial.md as printed, with only the ports replaced.
 func (s *stack) followTutorial() {
 	s.t.Helper()
-	checkout := s.tutorialCheckout()
-	settings := ""
-	for _, step := range s.tutorialSteps() {
+	site := regexp.MustCompile(`practice site +(\S+)`).FindStringSubmatch(s.out.String())
+	if site == nil {
+		s.t.Fatalf("the banner names no practice site:\n%s", s.out)
+	}
+
+	s.follow(s.tutorialCheckout(), "", s.stepsOf("docs/tutorial.md", "http://127.0.0.1:8085", s.echo, "https://localhost:8443", site[1]))
+}
+
+// follow runs the steps in a directory, each after the shell commands in settings. Each must succeed and print what the
+// page shows, in which … stands for any text.
+func (s *stack) follow(checkout, settings string, steps []tutorialStep) {
+	s.t.Helper()
+
+	for _, step := range steps {
 		eventually.Sees(s.t, step.command+" prints:\n"+step.output, 2*time.Minute, func() (bool, string) {
 			out, err := s.tutorialShell(checkout, settings+step.command).CombinedOutput()
 			s.t.Logf("$ %s%s", step.command, out)
 			shown := err == nil && step.shows(string(out))
 			if !shown && !report.MatchString(step.command) {
-				s.t.Fatalf("the last command returned %v, and the tutorial shows:\n%s", err, step.output)
+				s.t.Fatalf("the last command returned %v, and the page shows:\n%s", err, step.output)
 			}
 			return shown, string(out)
 		})
@@ -64,14 +78,14 @@ func (s *stack) tutorialCheckout() string {
 	return dir
 }
 
-func (s *stack) tutorialSteps() (steps []tutorialStep) {
-	page, err := os.ReadFile("docs/tutorial.md")
-	site := regexp.MustCompile(`practice site +(\S+)`).FindStringSubmatch(s.out.String())
-	if err != nil || site == nil {
-		s.t.Fatalf("no tutorial or no practice site: %v\n%s", err, s.out)
+// stepsOf returns the commands in the console blocks of a page, after replacing each old text with its new one.
+func (s *stack) stepsOf(file string, oldnew ...string) (steps []tutorialStep) {
+	page, err := os.ReadFile(file) // #nosec G304 -- a page of the manual
+	if err != nil {
+		s.t.Fatal(err)
 	}
-	ports := strings.NewReplacer("127.0.0.1:8091", s.gatewayURL("any").Host, "http://127.0.0.1:8085", s.echo, "https://localhost:8443", site[1])
-	for _, block := range consoleBlock.FindAllStringSubmatch(ports.Replace(string(page)), -1) {
+
+	for _, block := range consoleBlock.FindAllStringSubmatch(strings.NewReplacer(oldnew...).Replace(string(page)), -1) {
 		for _, text := range strings.Split("\n"+block[1], "\n$ ")[1:] {
 			// A command is one line, unless it has a here-document.
 			end := "\n"
@@ -83,7 +97,7 @@ func (s *stack) tutorialSteps() (steps []tutorialStep) {
 		}
 	}
 	if len(steps) == 0 {
-		s.t.Fatal("the tutorial has no commands")
+		s.t.Fatalf("%s has no commands", file)
 	}
 	return steps
 }
@@ -93,7 +107,7 @@ func (s *stack) tutorialShell(dir, script string) *exec.Cmd {
 	cmd.Dir = dir
 	cmd.Env = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "FAIRLEAD_API_URL=" + s.http,
-		"GIT_AUTHOR_NAME=Ana", "GIT_AUTHOR_EMAIL=ana@localhost", "GIT_COMMITTER_NAME=Ana", "GIT_COMMITTER_EMAIL=ana@localhost",
+		"GIT_AUTHOR_NAME=developer", "GIT_AUTHOR_EMAIL=developer@localhost", "GIT_COMMITTER_NAME=developer", "GIT_COMMITTER_EMAIL=developer@localhost",
 	}
 	return cmd
 }
