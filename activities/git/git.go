@@ -1,5 +1,3 @@
-// Package git reads from and commits to git repositories over HTTPS, over SSH and on local
-// paths. It needs no git binary and no working tree.
 package git
 
 import (

@@ -1,4 +1,3 @@
-// Package gitsync holds the activities that make Addons match the definition files of a GitSync.
 package gitsync
 
 import (

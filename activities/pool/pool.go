@@ -1,5 +1,3 @@
-// Package pool reconciles ProxyPools: it reads a pool, its list and its members, plans the
-// changes with pure functions, applies them, and writes the pool's status.
 package pool
 
 import (

@@ -1,6 +1,3 @@
-// Package probe checks the health of proxies by fetching URLs through them. It distinguishes a failing proxy
-// from a failing probe URL, applies thresholds, and reports changes. It depends on neither Temporal nor a
-// Kubernetes client.
 package probe
 
 import (

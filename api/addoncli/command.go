@@ -1,4 +1,3 @@
-// Package addoncli implements the `fairlead addon` commands that call the HTTP API.
 package addoncli
 
 import (

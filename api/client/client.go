@@ -1,6 +1,3 @@
-// Package client is the Go client of the Fairlead HTTP API. It acquires, renews and releases proxy leases, and
-// sends requests through leased proxies. It also manages pools and add-ons, and reads traffic statistics and
-// the activity timeline. It depends only on the standard library.
 package client
 
 import (

@@ -1,20 +1,3 @@
-// Package lease is the lease engine. It selects a proxy for each request, queues requests when none is free,
-// and tracks sessions, cooldowns, quotas and budgets. State is held in memory and journaled before it is
-// acknowledged. The caller supplies the proxies; the package depends on neither HTTP nor Kubernetes.
-//
-// One mutex guards all state. An operation locks it, changes memory, adds its journal changes to the next group
-// commit, unlocks, and waits until that commit is durable (commit.go). If a commit fails, memory is ahead of the
-// journal, so the engine stops and a new one must be opened. Deadlines use engine time, a clock that stands still
-// while no engine is serving requests (clock.go).
-//
-// The package uses these terms:
-//   - A target is a host that clients crawl.
-//   - A site enforces the limits of a target: its budget, and its slowdown after it refused several addresses.
-//   - A slot is a proxy's capacity for one lease.
-//   - A batch is a request for several leases.
-//   - A strike is a ban of a proxy by a target. Only consecutive bans are counted.
-//   - A trial is the first lease after a ban's cooldown. The client's report on it decides whether the ban is over.
-//   - A gateway is Fairlead's forward proxy. The leases that it holds are called reservations.
 package lease
 
 import (

@@ -1,6 +1,3 @@
-// Package server implements the HTTP API for proxies, pools, leases and add-ons. It reads their state from
-// Kubernetes and the lease engine and never queries a workflow, so it keeps serving while Temporal is
-// unavailable.
 package server
 
 import (

@@ -1,5 +1,3 @@
-// Command chaos-addon runs Addon lifecycles on a real API server and Temporal server, and kills the worker
-// before and after each write. It treats the fairlead binary as a black box. See docs/development/chaos.md.
 package main
 
 import (

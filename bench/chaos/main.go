@@ -1,6 +1,3 @@
-// The chaos command runs concurrent Proxy lifecycles on a real API server and Temporal
-// server, injects faults chosen from a seed, and continuously checks that no instance
-// is leaked or duplicated.
 package main
 
 import (

@@ -1,5 +1,3 @@
-// Command chaos-lease kills, pauses and partitions the lease API under load, and checks that
-// no acknowledged operation is lost. See docs/development/chaos.md.
 package main
 
 import (

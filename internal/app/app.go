@@ -1,5 +1,3 @@
-// Package app holds the settings and wiring of the starter, worker, API and gateway. Each can run as its own
-// process, and Combined runs all of them in one.
 package app
 
 import (

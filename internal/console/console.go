@@ -1,6 +1,3 @@
-// Package console serves the web console. Pages are rendered on the server and call the HTTP API in process
-// with the user's token, so the API's scopes, logging and leader forwarding apply. Some pages also read
-// Kubernetes directly, and the console checks the read scope for those itself.
 package console
 
 import (

@@ -1,9 +1,3 @@
-// Package proxy is the workflow of one Proxy. When signalled, it reads the object and runs the steps that the
-// pure function Next returns. While idle, it adds no history events.
-//
-// A claim (wire.Claim) is the snapshot of the Proxy's desired state and status that a reconcile starts from. To
-// publish is to write the Proxy's status. The ledger is status.instances, the list of instances that exist or
-// may exist. A place is a provider's zone or host.
 package proxy
 
 import (

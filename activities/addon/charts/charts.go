@@ -1,5 +1,3 @@
-// Package charts downloads, verifies and caches chart archives from Helm repositories and OCI
-// registries.
 package charts
 
 import (

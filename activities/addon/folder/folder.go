@@ -1,5 +1,3 @@
-// Package folder reads kustomizations, plain manifests and Helm charts from a git tree, and
-// applies kustomize patches. It accesses the network only through Options.
 package folder
 
 import (

@@ -1,5 +1,3 @@
-// Package look gathers the state of an add-on without writing anything: its render (the rendered manifests), the
-// plan (the changes that applying them would make), and the health of its objects.
 package look
 
 import (

@@ -1,5 +1,3 @@
-// Package plan compares rendered objects with the cluster using server-side dry runs. It writes nothing. In
-// this package, "the set" is the render that is being planned, Request.Set.
 package plan
 
 import (

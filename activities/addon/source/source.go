@@ -1,5 +1,3 @@
-// Package source turns an Addon's spec into its desired objects. A Helm release is rendered
-// once, and the stored render is reused until its inputs change.
 package source
 
 import (

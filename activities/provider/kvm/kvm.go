@@ -1,8 +1,3 @@
-// Package kvm runs proxies as libvirt domains. It reaches each host's libvirt socket through SSH and needs no
-// shell or file access on the host.
-//
-// A domain's metadata identifies the owner of its volumes. The domain is therefore defined before its volumes are
-// created, and undefined after they are deleted, so that an interrupted call never leaves volumes with no owner.
 package kvm
 
 import (

@@ -1,8 +1,3 @@
-// Package process runs proxies as local processes. Each instance listens on its own
-// loopback address. It dials from one of the machine's addresses if the provider has
-// exits, and those instances share a process. Otherwise it has its own, dials from the
-// loopback address, and reaches only targets on this machine, which suits development
-// and fault tests. It requires Linux.
 package process
 
 import (

@@ -1,7 +1,3 @@
-// Package v1alpha1 defines the API types of the rendimiento.ai group.
-//
-// +kubebuilder:object:generate=true
-// +groupName=rendimiento.ai
 package v1alpha1
 
 import (

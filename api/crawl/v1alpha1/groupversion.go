@@ -1,7 +1,3 @@
-// Package v1alpha1 defines the API types of the crawl.example.com group.
-//
-// +kubebuilder:object:generate=true
-// +groupName=crawl.example.com
 package v1alpha1
 
 import (

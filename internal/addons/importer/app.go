@@ -1,9 +1,3 @@
-// Package importer implements `fairlead addon import`, which converts Argo CD Applications, Flux
-// Kustomizations and HelmReleases, and Helm releases into add-on definitions.
-//
-// An import discovers the apps, converts each one, names and links the add-ons, and writes them.
-// It never changes the cluster and, with files as its input, never uses the network. An import from files is a
-// preview; one from the cluster, or from its saved objects, is the migration.
 package importer
 
 import (

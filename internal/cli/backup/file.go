@@ -1,4 +1,3 @@
-// Package backup implements `fairlead backup` and `fairlead restore`.
 package backup
 
 import (

@@ -1,5 +1,3 @@
-// Package gateway is a forward proxy in front of leased proxies. It serves HTTP, CONNECT and SOCKS5 on one port,
-// leases the proxies from the HTTP API with each client's own token, and stores nothing.
 package gateway
 
 import (

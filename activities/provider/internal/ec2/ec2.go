@@ -1,5 +1,3 @@
-// Package ec2 runs proxies as Amazon EC2 instances. It uses the AWS SDK only for credentials and signatures, and
-// sends its own Query API requests, because the SDK's EC2 client would add about 25 MB to the binary.
 package ec2
 
 import (

@@ -1,5 +1,3 @@
-// Package addonapi serves the API's routes for add-ons, their definitions in git, and GitSyncs. Each group of routes
-// is a small type that is given only what it uses; Register lists them all.
 package addonapi
 
 import (

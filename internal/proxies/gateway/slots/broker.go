@@ -1,13 +1,3 @@
-// Package slots hands out the capacity of proxies to the gateway's requests.
-//
-// A slot is a lease that carries one request or tunnel at a time, so maxLeases and quotas bound concurrency
-// across all gateway replicas. The broker follows the API's feed of proxies and cooldowns, selects a proxy
-// locally, and reuses an idle slot on it. If there is no such slot, the broker sends the API an order, which is
-// a request for a new slot.
-//
-// The broker also holds a share of every site limit, which it spends without an order (see package shares). A request
-// needs its own order if that share is too small or recalled, or if the request is a trial, which tests a proxy after
-// a ban. While the API is unavailable, the broker continues with the slots and the share that it has (see outage.go).
 package slots
 
 import (

@@ -1,0 +1,32 @@
+// Package probe checks the health of proxies by fetching URLs through them. It distinguishes a failing proxy
+// from a failing probe URL, applies thresholds, and reports changes. It depends on neither Temporal nor a
+// Kubernetes client.
+//
+// Start at Engine.Run in engine.go, which schedules the probes, or at Probe in probe.go, which runs one. fetch.go
+// sends the request, judge.go turns the response into a verdict, and arbiter.go decides whether the proxy or the probe
+// URL is at fault. metered.go limits the bytes that probes spend.
+//
+// # Reports
+//
+// A change between healthy and unhealthy reaches the status at once. Other changes can lag, because they are limited
+// to one per second across the fleet, and per proxy:
+//
+//   - The latency (the median of nine probes) or the verdict Slow: at most every minute, with a burst of 2, and then
+//     once in 4 hours.
+//   - Another reason or exit address: at most every minute, or every 10 s for a warning, with a burst of 8, and then
+//     once in 30 minutes.
+//
+// # Vendor endpoints
+//
+// Vendors limit an account's connections, so probes of External proxies that share a host are spread over half the
+// interval, and at most 15 s. First and requested probes skip that wait while fewer than four are running. A 429
+// doubles the spacing, up to 16 times; with a plain HTTP probe URL, it appears as BlockedByTarget.
+//
+// # The prober
+//
+// One worker probes at a time: the holder of the Kubernetes Lease fairlead-prober, whose name has a suffix with
+// --namespace. If it crashes, another takes over within about 15 s. fairlead server without --kubeconfig has one
+// worker, and holds no election. Up to 20,000 probes run concurrently, so allow one file descriptor per proxy and
+// probe URL. While the status lags behind a result, the API reads it from the annotation
+// probe.crawl.example.com/result.
+package probe

@@ -1,0 +1,18 @@
+// Package importer implements `fairlead addon import`, which converts Argo CD Applications, Flux
+// Kustomizations and HelmReleases, and Helm releases into add-on definitions.
+//
+// An import discovers the apps, converts each one, names and links the add-ons, and writes them.
+// It never changes the cluster and, with files as its input, never uses the network. An import from files is a
+// preview; one from the cluster, or from its saved objects, is the migration.
+//
+// Start at run in run.go. An app is one unit that Argo CD, Flux or Helm deploys.
+//
+//   - Discover: Builds the tree of apps from files, the cluster or its saved objects. See discover.go, scan.go,
+//     live.go, saved.go.
+//   - Convert: Turns each app into add-ons. A setting without an equivalent must call note, or refuse to exclude the
+//     app. See application.go, kustomization.go, helmrelease.go, release.go.
+//   - Link: Names the add-ons, and sets their dependsOn. See link.go.
+//   - Write: Writes the definitions, the report and the hand-over script. See write.go, report.go, handover.go.
+//
+// --verify starts in verify.go.
+package importer
