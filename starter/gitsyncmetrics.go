@@ -13,14 +13,14 @@ import (
 )
 
 var (
-	gitSyncReady   = gitSyncDesc("ready", "Whether the GitSync's Ready condition is true.")
-	gitSyncReason  = gitSyncDesc("reason", "1 for the reason of the GitSync's Ready condition.", "reason")
-	gitSyncInvalid = gitSyncDesc("invalid_definitions", "Definition files that were skipped, up to 100.")
-	gitSyncSynced  = gitSyncDesc("last_sync_timestamp_seconds", "Time at which the current commit was synced.")
+	gitSyncReady   = gitSyncDesc("fairlead_gitsync_ready", "Whether the GitSync's Ready condition is true.", "gitsync")
+	gitSyncReason  = gitSyncDesc("fairlead_gitsync_reason", "1 for the reason of the GitSync's Ready condition.", "gitsync", "reason")
+	gitSyncInvalid = gitSyncDesc("fairlead_gitsync_invalid_definitions", "Definition files that were skipped, up to 100.", "gitsync")
+	gitSyncSynced  = gitSyncDesc("fairlead_gitsync_last_sync_timestamp_seconds", "Time at which the current commit was synced.", "gitsync")
 )
 
 func gitSyncDesc(name, help string, labels ...string) *prometheus.Desc {
-	return prometheus.NewDesc("fairlead_gitsync_"+name, help, append([]string{"gitsync"}, labels...), nil)
+	return prometheus.NewDesc(name, help, labels, nil)
 }
 
 // gitSyncMetrics derives metrics from the status of the cached GitSyncs.

@@ -18,14 +18,21 @@ import (
 
 // Reasons of the Ready condition.
 const (
+	// reasonSynced means that every Addon matches its file. Each Addon reports its own sync and health.
 	reasonSynced       = "Synced"
 	reasonFetchFailed  = addons.GitSyncFetchFailed
 	reasonPathNotFound = addons.GitSyncPathNotFound
 	reasonApplyFailed  = addons.GitSyncApplyFailed
-	reasonInvalid      = "InvalidDefinitions"
-	reasonWindows      = "InvalidWindows"
-	reasonRemoval      = "RemovalNeedsApproval"
-	reasonDeleting     = "WaitingForDeletion"
+	// reasonInvalid means that the files in `status.invalid` were skipped, and their Addons retained. Fix the file and
+	// line that it names. `fairlead addon check` finds such errors before you push.
+	reasonInvalid = "InvalidDefinitions"
+	// reasonWindows means that the GitSync has an invalid window, so all changes wait. Fix `spec.windows`.
+	reasonWindows = "InvalidWindows"
+	// reasonRemoval means that a mass removal waits, while other changes are applied. Revert the commit, or approve it:
+	// docs/addons/gitops.md#removing-add-ons.
+	reasonRemoval = "RemovalNeedsApproval"
+	// reasonDeleting means that a file is back while its previous Addon is still being deleted.
+	reasonDeleting = "WaitingForDeletion"
 )
 
 const (

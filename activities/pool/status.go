@@ -19,16 +19,29 @@ import (
 
 // Reasons of a pool's conditions.
 const (
-	reasonReady           = "Ready"
-	reasonScaling         = "Scaling"
-	reasonProgressing     = "Progressing"
-	reasonRollingUpdate   = "RollingUpdate"
-	reasonRolloutStalled  = "RolloutStalled"
-	reasonProxiesFailing  = crawl.ReasonProxiesFailing
-	reasonWriteFailed     = "WriteFailed"
-	reasonDeleting        = "Deleting"
-	reasonLoaded          = "Loaded"
-	reasonInvalidLines    = "InvalidLines"
+	// reasonReady means that every replica is current and Ready. For a list, every member has been probed, and at least
+	// one is Ready.
+	reasonReady = "Ready"
+	// reasonScaling means that members are being added or removed.
+	reasonScaling = "Scaling"
+	// reasonProgressing means that members are starting, being replaced or awaiting a probe.
+	reasonProgressing = "Progressing"
+	// reasonRollingUpdate means that members are being replaced after an edit of the template.
+	reasonRollingUpdate = "RollingUpdate"
+	// reasonRolloutStalled means that a new member fails, and the message names it. Fix or revert the template.
+	reasonRolloutStalled = "RolloutStalled"
+	reasonProxiesFailing = crawl.ReasonProxiesFailing
+	// reasonWriteFailed means that Kubernetes rejected a change. Check the template, quotas and RBAC.
+	reasonWriteFailed = "WriteFailed"
+	// reasonDeleting means that the pool is being deleted.
+	reasonDeleting = "Deleting"
+	// reasonLoaded means that the list was read.
+	reasonLoaded = "Loaded"
+	// reasonInvalidLines means that the lines in `status.list.errors` were skipped. Fix them, or name the list's
+	// format.
+	reasonInvalidLines = "InvalidLines"
+	// reasonListUnavailable means that the list cannot be read; `Ready` reports it only if the pool has no members. Fix
+	// the list, its format, or the worker's `--pool-list-hosts`.
 	reasonListUnavailable = "ListUnavailable"
 )
 

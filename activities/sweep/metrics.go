@@ -25,13 +25,13 @@ type Metrics struct {
 
 // NewMetrics registers the metrics of sweeps.
 func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
-	gauge := func(name, help string) *prometheus.GaugeVec {
-		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{"provider", "target"})
+	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
+		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 	}
 	m := &Metrics{
-		up:       gauge("proxy_operator_provider_target_up", "Whether the provider's target was ready at the last check (1 or 0)."),
-		duration: gauge("proxy_operator_provider_check_duration_seconds", "Duration of the provider's last check."),
-		at:       gauge("proxy_operator_provider_check_timestamp_seconds", "Unix time of the last check of the provider."),
+		up:       gauge("proxy_operator_provider_target_up", "Whether the provider's target was ready at the last check (1 or 0).", "provider", "target"),
+		duration: gauge("proxy_operator_provider_check_duration_seconds", "Duration of the provider's last check.", "provider", "target"),
+		at:       gauge("proxy_operator_provider_check_timestamp_seconds", "Unix time of the last check of the provider.", "provider", "target"),
 		orphans: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "proxy_operator_orphans_total", Help: "Confirmed orphans, by provider and by outcome: deleted, left or failed.",
 		}, []string{"provider", "outcome"}),

@@ -11,20 +11,42 @@ import (
 
 // Actions in the activity timeline.
 const (
-	ActionSync         = "sync"
-	ActionApproval     = "approval"
-	ActionRollback     = "rollback"
-	ActionHeal         = "heal"
-	ActionRemoval      = "removal"
-	ActionReplacement  = "replacement"
-	ActionScale        = "scale"
-	ActionImport       = "import"
+	// ActionSync means that an add-on's sync succeeded, failed or was stopped, by its approver or else the commit's
+	// author. It also records that the add-on entered `Error` or `Blocked` without a sync, as with a missing chart
+	// version.
+	ActionSync = "sync"
+	// ActionApproval means that an approved plan started, or a GitSync's mass removal was approved.
+	ActionApproval = "approval"
+	// ActionRollback means that a rollback ended. It names the approver, unless it was automatic.
+	ActionRollback = "rollback"
+	// ActionHeal means that drift was corrected.
+	ActionHeal = "heal"
+	// ActionRemoval means that an Addon's deletion began, with the objects that it leaves, or its uninstall failed; or
+	// that a GitSync, ProxyPool or Proxy is gone. It names the API's caller or the commit's author, and is automatic
+	// for a drained pool member.
+	ActionRemoval = "removal"
+	// ActionReplacement means that a proxy's instance started to be replaced. It gives the cause and any requester.
+	ActionReplacement = "replacement"
+	// ActionScale means that a pool's `spec.replicas` changed, unless the pool is autoscaled.
+	ActionScale = "scale"
+	// ActionImport means that a pool loaded a new version of its list's Secret, a download of `list.url` shrank a pool,
+	// or usage was restored.
+	ActionImport = "import"
+	// ActionNotification means that a notification was delivered, or failed for the first time.
 	ActionNotification = "notification"
-	ActionFreeze       = "freeze"
-	ActionHealth       = "health"
-	ActionEdit         = "edit"
-	ActionCooldown     = "cooldown"
-	ActionSuspension   = "suspension"
+	// ActionFreeze means that a freeze started or ended through the API.
+	ActionFreeze = "freeze"
+	// ActionHealth means that a proxy became `Unhealthy`, `Failed` or `Waiting`, lost its instance, or is Ready again;
+	// or that an add-on's health changed.
+	ActionHealth = "health"
+	// ActionEdit means that the API committed a definition, a token's access changed while the API ran, or a pool's
+	// settings changed, with new values only for numbers. It names the caller, `tokens file` or `Kubernetes API`.
+	ActionEdit = "edit"
+	// ActionCooldown means that an operator started or cleared a cooldown.
+	ActionCooldown = "cooldown"
+	// ActionSuspension means that an add-on was suspended or resumed, also by the annotation `rendimiento.ai/paused`.
+	// It names the author of the commit that changed `suspend`, or `Kubernetes API`.
+	ActionSuspension = "suspension"
 )
 
 // Activity is one entry of the timeline.

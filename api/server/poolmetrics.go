@@ -11,14 +11,14 @@ import (
 const poolAttribute = "pool"
 
 var (
-	poolActiveDesc      = poolDesc("leases_active", "Active leases on the proxies of a pool.")
-	poolCapacityDesc    = poolDesc("lease_capacity", "Sum of maxLeases over the proxies of a pool that can be leased.")
-	poolUtilizationDesc = poolDesc("lease_utilization", "Fraction of a pool's lease capacity in use, from 0 to 1.")
-	poolWaitersDesc     = poolDesc("lease_waiters", "Number of leases requested from a pool by waiting requests.")
+	poolActiveDesc      = poolDesc("fairlead_pool_leases_active", "Active leases on the proxies of a pool, in any namespace. The leader alone exports the pool metrics.", "pool")
+	poolCapacityDesc    = poolDesc("fairlead_pool_lease_capacity", "Sum of maxLeases over the proxies of a pool that can be leased.", "pool")
+	poolUtilizationDesc = poolDesc("fairlead_pool_lease_utilization", "Fraction of a pool's lease capacity in use, from 0 to 1. It is 1 if there is demand but no capacity.", "pool")
+	poolWaitersDesc     = poolDesc("fairlead_pool_lease_waiters", "Number of leases requested from a pool by waiting requests. Exported at zero replicas if the selector names the pool.", "pool")
 )
 
-func poolDesc(name, help string) *prometheus.Desc {
-	return prometheus.NewDesc("fairlead_pool_"+name, help, []string{"pool"}, nil)
+func poolDesc(name, help string, labels ...string) *prometheus.Desc {
+	return prometheus.NewDesc(name, help, labels, nil)
 }
 
 // poolCollector exports the demand on each pool, for autoscalers. Only the leader has values.

@@ -38,20 +38,42 @@ type targetsFile struct {
 }
 
 type targetEntry struct {
-	Target            string     `yaml:"target"`
-	IncludeSubdomains bool       `yaml:"includeSubdomains"`
-	PerProxyPerMinute *float64   `yaml:"perProxyPerMinute"`
-	PerMinute         *float64   `yaml:"perMinute"`
-	MaxConcurrent     *float64   `yaml:"maxConcurrent"`
-	SlowDown          *bool      `yaml:"slowDown"`
-	RetryAfter        string     `yaml:"retryAfter"`
-	Bans              []banEntry `yaml:"bans"`
-	Intercept         *bool      `yaml:"intercept"`
-	RequireIntercept  *bool      `yaml:"requireIntercept"`
-	SkipVerify        *bool      `yaml:"insecureSkipVerify"`
-	Pool              string     `yaml:"pool"`
-	Block             *bool      `yaml:"block"`
-	RequestsPerTunnel *float64   `yaml:"requestsPerTunnel"`
+	// Target is a host, on any port. "*.cdn.example" covers all its subdomains together, but not cdn.example, and "*"
+	// covers every other host separately. Only the most specific entry applies to a host.
+	Target string `yaml:"target"`
+	// IncludeSubdomains makes the host and all its subdomains share the entry.
+	IncludeSubdomains bool `yaml:"includeSubdomains"`
+	// PerProxyPerMinute limits the requests through each proxy within any minute. Those through the gateway are evenly
+	// spaced; direct leases may come at once while no gateway request waits. A rotating proxy counts as one proxy, and
+	// a session waits for its own.
+	PerProxyPerMinute *float64 `yaml:"perProxyPerMinute"`
+	// PerMinute limits the requests of all crawlers. They are evenly spaced, and idle time earns no burst. Both rates
+	// may be fractions: 0.5 is one request every two minutes.
+	PerMinute *float64 `yaml:"perMinute"`
+	// MaxConcurrent limits the requests, tunnels and leases that are open at one time.
+	MaxConcurrent *float64 `yaml:"maxConcurrent"`
+	// SlowDown is true by default. If it is false, the gateway pauses refused addresses, but learns no limit and never
+	// pauses the pool.
+	SlowDown *bool `yaml:"slowDown"`
+	// RetryAfter is what a Retry-After header pauses: `proxy` (the default) for the refused address, or `site` for all.
+	RetryAfter string `yaml:"retryAfter"`
+	// Bans has rules that recognize a ban page, each with any of `status` (one or a list), `header` (a name, or "name:
+	// text") and `body`. A response is a refusal if it matches all the fields of any rule. See
+	// docs/proxies/gateway.md#bans.
+	Bans []banEntry `yaml:"bans"`
+	// Intercept makes the host's tunnels opaque if it is false. See docs/proxies/gateway.md#interception.
+	Intercept *bool `yaml:"intercept"`
+	// RequireIntercept refuses opaque tunnels, so that every request is counted exactly. Open tunnels, direct leases
+	// and tunnels to the site's IP address are not affected.
+	RequireIntercept *bool `yaml:"requireIntercept"`
+	// SkipVerify accepts any certificate from an intercepted site. A proxy could then read and alter the traffic.
+	SkipVerify *bool `yaml:"insecureSkipVerify"`
+	// Pool replaces the pool in the user name for this host. It has the same syntax, as in `a|b` or `own>vendor`.
+	Pool string `yaml:"pool"`
+	// Block makes the gateway refuse all requests for the host, and close its open tunnels.
+	Block *bool `yaml:"block"`
+	// RequestsPerTunnel ends each opaque tunnel after that many requests, so that the client gets another proxy.
+	RequestsPerTunnel *float64 `yaml:"requestsPerTunnel"`
 
 	line int
 }

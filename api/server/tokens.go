@@ -38,13 +38,18 @@ type tokensFile struct {
 }
 
 type tokenEntry struct {
-	Name   string       `json:"name"`
-	SHA256 string       `json:"sha256"`
+	// Name owns the token's leases and statistics, so retain it when you rotate the token.
+	Name string `json:"name"`
+	// SHA256 is the hash of the token, in hexadecimal.
+	SHA256 string `json:"sha256"`
+	// Scopes has any of `crawler` (its own leases, and the gateway), `read` (GET and HEAD) and `operator` (everything).
 	Scopes []team.Scope `json:"scopes"`
 	// Namespaces limits the token to the proxies and pools of these namespaces.
 	Namespaces team.Namespaces `json:"namespaces,omitzero"`
-	Quota      *tokenQuota     `json:"quota,omitempty"`
-	// ByteLimit limits the token's traffic through gateways.
+	// Quota limits concurrent use, as in `{leases: 100, waiting: 20}`. Beyond it, the API responds with 429
+	// `quota_exceeded`.
+	Quota *tokenQuota `json:"quota,omitempty"`
+	// ByteLimit limits the token's traffic through gateways, as in `{daily: 5GB, monthly: 50GB, resetDay: 15}`.
 	ByteLimit *crawl.ByteLimit `json:"byteLimit,omitempty"`
 }
 

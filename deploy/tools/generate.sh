@@ -1,6 +1,6 @@
 #!/bin/bash
 # generate.sh: generates deepcopy functions, deploy/crds, deploy/rbac, deploy/schema and
-# docs/reference from the Go code. With --check it only reports stale files.
+# docs/reference from the Go code and openapi.yaml. With --check it only reports stale files.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 

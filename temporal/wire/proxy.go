@@ -207,7 +207,12 @@ type Health struct {
 // Reasons of the Healthy condition that trigger an action. ReasonDead leads to a replacement after
 // Claim.UnhealthyAfter, and ReasonLeaksClient to a Warning Event.
 const (
-	ReasonDead        = "Dead"
+	// ReasonDead means that the proxy is unreachable or hung, or cannot fetch a URL that is up. Check
+	// `healthCheck.url`, and the route from the worker to the proxy. Cloud proxies and the chart's cannot reach a
+	// private probe URL until you narrow `denyDestinations`.
+	ReasonDead = "Dead"
+	// ReasonLeaksClient means that the probe passes, but the proxy forwards its client's address. Disable its
+	// forwarding headers; in Squid, set `forwarded_for delete`.
 	ReasonLeaksClient = "LeaksClientAddress"
 )
 
@@ -285,5 +290,7 @@ type Instance struct {
 // A healthy proxy that is not marked as rotating has this verdict and reason if each connection has another exit address.
 const (
 	VerdictExitRotates = "exit-rotates"
-	ReasonExitRotates  = "ExitRotates"
+	// ReasonExitRotates means that the probe passes, and three connections in a row had different exit addresses.
+	// Import the list again with `--rotating`, or set `spec.rotating`.
+	ReasonExitRotates = "ExitRotates"
 )

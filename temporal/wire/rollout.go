@@ -13,6 +13,9 @@ type TurnInput struct {
 	Wait bool `json:"wait,omitempty"`
 }
 
-// ReasonReplacementPending is a reason of the Provisioned condition: the instance
-// stays in service until the provider's maxUnavailable allows its replacement.
-const ReasonReplacementPending = "ReplacementPending"
+// A reason of the Provisioned condition.
+const (
+	// ReasonReplacementPending means that the instance stays in service until the provider's `maxUnavailable` allows
+	// its replacement. Fix the failing replacements, or raise that limit.
+	ReasonReplacementPending = "ReplacementPending"
+)

@@ -32,9 +32,16 @@ var (
 // settings is the "gcp" block of the providers file; see docs/proxies/providers.md.
 type settings struct {
 	cloud.Settings
-	Project           string  `json:"project"`
-	CredentialsFile   string  `json:"credentialsFile"`
-	InternalAddress   bool    `json:"internalAddress"`
+	// Project is the project's ID, and is required.
+	Project string `json:"project"`
+	// CredentialsFile is a file of the type `service_account`, `external_account` or `impersonated_service_account`,
+	// which is read again for each new access token. The default is Application Default Credentials.
+	CredentialsFile string `json:"credentialsFile"`
+	// InternalAddress connects to VMs by their internal address; sites still see the external one. The firewall rule
+	// and `allowedClients` must then name your internal ranges instead of your public ones.
+	InternalAddress bool `json:"internalAddress"`
+	// RequestsPerSecond limits each worker's API requests, by default to 10. Three times as many instances are created
+	// or deleted at once.
 	RequestsPerSecond float64 `json:"requestsPerSecond"`
 }
 

@@ -33,7 +33,8 @@ const defaultImage = "docker.io/ubuntu/squid:6.6-24.04_beta"
 type Settings struct {
 	// Namespace holds all pods. By default, a pod runs in its Proxy's namespace.
 	Namespace string `json:"namespace,omitempty"`
-	// Image is the Squid image, unless the Proxy overrides it; default: ubuntu/squid.
+	// Image is an image with Debian's Squid paths, unless the Proxy overrides it. The default is
+	// docker.io/ubuntu/squid:6.6-24.04_beta; the tests use Debian's Squid 5.7.
 	Image string `json:"image"`
 	// Kubeconfig is the path of a kubeconfig file, to run pods in another cluster.
 	Kubeconfig string `json:"kubeconfig,omitempty"`
@@ -44,7 +45,8 @@ type Settings struct {
 type PodSettings struct {
 	// ImagePullSecrets names Secrets in each pod's namespace.
 	ImagePullSecrets []string `json:"imagePullSecrets,omitempty"`
-	// DenyDestinations are CIDRs to deny in addition to loopback and link-local addresses.
+	// DenyDestinations has the CIDRs to deny in addition to loopback and link-local addresses. Only the Helm chart
+	// gives it a default.
 	DenyDestinations []string `json:"denyDestinations,omitempty"`
 }
 

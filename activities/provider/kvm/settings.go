@@ -20,29 +20,51 @@ var (
 
 // settings is the "kvm" block of the providers file; see docs/proxies/providers.md.
 type settings struct {
-	Hosts            []hostSettings `json:"hosts"`
-	Images           []image        `json:"images"`
-	AllowedClients   []string       `json:"allowedClients"`
-	DenyDestinations []string       `json:"denyDestinations"`
+	// Hosts has at least one libvirt host.
+	Hosts []hostSettings `json:"hosts"`
+	// Images has at least one guest image. The first is the default.
+	Images []image `json:"images"`
+	// AllowedClients has the CIDRs that clients must connect from, in addition to any login. Include the gateway and
+	// the workers.
+	AllowedClients []string `json:"allowedClients"`
+	// DenyDestinations has the CIDRs that clients cannot reach, besides loopback and link-local addresses. Only the
+	// Helm chart gives it a default.
+	DenyDestinations []string `json:"denyDestinations"`
 }
 
 type hostSettings struct {
-	Name           string `json:"name"`
-	Address        string `json:"address"`
-	User           string `json:"user"`
-	KeyFile        string `json:"keyFile"`
+	// Name is required, and unique.
+	Name string `json:"name"`
+	// Address is the required host or host:port of the SSH server. It identifies the host, so move or delete its
+	// proxies before you change it.
+	Address string `json:"address"`
+	// User is the required SSH user.
+	User string `json:"user"`
+	// KeyFile is the required private key, without a passphrase. It is read again when it changes.
+	KeyFile string `json:"keyFile"`
+	// KnownHostsFile is the required file with the host's key. It is read again when it changes.
 	KnownHostsFile string `json:"knownHostsFile"`
-	Socket         string `json:"socket"`
-	Pool           string `json:"pool"`
-	Network        string `json:"network"`
+	// Socket is the libvirt socket on the host. The default is /var/run/libvirt/libvirt-sock.
+	Socket string `json:"socket"`
+	// Pool is a directory storage pool. The default is `default`.
+	Pool string `json:"pool"`
+	// Network is a libvirt network. The default is `default`.
+	Network string `json:"network"`
+	// Virtualization is `kvm` by default. `qemu` selects software emulation.
 	Virtualization string `json:"virtualization"`
-	Capacity       int    `json:"capacity"`
+	// Capacity is the maximum number of proxy domains, by default unlimited. Concurrent creates by several workers can
+	// exceed it.
+	Capacity int `json:"capacity"`
 }
 
 type image struct {
-	Name   string `json:"name"`
-	URL    string `json:"url"`
-	File   string `json:"file"`
+	// Name is required, and unique.
+	Name string `json:"name"`
+	// URL is the HTTP or HTTPS address of a qcow2 image with cloud-init's NoCloud data source.
+	URL string `json:"url"`
+	// File is the path of that image on the worker. Set exactly one of `url` and `file`.
+	File string `json:"file"`
+	// SHA256 is the image's required checksum, as sha256sum prints it.
 	SHA256 string `json:"sha256"`
 }
 

@@ -25,11 +25,12 @@ const defaultNetwork = "127.64.0.0/10"
 
 // Settings is the "process" block of the providers file.
 type Settings struct {
-	// StateDir holds one subdirectory per instance. Required.
+	// StateDir is the required absolute path of a persistent directory. It holds one subdirectory per instance, with
+	// its log.
 	StateDir string `json:"stateDir"`
 	// Network is the CIDR of instance addresses. It defaults to 127.64.0.0/10.
 	Network string `json:"network,omitempty"`
-	// MaxInstances limits the number of instances. Zero means unlimited.
+	// MaxInstances limits the number of instances, and further proxies wait with `QuotaExceeded`. Zero means unlimited.
 	MaxInstances int `json:"maxInstances,omitempty"`
 }
 

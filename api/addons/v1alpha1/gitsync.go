@@ -30,9 +30,14 @@ const AnnotationPrevious = "rendimiento.ai/previous-commits"
 // Reasons of a GitSync's Ready condition when the sync did not complete. With GitSyncApplyFailed, some Addons
 // may still have been updated.
 const (
-	GitSyncFetchFailed  = "FetchFailed"
+	// GitSyncFetchFailed means that the repository cannot be read, and nothing is changed. Check `repo`, `branch` and
+	// the credentials.
+	GitSyncFetchFailed = "FetchFailed"
+	// GitSyncPathNotFound means that the folder is missing, and nothing is changed. Check `path`.
 	GitSyncPathNotFound = "PathNotFound"
-	GitSyncApplyFailed  = "ApplyFailed"
+	// GitSyncApplyFailed means that a Kubernetes request failed, and will be retried. If that persists, fix what the
+	// message names.
+	GitSyncApplyFailed = "ApplyFailed"
 )
 
 // Inputs returns a string that changes whenever g must be synced again. It consists of the generation and the

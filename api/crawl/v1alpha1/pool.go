@@ -24,7 +24,8 @@ const (
 	AnnotationRetiredAt = "crawl.example.com/retired-at"
 	// ConditionListLoaded reports whether the last attempt to read a pool's list succeeded.
 	ConditionListLoaded = "ListLoaded"
-	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed.
+	// ReasonProxiesFailing means that a pool is not Ready because members are unhealthy or failed. Describe the member
+	// that the message names.
 	ReasonProxiesFailing = "ProxiesFailing"
 	// ConditionExitsRotate is present while a pool that is not marked as rotating has members whose exit address changes
 	// with each connection. Its reason says whether that is so for all Ready members.

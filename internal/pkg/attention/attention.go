@@ -13,22 +13,50 @@ import (
 
 // Types of finding, which are also the types of notification.
 const (
-	ApprovalNeeded      = "approval-needed"
-	SyncFailed          = "sync-failed"
-	RolledBack          = "rolled-back"
-	AddonUnhealthy      = "addon-unhealthy"
-	HoldOverdue         = "hold-overdue"
-	DataRecreated       = "object-recreated"
-	GitSyncFailing      = "git-sync-failing"
+	// ApprovalNeeded means that an add-on's plan or a GitSync's mass removal waits for approval. It is sent again for
+	// each new plan, and links to the diff. It is resolved when the add-on is synced or rolled back, or no removal is
+	// pending.
+	ApprovalNeeded = "approval-needed"
+	// SyncFailed means that an add-on has entered `Error` or `Blocked`. It is resolved at `Synced` or `OutOfSync`.
+	SyncFailed = "sync-failed"
+	// RolledBack means that a rollback has finished. It is resolved at `Synced`.
+	RolledBack = "rolled-back"
+	// AddonUnhealthy means that an installed add-on has been `Degraded` or `Missing` for 2 minutes, or `Progressing`
+	// for 17.
+	AddonUnhealthy = "addon-unhealthy"
+	// HoldOverdue means that a change has waited for 70 minutes beyond its expected end or with none in sight, or for a
+	// day in a freeze; or that commits come faster than the soak. It is resolved when the hold ends, or has an end in
+	// the future.
+	HoldOverdue = "hold-overdue"
+	// DataRecreated means that an object with data, such as a PersistentVolumeClaim, was deleted and recreated. It is
+	// resolved when you acknowledge it: docs/addons/reference.md#drift.
+	DataRecreated = "object-recreated"
+	// GitSyncFailing means that a GitSync cannot fetch or apply, or skips invalid files.
+	GitSyncFailing = "git-sync-failing"
+	// CommitStatusFailing means that a GitSync has been unable to post commit statuses for 2 minutes. It is resolved
+	// when one is posted, or none is due.
 	CommitStatusFailing = "commit-status-failing"
-	PoolStalled         = "pool-stalled"
-	ProxyFailing        = "proxy-failing"
-	ProviderDown        = "provider-down"
-	SiteFailing         = "site-failing"
-	ComponentDown       = "component-down"
+	// PoolStalled means that a pool's rollout is stalled, its list or members cannot be read or written, or members are
+	// failing (for 2 minutes, if others are Ready) or have been starting for 17 minutes. A pool with a list notifies
+	// again when its Ready share crosses 75, 50 or 25 %. It is resolved when all members are Ready.
+	PoolStalled = "pool-stalled"
+	// ProxyFailing means that a Proxy outside a pool is failing, or has been starting for 17 minutes. It is resolved
+	// when the Proxy is Ready.
+	ProxyFailing = "proxy-failing"
+	// ProviderDown means that a target of a provider fails its check. It is resolved when all targets pass.
+	ProviderDown = "provider-down"
+	// SiteFailing means that a site has served nothing for 2 minutes although it was tried. It is resolved when the
+	// site serves a request, or has had none for an hour.
+	SiteFailing = "site-failing"
+	// ComponentDown means that a component, such as Temporal, has been `Down` for 30 seconds.
+	ComponentDown = "component-down"
+	// CertificateExpiring means that a certificate expires soon. It is sent again when the certificate has expired.
 	CertificateExpiring = "certificate-expiring"
-	DailyLimit          = "daily-byte-limit"
-	MonthlyLimit        = "monthly-byte-limit"
+	// DailyLimit means that a pool or token has used 80 % of its daily byte limit. It is sent again at 100 %, and is
+	// resolved when the period ends, or the limit is removed or raised so that less than 80 % is used.
+	DailyLimit = "daily-byte-limit"
+	// MonthlyLimit means that the same has happened to a monthly byte limit.
+	MonthlyLimit = "monthly-byte-limit"
 )
 
 // Types of finding that are only listed.

@@ -25,10 +25,15 @@ type network struct {
 }
 
 type networkEntry struct {
-	CIDR      string `json:"cidr"`
-	Token     string `json:"token"`
+	// CIDR is the source network. A client without a password gets the login of the smallest network that contains its
+	// address.
+	CIDR string `json:"cidr"`
+	// Token is the API token of that login.
+	Token string `json:"token"`
+	// TokenFile names a file with the token instead, relative to the clients file.
 	TokenFile string `json:"tokenFile"`
-	Options   string `json:"options"`
+	// Options is the proxy user name of that login, such as `pool=eu,intercept`.
+	Options string `json:"options"`
 }
 
 // LoadNetworks reads the file that --gateway-clients names. A relative tokenFile is resolved against that file's

@@ -1,4 +1,5 @@
-// Command docgen writes the reference pages: cli.md from the command tree, and one page per CRD.
+// Command docgen writes the reference pages: cli.md from the command tree, one page per CRD, routes.md from the OpenAPI
+// description, and the others from declarations in the Go files. Run it in the module's root.
 //
 //	docgen DIR CRD...
 package main
@@ -30,9 +31,28 @@ func run(args []string) error {
 	// Some flags take their default from an environment variable. Clear the environment, so that this machine's
 	// values do not appear in cli.md.
 	os.Clearenv()
-	if err := write(dir, "cli", cliPage(cli.NewCommand("dev"))); err != nil {
-		return err
+
+	module := os.DirFS(".")
+	pages := map[string]func() (string, error){
+		"cli":           func() (string, error) { return cliPage(cli.NewCommand("dev")), nil },
+		"configuration": func() (string, error) { return sourcePage("Configuration files", "Field", configurationSections) },
+		"reasons":       func() (string, error) { return sourcePage("Reasons and remedies", "Reason", reasonSections) },
+		"events":        func() (string, error) { return sourcePage("Notifications and timeline actions", "Name", eventSections) },
+		"routes":        func() (string, error) { return routesPage(module) },
+		"metrics":       func() (string, error) { return metricsPage(module) },
 	}
+
+	for name, generate := range pages {
+		page, err := generate()
+		if err != nil {
+			return fmt.Errorf("%s.md: %w", name, err)
+		}
+
+		if err := write(dir, name, page); err != nil {
+			return err
+		}
+	}
+
 	for _, file := range args[1:] {
 		text, err := os.ReadFile(file) // #nosec G304 G703 -- named on the command line
 		if err != nil {

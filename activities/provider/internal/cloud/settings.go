@@ -27,10 +27,20 @@ var privateNetworks = []string{"10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "
 
 // Settings are the fields that every cloud's block of the providers file has. Embed them in the provider's own.
 type Settings struct {
-	Endpoint         string           `json:"endpoint"`
+	// Endpoint replaces the URL of the cloud's API, as for an emulator. On EC2, it serves both EC2 and STS. The other
+	// defaults are `https://compute.googleapis.com` and `https://api.hetzner.cloud/v1`.
+	Endpoint string `json:"endpoint"`
+	// StockoutCooldown is how long a worker avoids a zone and machine type after a stockout, or on EC2 a quota error.
+	// The default is 5m.
 	StockoutCooldown *metav1.Duration `json:"stockoutCooldown"`
-	AllowedClients   []string         `json:"allowedClients"`
-	DenyDestinations []string         `json:"denyDestinations"`
+	// AllowedClients has the CIDRs that clients must connect from, in addition to any login. Include the gateway, and
+	// the workers, which run the health checks. On EC2 and Hetzner it also sets the firewall, and defaults to the
+	// worker's IPv4 address if that is public. Hetzner accepts at most 100, and no /0.
+	AllowedClients []string `json:"allowedClients"`
+	// DenyDestinations has the CIDRs that clients cannot reach. It defaults to the private networks: 10.0.0.0/8,
+	// 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16 and fc00::/7. Your own list replaces these, and an empty one allows
+	// them all. Loopback, link-local and the IPv6 metadata addresses of EC2 and Compute Engine are always denied.
+	DenyDestinations []string `json:"denyDestinations"`
 }
 
 // Validate returns an error that starts with the name of the invalid setting.

@@ -34,14 +34,27 @@ var (
 
 // settings is the "ec2" block of the providers file; see docs/proxies/ec2.md.
 type settings struct {
-	cloud.Settings    `json:",inline"`
-	Region            string            `json:"region"`
-	CredentialsFile   string            `json:"credentialsFile"`
-	Profile           string            `json:"profile"`
-	Subnets           []string          `json:"subnets"`
-	InternalAddress   bool              `json:"internalAddress"`
-	Tags              map[string]string `json:"tags"`
-	RequestsPerSecond float64           `json:"requestsPerSecond"`
+	cloud.Settings `json:",inline"`
+	// Region is required, such as eu-west-1; add one provider for each region. China and the European Sovereign Cloud
+	// are not supported.
+	Region string `json:"region"`
+	// CredentialsFile is the absolute path of a key in the format of an AWS credentials file, which is read again every
+	// 30 seconds. The default is the AWS SDK's chain: the environment, the home directory, web identity, or a container
+	// or instance role.
+	CredentialsFile string `json:"credentialsFile"`
+	// Profile is the profile in that file, or in the home directory's. The default is `default`.
+	Profile string `json:"profile"`
+	// Subnets has the IDs of subnets with a route to an internet gateway, one for each zone. The default is those of
+	// the default VPC.
+	Subnets []string `json:"subnets"`
+	// InternalAddress connects to instances by their private address. `allowedClients` must then name your private
+	// ranges.
+	InternalAddress bool `json:"internalAddress"`
+	// Tags has further tags for instances, volumes, network interfaces and security groups.
+	Tags map[string]string `json:"tags"`
+	// RequestsPerSecond limits each worker's API requests, of which a tenth may launch and a quarter terminate
+	// instances. The default, 20, matches AWS's limits for a region, so divide it among workers.
+	RequestsPerSecond float64 `json:"requestsPerSecond"`
 }
 
 type backend struct {

@@ -38,10 +38,17 @@ var (
 // settings is the "hetzner" block of the providers file; see docs/proxies/hetzner.md.
 type settings struct {
 	cloud.Settings
-	TokenFile       string   `json:"tokenFile"`
-	Locations       []string `json:"locations"`
-	SSHKeys         []string `json:"sshKeys"`
-	RequestsPerHour int      `json:"requestsPerHour"`
+	// TokenFile is a file that contains only the API token, and is read for each request. The default is the worker's
+	// variable `HCLOUD_TOKEN`.
+	TokenFile string `json:"tokenFile"`
+	// Locations is required, in order of preference, such as `[fsn1, nbg1]`. `spec.hetzner.locations` overrides it.
+	// Removing a location replaces its servers.
+	Locations []string `json:"locations"`
+	// SSHKeys names SSH keys of the project, for root. The firewall does not admit SSH; attach a second one for that.
+	SSHKeys []string `json:"sshKeys"`
+	// RequestsPerHour limits each worker's API requests, and is at least 600. The default, 3600, is the whole project's
+	// limit, so divide it among workers, providers and other programs.
+	RequestsPerHour int `json:"requestsPerHour"`
 }
 
 type backend struct {
