@@ -1,5 +1,5 @@
 # A Compute Engine VM with Squid. To try it without a project, run
-# `fairlead dev --gcp-emulator`. For a real project, see docs/proxies/providers.md.
+# `fairlead dev --gcp-emulator`. For a real project, see docs/proxies/gcp.md.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -1,5 +1,5 @@
 # A libvirt VM. To try it locally, run `make dev KVM=1` or `fairlead dev --kvm`.
-# For your own hosts, see docs/proxies/providers.md.
+# For your own hosts, see docs/proxies/kvm.md.
 apiVersion: v1
 kind: Secret
 metadata:

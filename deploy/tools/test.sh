@@ -1,6 +1,6 @@
 #!/bin/bash
 # test.sh STAGE...: sets the machine up, runs the stages, and reports where the time went.
-# A failing stage does not stop the others. CONTRIBUTING.md describes the stages.
+# A failing stage does not stop the others. docs/development/testing.md describes the stages.
 # PKG and RUN are regular expressions that select Go packages and tests.
 # The servers come from conda-forge, unless FROM_SOURCE is set or there is no conda client.
 set -uo pipefail

@@ -29,7 +29,7 @@ var (
 	zonePattern    = regexp.MustCompile(`^[a-z][-a-z]*[0-9]+-[a-z0-9]+$`)
 )
 
-// settings is the "gcp" block of the providers file; see docs/proxies/providers.md.
+// settings is the "gcp" block of the providers file; see docs/proxies/gcp.md.
 type settings struct {
 	cloud.Settings
 	// Project is the project's ID, and is required.

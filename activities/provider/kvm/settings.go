@@ -18,7 +18,7 @@ var (
 	addressPattern = regexp.MustCompile(`^([\w.-]+|\[[0-9a-fA-F:.]+\]):\d{1,5}$`)
 )
 
-// settings is the "kvm" block of the providers file; see docs/proxies/providers.md.
+// settings is the "kvm" block of the providers file; see docs/proxies/kvm.md.
 type settings struct {
 	// Hosts has at least one libvirt host.
 	Hosts []hostSettings `json:"hosts"`

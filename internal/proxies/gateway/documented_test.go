@@ -16,7 +16,7 @@ import (
 )
 
 func TestTheDocsListEveryErrorCode(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/proxies/gateway.md")
+	page, err := os.ReadFile("../../../docs/rules/gateway.md")
 	if err != nil {
 		t.Fatal(err)
 	}
