@@ -10,4 +10,10 @@
 //     for approval. See apply.go, order.go, remove.go.
 //   - AwaitChange: Fails until it finds a change, so that Temporal's retries poll git without adding history. A signal
 //     ends the wait. See gitsync.go.
+//
+// # Pins
+//
+// A folder that is broken, or has helmCharts or remote resources, is not built for this. Its pin moves with any file
+// in it except *.md, and with the files and folders that its kustomizations name. If one of those is a symlink, it
+// moves with every commit.
 package gitsync

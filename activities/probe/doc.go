@@ -29,4 +29,24 @@
 // worker, and holds no election. Up to 20,000 probes run concurrently, so allow one file descriptor per proxy and
 // probe URL. While the status lags behind a result, the API reads it from the annotation
 // probe.crawl.example.com/result.
+//
+// # Schedule
+//
+// A new proxy is probed every 2 s until its first result. A report of unreachable triggers a probe every second, until
+// one passes or the threshold is reached. With a plain HTTP probe URL, a cached response is fetched again with a
+// random fairlead-probe query parameter.
+//
+// A metered proxy gets a TCP check every 30 s. A changed login or health check is probed within 30 s, and a failed
+// request of the gateway at most once in 5 minutes, because the site may be at fault. While its probes fail or are
+// inconclusive, retries may use 64 kB, and then 2 bytes a second: a rejected login is retried about every 2 minutes,
+// and any failure at least every 20. A restart of the worker continues the schedule, without extra probes of healthy
+// proxies.
+//
+// # Blame
+//
+// A failed probe counts against the proxy only if the worker could not connect to it, it rejected the request, the
+// worker can fetch the URL directly, another proxy has fetched the URL since this one began to fail, or it also
+// ignores a request that involves no target. If the worker has no route to the URL, a proxy with a broken upstream is
+// withdrawn an interval or two later, and only if another proxy passes the same check. Each probe of a hung proxy can
+// take 10 s longer. An outage of the probe URL or the echo URL does not clear the verdict that a proxy leaks.
 package probe

@@ -1,6 +1,3 @@
-// Package provider defines the contract between Fairlead and the backends that run
-// proxies: the Provider interface and its optional extensions, error classes, instance
-// names and hashes, and the providers file. It does not depend on Temporal.
 package provider
 
 import (

@@ -1,7 +1,3 @@
-// Package sweep holds the periodic checks for provider health, instance drift, expired and orphaned instances, and
-// Proxies without a workflow. On a backend it deletes only orphaned instances and leaked resources. Any other
-// change to an instance is left to the Proxy's workflow. To request such a change, the sweep signals the workflow
-// or annotates the Proxy.
 package sweep
 
 import (

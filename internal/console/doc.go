@@ -4,4 +4,18 @@
 //
 // Start at routes in console.go, which lists the pages. Each handler gets a request (request.go), and shows a template
 // (render.go). Forms are data: forms.go declares them, and form.go submits each to its API route.
+//
+// # Security
+//
+//   - The token is stored for 12 hours in an HttpOnly, SameSite=Lax cookie, which is Secure over HTTPS. It is checked
+//     on every request, so removing it from the tokens file ends its sessions. /v1 does not accept the cookie.
+//   - Cross-origin form posts are refused by their Sec-Fetch-Site or Origin header. The Content-Security-Policy allows
+//     no inline script or style, and no framing.
+//   - Secret values are masked in diffs. Proxy credentials, user data, lease IDs and the paths of vendor list URLs are
+//     never shown. A new token or signing key is shown once. An import's preview shows no logins, but its form carries
+//     the submitted list back to the same browser. Definitions are shown as they are in git, so keep passwords in
+//     valuesFrom.
+//
+// Pages update every two seconds, except in a background tab or while text is selected. The Workflow button opens the
+// last of up to 200 runs that changed something or had a failed activity.
 package console

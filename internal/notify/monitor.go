@@ -1,6 +1,3 @@
-// Package notify delivers a notification when a finding of package attention starts or ends. The Monitor runs in the
-// starter, and the Sender in the worker. Direct runs in the API, for the alerts that must not depend on those two or
-// on Temporal.
 package notify
 
 import (

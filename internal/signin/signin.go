@@ -1,6 +1,3 @@
-// Package signin signs people in to the console with OpenID Connect, using the authorization code flow with PKCE.
-// Sign-ins in progress (attempts) and sessions are stored in the browser as encrypted values, so any replica of
-// the API can serve any step.
 package signin
 
 import (

@@ -18,4 +18,21 @@
 //
 // Reading the Proxy and writing its status are local activities, which skip the task queue. If one fails or takes over
 // 4 s, the regular activity takes over.
+//
+// # Retries of a creation
+//
+//   - Stockout, quota or full host: Try the next zone or host. Each is retried after 5 minutes.
+//   - Six failures to reach the zone or host, or to upload an image (up to two hours each): Try the next one, unless
+//     this is a replacement. Each is retried after a minute.
+//   - Other transient error: Start a new operation after 5 seconds, doubling up to 5 minutes.
+//   - Lost reply or timeout: Resume the same operation.
+//
+// A call that keeps failing is retried after a quarter of the time it has waited, up to 5 minutes. Editing the Proxy
+// resets these delays.
+//
+// # Replacement turns
+//
+// The pending activity AwaitReplacementTurn names the Proxies that hold the provider's turns. An edit or request for
+// an unhealthy instance needs no turn, and neither does a change to mode External. At most 2,000 turns are granted at
+// once, and they survive restarts. A replace annotation over 256 bytes appears as a hash in status.observedReplace.
 package proxy

@@ -1,5 +1,3 @@
-// Package gcp runs proxies as Compute Engine instances. It waits for every insert operation to finish, because
-// only then does Compute Engine report stockouts, exhausted quotas and many configuration errors.
 package gcp
 
 import (

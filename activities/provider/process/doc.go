@@ -7,4 +7,7 @@
 // Start at New in process.go, and then read Provider.Create in create.go. record.go stores each instance in a
 // directory of its own. child.go starts an instance's process, and shared.go adds it to the shared one. exits.go
 // assigns the machine's addresses.
+//
+// While the state directory is missing or does not match the file <stateDir>.identity, as when a disk is not mounted,
+// no instance is created or considered deleted.
 package process

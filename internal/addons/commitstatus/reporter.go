@@ -1,5 +1,3 @@
-// Package commitstatus reports on each commit what has become of the add-ons that it changed. It only observes Addons
-// and GitSyncs, so a git host's failure cannot delay a sync.
 package commitstatus
 
 import (

@@ -15,4 +15,26 @@
 //   - Write: Writes the definitions, the report and the hand-over script. See write.go, report.go, handover.go.
 //
 // --verify starts in verify.go.
+//
+// # Resuming a parent
+//
+// Each tool caches its sources, so the Resume step refreshes them, and stops if a fetch fails:
+//
+//   - Application: requests a hard refresh, which covers git, chart repositories and registries, and drops a sync that
+//     the pause interrupted.
+//   - ApplicationSet: refreshes its generators, and waits until the excluded Applications are deleted.
+//   - Kustomization, HelmRelease, ResourceSet: has Flux fetch each source, chart and named input provider, and waits
+//     until they are ready.
+//
+// # Dropped fields
+//
+// These fields are dropped without a note; harmless.go has the reason for each.
+//
+//   - an Application: info, revisionHistoryLimit, retry, allowEmpty, tool versions, passCredentials, skipTests.
+//   - its syncOptions: ServerSideApply, ApplyOutOfSyncOnly, PruneLast, PrunePropagationPolicy,
+//     SkipDryRunOnMissingResource, Validate, RespectIgnoreDifferences, FailOnSharedResource, client-side apply
+//     migration.
+//   - a Kustomization: intervals, timeout; wait and the list healthChecks, because an add-on checks all its objects.
+//   - a HelmRelease: intervals, waits, history, install retries, cleanupOnFail, force, replace, serverSideApply,
+//     disableOpenAPIValidation, disableTakeOwnership.
 package importer

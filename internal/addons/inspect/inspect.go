@@ -1,5 +1,3 @@
-// Package inspect reads the live objects of add-ons for the console and the CLI: their health,
-// pods, Events and YAML. Everything that it returns has the add-on's secrets masked.
 package inspect
 
 import (

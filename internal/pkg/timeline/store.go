@@ -1,8 +1,3 @@
-// Package timeline records and queries what happened to add-ons and proxies.
-//
-// An Addon's recent syncs are already in its status.history. They are copied to the Store only when they drop
-// out of that history or the Addon is deleted. Other entries come from watching the objects. No reconcile waits
-// for the timeline.
 package timeline
 
 import (

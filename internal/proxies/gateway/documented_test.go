@@ -16,11 +16,11 @@ import (
 )
 
 func TestTheDocsListEveryErrorCode(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/rules/gateway.md")
+	page, err := os.ReadFile("../../../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(page), "| status | `Fairlead-Error` | cause |")
+	_, table, _ := strings.Cut(string(page), "| Status | `Fairlead-Error` | Cause and remedy |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	documented := map[string]bool{}
 	for _, row := range regexp.MustCompile(`(?m)^\| [\d, ]+ \|([^|]+)\|`).FindAllStringSubmatch(table, -1) {

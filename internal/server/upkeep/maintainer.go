@@ -1,5 +1,3 @@
-// Package upkeep keeps the state directory of `fairlead server` usable for years: it writes backups,
-// watches the disk, and prepares the data for new versions.
 package upkeep
 
 import (

@@ -1,5 +1,3 @@
-// Package hetzner runs proxies as Hetzner Cloud servers. A server's name is unique in its project, which makes a
-// repeated create request safe. API calls are scarce, so the provider never uses the SDK's retries or waiters.
 package hetzner
 
 import (

@@ -1,5 +1,3 @@
-// Package ledger holds daily usage totals by pool, client and site, and stores them in the lease store. Only the
-// API's leader has a Ledger.
 package ledger
 
 import (

@@ -1,5 +1,3 @@
-// Package trafficapi serves the API's routes for traffic and usage. Traffic is the recent statistics in the leader's
-// memory. Usage is the daily totals in the lease journal, against which byte limits are measured.
 package trafficapi
 
 import (

@@ -96,4 +96,19 @@
 //   - The API is 0.4.0: The gateway gets no share or grace, and orders each request to a limited site. The engine
 //     ignores the headers that extend an order; it would reject new fields.
 //   - The gateway is 0.4.0: The gateway orders each request to a limited site. The engine grants those like any lease.
+//
+// # Whose share it is
+//
+// A gateway has no credential of its own, so shares belong to the tokens that it uses:
+//
+//   - The gateways' 80 % are divided equally among the tokens that use a gateway or waited for a limit in the last
+//     minute. A token gains nothing from more gateways.
+//   - A share reserves no more concurrent requests than its tokens' quotas allow, and no perProxyPerMinute outside
+//     their namespaces.
+//   - A share costs other clients nothing while its gateway is in contact and does not use the site. A token that was
+//     alone when its gateway fell silent holds 80 % for the grace period.
+//
+// A site that was crawled at its limit when an outage began first pauses for one interval of the share: 15 s under
+// perMinute: 10 with two gateways, or a minute under perProxyPerMinute. Under maxConcurrent, each gateway that was
+// sending to it has one concurrent request.
 package slots
