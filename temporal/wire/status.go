@@ -58,8 +58,8 @@ const (
 	ReasonExternal = "ExternalEndpoint"
 	// ReasonTransient means that a call is being retried. If that persists, see docs/troubleshooting.md#providers.
 	ReasonTransient = "TransientError"
-	// ReasonUnavailable means that the provider is unknown or unavailable. Correct `spec.provider` or the providers
-	// file, and check the worker's log.
+	// ReasonUnavailable means that the provider is unavailable, or the message says `unknown provider`. Correct
+	// `spec.provider` or the providers file, and check the worker's log.
 	ReasonUnavailable = "ProviderUnavailable"
 	// ReasonWrongCluster means that the instance belongs to another cluster, so nothing is deleted. Check the
 	// kubeconfig. After a restore, take over the instances: docs/operations/backup.md#restore-with-velero-or-kubectl.
