@@ -34,6 +34,7 @@ func (s *stack) followFirstCrawl() {
 // empty local repository that of the reader's, and the sample chart that of podinfo.
 func (s *stack) followFirstAddon() {
 	s.t.Helper()
+
 	dir := s.tutorialCheckout()
 	if out, err := s.tutorialShell(dir, "git init -q --bare -b main origin.git").CombinedOutput(); err != nil {
 		s.t.Fatalf("create the repository: %v\n%s", err, out)

@@ -34,6 +34,7 @@ type tutorialStep struct{ command, output string }
 // followTutorial runs the commands of docs/tutorial.md as printed, with only the ports replaced.
 func (s *stack) followTutorial() {
 	s.t.Helper()
+
 	site := regexp.MustCompile(`practice site +(\S+)`).FindStringSubmatch(s.out.String())
 	if site == nil {
 		s.t.Fatalf("the banner names no practice site:\n%s", s.out)
