@@ -1,7 +1,7 @@
 // Package gcp runs proxies as Compute Engine instances. It waits for every insert operation to finish, because
 // only then does Compute Engine report stockouts, exhausted quotas and many configuration errors.
 //
-// Instances carry fairlead-* labels. Static addresses have the description Reserved by Fairlead cluster ID, by which
+// Instances carry fairlead-* labels. Static addresses have the description "Reserved by Fairlead cluster ID", by which
 // the sweep finds leaked ones. Operations are listed only when the outcome of an insert is unknown, because filtered
 // lists have a quota of their own.
 //

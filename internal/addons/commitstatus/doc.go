@@ -4,7 +4,7 @@
 // # GitLab
 //
 // GitLab takes a branch's newest pipeline for its state and its artifacts, so Fairlead adds none there for an older
-// commit:
+// commit. Each kind of commit gets its status in this pipeline:
 //
 //   - the tip of the GitSync's branch, or a former tip with a pipeline there: the one on that branch.
 //   - another one with a pipeline, such as a merged commit: its newest.
