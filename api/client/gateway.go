@@ -12,6 +12,8 @@ type Gateway struct {
 	URL string `json:"url,omitempty"`
 	// ReachesLoopback is true if one of the proxies fetches from the loopback interface of the server's machine.
 	ReachesLoopback bool `json:"reachesLoopback,omitempty"`
+	// ReachesPrivate is true if all the proxies are on a private network, and so may be meant for the sites there.
+	ReachesPrivate bool `json:"reachesPrivate,omitempty"`
 }
 
 // Gateway locates the gateway. It requires the crawler or operator scope. pool is "" or the value of a login's option

@@ -88,8 +88,20 @@ type Traffic struct {
 	Refusals []Refusal `json:"refusals,omitempty"`
 	// Failures has the 20 latest failed requests, newest first. Unless the query names a site, at most 5 are of one host.
 	Failures []FailedRequest `json:"failures,omitempty"`
+	// Runs has the 20 latest runs of `fairlead connect`, newest first. A query by pool or proxy has none.
+	Runs []Run `json:"runs,omitempty"`
 	// Client is set for a query by client, unless the caller is limited to namespaces.
 	Client *Standing `json:"client,omitempty"`
+}
+
+// Run is the traffic of the runs of `fairlead connect` that have one name and one token.
+type Run struct {
+	Name string `json:"name"`
+	// Client is the name of the token.
+	Client string `json:"client"`
+	// Last is when a gateway last reported traffic of the run.
+	Last time.Time `json:"last"`
+	TrafficCounts
 }
 
 // FailedRequest is a request or tunnel through a gateway that ended without a successful response.
@@ -203,7 +215,8 @@ type SiteDetails struct {
 	Entry *SiteEntry `json:"entry,omitempty"`
 	// Moves lists the sessions that moved within the window, newest first, and at most 20 for each namespace.
 	Moves []SessionMove `json:"moves,omitempty"`
-	// Refusals and Failures are as in Traffic.
+	// Runs, Refusals and Failures are as in Traffic.
+	Runs     []Run           `json:"runs,omitempty"`
 	Refusals []Refusal       `json:"refusals,omitempty"`
 	Failures []FailedRequest `json:"failures,omitempty"`
 	// Bans has the latest ban of each address in the last 7 days, newest first. It is limited like Proxies, but has no

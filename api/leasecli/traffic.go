@@ -53,7 +53,8 @@ func TrafficCommand() *cobra.Command {
 			}
 		}
 		t.Row(countRow(traffic.Total, "total")...)
-		return errors.Join(flushWithPeriod(t, traffic.TrafficPeriod), printFailures(w, traffic.Failures), printRefusals(w, traffic.Refusals), printClient(w, q.Client, traffic.Client))
+		return errors.Join(flushWithPeriod(t, traffic.TrafficPeriod), printRuns(w, traffic.Runs),
+			printFailures(w, traffic.Failures), printRefusals(w, traffic.Refusals), printClient(w, q.Client, traffic.Client))
 	})
 	cmd.Use, cmd.Short, cmd.Args = "traffic", "Show requests, bans, refusals, latency and the latest failed requests of the last hour or day", cobra.NoArgs
 	cmd.Example = `  fairlead traffic
@@ -172,8 +173,23 @@ func showSite(ctx context.Context, api *client.Client, cmd *cobra.Command, outpu
 	}
 	t.Row(countRow(site.TrafficCounts, "total", "", "", "", "")...)
 	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "", "")
-	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printBans(w, &site), printMoves(w, site.Moves),
+	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printRuns(w, site.Runs), printBans(w, &site), printMoves(w, site.Moves),
 		printFailures(w, site.Failures), printRefusals(w, site.Refusals))
+}
+
+func printRuns(w io.Writer, runs []client.Run) error {
+	if len(runs) == 0 {
+		return nil
+	}
+
+	_, err := fmt.Fprintln(w)
+
+	t := newFittedTable(w, append([]string{"RUN", "CLIENT", "LATEST"}, countColumns...)...)
+	for _, r := range runs {
+		t.Row(countRow(r.TrafficCounts, r.Name, r.Client, clockTime(r.Last))...)
+	}
+
+	return errors.Join(err, t.Flush())
 }
 
 // addRemainder adds a row for the traffic that no listed row accounts for, and a note on the number of hidden

@@ -27,20 +27,32 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 		return httpapi.NewError(http.StatusForbidden, "forbidden", who.Subject()+" cannot crawl; that requires the crawler scope")
 	}
 	namespaces := who.Namespaces(team.ScopeCrawler)
-	local := slices.DeleteFunc(inNamespaces(namespaces, s.fleet.All()), func(p *crawl.Proxy) bool { return !reachesLoopback(p) })
-	gateway := api.Gateway{ReachesLoopback: p.Get(poolAttribute) == "" && len(local) > 0}
+	all := inNamespaces(namespaces, s.fleet.All())
+
+	var chosen []*crawl.Proxy
+
+	if p.Get(poolAttribute) == "" {
+		chosen = all
+	}
+
 	for pool := range strings.FieldsFuncSeq(p.Get(poolAttribute), func(c rune) bool { return c == '>' || c == '|' }) {
 		terms := selector.Terms{Exact: map[string]string{poolAttribute: pool}}
 		wanted := terms.Selector()
-		isMember := func(p *crawl.Proxy) bool { return selector.MatchesIn(p.Namespace, wanted, p.Spec.Attributes, nil) }
-		gateway.ReachesLoopback = gateway.ReachesLoopback || slices.ContainsFunc(local, isMember)
-		if slices.ContainsFunc(inNamespaces(namespaces, s.fleet.All()), isMember) {
+		members := slices.DeleteFunc(slices.Clone(all), func(p *crawl.Proxy) bool { return !selector.MatchesIn(p.Namespace, wanted, p.Spec.Attributes, nil) })
+
+		chosen = append(chosen, members...)
+		if len(members) > 0 {
 			continue
 		}
+
 		if message := s.explainSelector(terms, namespaces); message != "" {
 			return httpapi.NewError(http.StatusNotFound, "not_found", "pool "+pool+": "+message)
 		}
 	}
+
+	gateway := api.Gateway{ReachesLoopback: slices.ContainsFunc(chosen, reachesLoopback)}
+	gateway.ReachesPrivate = len(chosen) > 0 && !slices.ContainsFunc(chosen, isPublic)
+
 	if s.Installation.GatewayURL != nil {
 		gateway.URL = s.Installation.GatewayURL((&url.URL{Host: r.Host}).Hostname())
 	}
@@ -55,4 +67,13 @@ func reachesLoopback(p *crawl.Proxy) bool {
 		return hostname.IsLoopback(p.Spec.Endpoint.Host)
 	}
 	return hostname.IsLoopback(p.Status.IP) && p.Status.ProviderExitIP == ""
+}
+
+// isPublic reports whether p is known to be outside private networks.
+func isPublic(p *crawl.Proxy) bool {
+	if p.Spec.Endpoint != nil {
+		return !hostname.LooksPrivate(strings.ToLower(p.Spec.Endpoint.Host))
+	}
+
+	return p.Status.IP != "" && !hostname.LooksPrivate(p.Status.IP) || p.Status.ProviderExitIP != ""
 }

@@ -1023,6 +1023,7 @@ paths:
                 properties:
                   url: {type: string, description: "The proxy URL without a login, for the host in the request. Absent if the gateway is a separate process."}
                   reachesLoopback: {type: boolean, description: "One of the caller's proxies, in the given pools, fetches from the loopback interface of the server's machine."}
+                  reachesPrivate: {type: boolean, description: "All the caller's proxies in those pools have private addresses."}
         default: {$ref: "#/components/responses/Problem"}
   /v1/whoami:
     get:
@@ -1474,6 +1475,18 @@ components:
         refused: {type: integer, description: Requests and tunnels that a gateway answered with its own error. It is 0 for a proxy.}
         noProxy: {type: integer, description: "How many of the refused got no proxy: a gateway answered 503, or the client disconnected while it waited."}
         waitMillis: {type: number, description: The mean time that a gateway waited for a lease. It is 0 for a proxy.}
+    Runs:
+      type: array
+      description: The 20 latest runs of `fairlead connect`, newest first. Runs with the same name and token count as one.
+      items:
+        allOf:
+          - {$ref: "#/components/schemas/TrafficCounts"}
+          - type: object
+            required: [name, client, last]
+            properties:
+              name: {type: string}
+              client: {type: string, description: The name of the token.}
+              last: {type: string, format: date-time, description: When a gateway last reported traffic of the run.}
     Refusals:
       type: array
       description: The 20 latest kinds of the gateways' own errors, newest first.
@@ -1600,6 +1613,7 @@ components:
             total: {$ref: "#/components/schemas/TrafficCounts"}
             stepSeconds: {type: integer}
             points: {type: array, items: {$ref: "#/components/schemas/TrafficCounts"}, description: "One for each step, starting at `from`."}
+            runs: {$ref: "#/components/schemas/Runs"}
             refusals: {$ref: "#/components/schemas/Refusals"}
             failures: {$ref: "#/components/schemas/FailedRequests"}
             client:
@@ -1700,6 +1714,7 @@ components:
                   from: {type: string, description: "The former proxy as namespace/name, if the caller may read it."}
                   to: {type: string}
                   reason: {enum: [cooldown, unhealthy, draining, proxy_gone, byte_limit]}
+            runs: {$ref: "#/components/schemas/Runs"}
             refusals: {$ref: "#/components/schemas/Refusals"}
             failures: {$ref: "#/components/schemas/FailedRequests"}
             bans: {type: array, items: {$ref: "#/components/schemas/AddressBan"}, description: "The latest ban of each address in the last 7 days, newest first. The parameters search and limit apply."}

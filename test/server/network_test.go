@@ -5,6 +5,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -38,6 +39,7 @@ const (
 
 	machineIP = "198.51.100.1"
 	siteIP    = "198.51.100.10"
+	crawlerIP = "198.51.100.30"
 	// ownExits are further addresses of the machine.
 	ownExits = "198.51.100.101-198.51.100.105"
 	// portsPerVendor is the number of proxies of each vendor.
@@ -103,13 +105,17 @@ type network struct {
 	ca     *authority.Authority
 	caFile string
 	roots  *x509.CertPool
+
+	mu sync.Mutex
+	// visitors holds the addresses that have connected to the site.
+	visitors map[string]bool
 }
 
 func newNetwork(t *testing.T) *network {
 	t.Helper()
 	dir, err := os.MkdirTemp(scratch, "test-")
 	check(t, errors.Join(err, os.Chmod(dir, 0o755)))
-	n := &network{dir: dir, caFile: filepath.Join(dir, "ca.crt"), roots: x509.NewCertPool()}
+	n := &network{dir: dir, caFile: filepath.Join(dir, "ca.crt"), roots: x509.NewCertPool(), visitors: map[string]bool{}}
 	check(t, authority.Ensure(n.caFile, filepath.Join(dir, "ca.key")))
 	n.ca, err = authority.Load(n.caFile, filepath.Join(dir, "ca.key"))
 	check(t, err)
@@ -118,7 +124,7 @@ func newNetwork(t *testing.T) *network {
 	shell(t, `ip link add wan type bridge; ip link set wan up; ip address add %s/24 dev wan
 		for i in 1 2 3 4 5; do ip address add 198.51.100.10$i/32 dev wan; done`, machineIP)
 	t.Cleanup(func() { shell(t, "ip link delete wan") })
-	for host, ip := range map[string]string{"site": siteIP, "vendor0": vendorIPs[0], "vendor1": vendorIPs[1], "crawler": "198.51.100.30"} {
+	for host, ip := range map[string]string{"site": siteIP, "vendor0": vendorIPs[0], "vendor1": vendorIPs[1], "crawler": crawlerIP} {
 		shell(t, `ip netns add %[1]s; ip link add %[1]s type veth peer name eth0 netns %[1]s; ip link set %[1]s master wan up
 			ip -n %[1]s address add %[2]s/24 dev eth0; ip -n %[1]s link set eth0 up; ip -n %[1]s link set lo up`, host, ip)
 		t.Cleanup(func() { shell(t, "ip link delete %[1]s; ip netns delete %[1]s", host) })
@@ -150,8 +156,9 @@ func onHost[T any](host string, f func() (T, error)) (result T, err error) {
 
 // startSite serves the caller's address over HTTP and HTTPS, or a ban page to the address in the parameter refuse.
 func (n *network) startSite(t *testing.T) {
-	certificate, err := n.ca.Certificate(siteIP)
-	check(t, err)
+	certificate := func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		return n.ca.Certificate(cmp.Or(hello.ServerName, siteIP))
+	}
 	site := &http.Server{ErrorLog: log.New(io.Discard, "", 0), Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		address, _, _ := net.SplitHostPort(r.RemoteAddr)
 		if r.URL.Query().Get("refuse") == address {
@@ -159,9 +166,18 @@ func (n *network) startSite(t *testing.T) {
 		}
 		_, _ = io.WriteString(w, address+"\n")
 	})}
+	site.ConnState = func(conn net.Conn, _ http.ConnState) {
+		address, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+
+		n.mu.Lock()
+		defer n.mu.Unlock()
+
+		n.visitors[address] = true
+	}
+
 	plain, plainErr := onHost("site", func() (net.Listener, error) { return net.Listen("tcp", siteIP+":80") })
 	secure, secureErr := onHost("site", func() (net.Listener, error) {
-		return tls.Listen("tcp", siteIP+":443", &tls.Config{Certificates: []tls.Certificate{*certificate}})
+		return tls.Listen("tcp", siteIP+":443", &tls.Config{GetCertificate: certificate})
 	})
 	check(t, errors.Join(plainErr, secureErr))
 	var serving sync.WaitGroup

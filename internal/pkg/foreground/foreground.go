@@ -39,6 +39,11 @@ func Find(cmd *cobra.Command, args []string) (child *exec.Cmd, code int) {
 
 // Run runs child until it exits, forwards signals to it, and returns its exit code. ctx only prevents the start.
 func Run(ctx context.Context, child *exec.Cmd) (code int, err error) {
+	return RunWith(ctx, child, child.Start)
+}
+
+// RunWith is like Run, with a function that starts child.
+func RunWith(ctx context.Context, child *exec.Cmd, start func() error) (code int, err error) {
 	// Install the handler first. Otherwise an early signal could kill this process and leave the child running.
 	signals := make(chan os.Signal, 8)
 	for _, s := range []os.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2} {
@@ -50,9 +55,14 @@ func Run(ctx context.Context, child *exec.Cmd) (code int, err error) {
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
 	}
-	if err := child.Start(); err != nil {
+
+	if err := start(); err != nil {
 		return startFailed(child, err), nil
 	}
+
+	w := startWitness(child.Args)
+	defer w.stop()
+
 	ended := make(chan error, 1)
 	go func() { ended <- child.Wait() }()
 	for {
@@ -60,7 +70,7 @@ func Run(ctx context.Context, child *exec.Cmd) (code int, err error) {
 		case err := <-ended:
 			return exitCode(child, err)
 		case s := <-signals:
-			if !fromTerminal(s) {
+			if !fromTerminal(s) && !w.reachedChild(s, child.Process.Pid) {
 				_ = child.Process.Signal(s) // the child may have exited
 			}
 		}

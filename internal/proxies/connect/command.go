@@ -1,8 +1,12 @@
 // Package connect implements `fairlead connect`: a proxy on loopback that adds a login, and passes each request on to
 // the gateway.
+//
+// A connection arrives as a proxy's client (relay.go), or was captured on its way to a public address (captured.go).
+// routes.go decides between the gateway and a direct connection, and trust.go whether HTTPS is intercepted.
 package connect
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -11,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,14 +27,20 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/leasecli"
 	"example.com/fairlead/internal/pkg/foreground"
+	"example.com/fairlead/internal/proxies/connect/capture"
+	"example.com/fairlead/internal/proxies/traffic"
 )
+
+const uncapturedClients = "Clients that ignore HTTPS_PROXY will crawl from this machine's own address: aiohttp without trust_env, " +
+	"Crawlee, Node.js before 24, Java and browsers"
 
 // options are the command's flags.
 type options struct {
 	cli.Connection
 	gateway, caFile                    string
-	pool, session                      string
+	pool, session, name                string
 	opaque, noPassword, allowPlaintext bool
+	intercept, noCapture, proxyPrivate bool
 	port                               uint16
 }
 
@@ -39,16 +50,17 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "connect [flags] [-- COMMAND [ARGUMENT...]]",
 		Short: "Run a crawler through the gateway",
-		Long: `Runs the command with the proxy variables set, and with a CA bundle for Python, Node.js and
-curl, so that each HTTPS request is rotated and checked for bans. Signals are forwarded to
-the command, and its exit code is returned.
+		Long: `Runs the command with the proxy variables and a CA bundle set, so that each HTTPS request is
+rotated and checked for bans. On Linux, the web connections of programs that ignore the
+variables are captured too. Private addresses and databases are reached directly. Signals are
+forwarded to the command, and its exit code is returned.
 
 The command gets a proxy on loopback with a password for this run, which adds the token and
 uses TLS to the gateway. Without a command, connect prints that proxy's URL and runs until
 it is stopped. See docs/proxies/crawlers.md.`,
 		Example: `  fairlead connect -- scrapy crawl shop
   fairlead connect --api-url https://proxy.example.com --token-file shop.token --pool vendor -- python3 crawl.py
-  fairlead connect --session browser-1 --opaque --no-password --port 9001    # for a browser`,
+  fairlead connect --session browser-1 --port 9001    # for a browser`,
 		Args: o.checkArguments,
 	}
 	f := cmd.Flags()
@@ -57,8 +69,12 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.StringVar(&o.pool, "pool", "", "use only this `pool`; own>vendor falls back to vendor")
 	f.StringVar(&o.session, "session", "", "keep one address, under this `name`")
 	f.BoolVar(&o.opaque, "opaque", false, "do not intercept HTTPS: sites see the client's own TLS, and each tunnel stays on one address")
+	f.BoolVar(&o.intercept, "intercept", false, "also intercept HTTPS for programs that do not read the CA bundle, such as a browser that has the CA")
+	f.BoolVar(&o.noCapture, "no-capture", false, "only set the variables, for a command that runs sudo; programs that ignore them connect directly")
+	f.BoolVar(&o.proxyPrivate, "proxy-private", false, "send requests for private addresses through the gateway too")
+	f.StringVar(&o.name, "name", "", "`name` of this run in the traffic statistics (default: the command and the machine)")
 	f.Uint16Var(&o.port, "port", 0, "`port` to listen on at 127.0.0.1 (default: a free one)")
-	f.BoolVar(&o.noPassword, "no-password", false, "listen without a password, for a browser; every user of this machine can then crawl with your token")
+	f.BoolVar(&o.noPassword, "no-password", false, "listen without a password; every user of this machine can then crawl with your token")
 	f.StringVar(&o.gateway, "gateway", "", "`URL` of the gateway, such as https://proxy.example.com:8091 (default: ask the API)")
 	f.StringVar(&o.caFile, "ca-file", "", "PEM `file` of certificates that verify the API and the gateway, besides the system's roots")
 	f.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "send the token to another machine without TLS, which exposes it to the network")
@@ -80,6 +96,15 @@ func (o *options) checkArguments(cmd *cobra.Command, _ []string) error {
 			return fmt.Errorf("--%s %q: the value cannot be empty, or contain a comma, a colon or a space", flag, f.Value)
 		}
 	}
+
+	if !traffic.ValidRunName(o.name) {
+		return fmt.Errorf("--name must have at most %d bytes, and only printable characters", traffic.MaxRunName)
+	}
+
+	if o.opaque && o.intercept {
+		return errors.New("--opaque and --intercept exclude each other")
+	}
+
 	if o.gateway != "" && o.TokenFile == "" {
 		return errors.New("--gateway requires --token-file, so that a local server's token is not sent to another gateway")
 	}
@@ -95,9 +120,6 @@ func (o *options) user() string {
 	if o.session != "" {
 		user += ",session=" + o.session
 	}
-	if !o.opaque {
-		user += ",intercept"
-	}
 	return user
 }
 
@@ -109,51 +131,127 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 			return &leasecli.Ended{Code: code}
 		}
 	}
-	warn := func(message string) { cmd.PrintErrln("fairlead:", message) }
+
+	log := &notices{warn: func(message string) { cmd.PrintErrln("fairlead:", message) }}
+
 	gateway, err := o.findGateway(ctx)
 	if err != nil {
 		return err
 	}
-	ca, err := gateway.checkLogin(ctx)
+
+	gateway.run = rand.Text() + " " + cmp.Or(o.name, defaultName(args))
+	trust := newTrust(o, args, log)
+
+	option := optionIntercept
+	if o.opaque {
+		option = ""
+	}
+
+	ca, err := gateway.checkLogin(ctx, option)
 	if err != nil {
 		return err
 	}
+
 	bundle := ""
 	if !o.opaque {
-		if bundle, err = writeBundle(ca, warn); err != nil {
+		if bundle, err = writeBundle(ca, log.warn); err != nil {
 			return err
 		}
-		defer func() { _ = os.Remove(bundle) }()
+		defer func() { _ = os.RemoveAll(filepath.Dir(bundle)) }()
 	}
+
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(int(o.port)))
 	if err != nil {
 		return fmt.Errorf("listen for the crawler (--port): %w", err)
 	}
-	r := &relay{gateway: gateway, warn: warn}
+
+	r := newRelay(gateway, addressOf(l.Addr()), trust, log)
+	r.routes.proxyPrivate = o.proxyPrivate
+
 	proxy := "http://" + l.Addr().String()
 	if !o.noPassword {
 		r.password = rand.Text()
 		proxy = "http://any:" + r.password + "@" + l.Addr().String()
 	}
 
+	if child != nil {
+		hosts := directHosts(gateway.reachesLoopback, log.warn)
+		child.Env = environment(proxy, l.Addr().String(), bundle, hosts)
+		r.routes.exempt(hosts)
+	}
+
 	// The relay outlasts ctx, because a crawler finishes its requests after Ctrl-C.
 	relaying, stop := context.WithCancel(context.WithoutCancel(ctx))
+
 	var serving sync.WaitGroup
+
+	defer r.summarize(context.WithoutCancel(ctx), cmd.ErrOrStderr())
 	defer serving.Wait()
 	defer stop()
+
 	serving.Go(func() { r.serve(relaying, l) })
+
 	if child == nil {
 		return stay(ctx, cmd, proxy, bundle)
 	}
-	child.Env = environment(proxy, l.Addr().String(), bundle, directHosts(gateway.reachesLoopback, warn))
-	code, err := foreground.Run(ctx, child)
-	if code != 0 {
+
+	return o.supervise(ctx, child, r)
+}
+
+// supervise runs child until it exits.
+func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) error {
+	captured := false
+
+	code, err := foreground.RunWith(ctx, child, func() error {
+		if o.noCapture {
+			return child.Start()
+		}
+
+		err := gainsPrivileges(child.Path)
+		if err == nil {
+			err = r.capture.Start(child)
+		}
+
+		if captured = !errors.Is(err, capture.ErrUnavailable); captured {
+			return err
+		}
+
+		r.log.warn(err.Error() + ". " + uncapturedClients)
+
+		return child.Start()
+	})
+
+	if r.capture.Stop() {
+		r.log.warn("the command left processes running, which can no longer open connections; wait for them, or pass --no-capture")
+	}
+
+	switch {
+	case code != 0:
 		return &leasecli.Ended{Code: code}
+	case err != nil || r.connections.Load() > 0:
+	case captured:
+		r.log.warn("the command sent no request through the gateway")
+	default:
+		r.log.warn("the command sent no request through the gateway; if it ignores HTTPS_PROXY, sites saw this machine's address")
 	}
-	if err == nil && !r.used.Load() {
-		warn("the command sent no request through the gateway; if it ignores HTTPS_PROXY, sites saw this machine's address")
-	}
+
 	return err
+}
+
+// gainsPrivileges returns capture.ErrUnavailable for a program such as sudo, which capture would keep from working.
+func gainsPrivileges(path string) error {
+	info, err := os.Stat(path)
+	if err != nil || os.Geteuid() == 0 {
+		return nil //nolint:nilerr // starting the program reports that
+	}
+
+	// A snap is a link to the program snap, whose helper is privileged.
+	target, _ := filepath.EvalSymlinks(path)
+	if info.Mode()&os.ModeSetuid == 0 && filepath.Base(target) != "snap" {
+		return nil
+	}
+
+	return fmt.Errorf("%w of %s, which gains privileges", capture.ErrUnavailable, filepath.Base(path))
 }
 
 // stay prints the proxy's URL, and waits for a signal. Standard output has only the URL, for scripts.

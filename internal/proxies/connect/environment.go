@@ -1,6 +1,8 @@
 package connect
 
 import (
+	"cmp"
+	_ "embed"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -11,6 +13,18 @@ import (
 
 	"example.com/fairlead/internal/proxies/hostname"
 )
+
+const (
+	bundleName = "bundle.pem"
+	// wgetVariable names the settings that wget reads before the user's. With GnuTLS, it ignores bundleVariables.
+	wgetVariable = "SYSTEM_WGETRC"
+	wgetName     = "wgetrc"
+)
+
+// certifiModule gives the bundle to the Python programs that trust only the roots of the package certifi.
+//
+//go:embed certifi.py
+var certifiModule []byte
 
 // bundleVariables name the certificates that OpenSSL and httpx, requests, curl, Node.js and git trust.
 var bundleVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "GIT_SSL_CAINFO"}
@@ -26,7 +40,7 @@ func environment(proxy, address, bundle string, hosts []string) []string {
 	// The last duplicate wins. Node.js's fetch ignores the proxy variables without the first.
 	env := append(os.Environ(), "NODE_USE_ENV_PROXY=1")
 	// The proxy's own address is listed because axios connects to it through Node.js, which would proxy that again.
-	direct := strings.Join(append(hosts, address), ",")
+	direct := strings.Join(slices.Concat(hosts, metadataHosts, []string{address}), ",")
 	for name, value := range map[string]string{"http_proxy": proxy, "https_proxy": proxy, "all_proxy": proxy, "no_proxy": direct} {
 		env = append(env, name+"="+value, strings.ToUpper(name)+"="+value)
 	}
@@ -34,6 +48,11 @@ func environment(proxy, address, bundle string, hosts []string) []string {
 		for _, name := range bundleVariables {
 			env = append(env, name+"="+bundle)
 		}
+
+		env = append(env, wgetVariable+"="+filepath.Join(filepath.Dir(bundle), wgetName))
+
+		// An empty entry would add the working directory.
+		env = append(env, "PYTHONPATH="+strings.TrimSuffix(filepath.Dir(bundle)+":"+os.Getenv("PYTHONPATH"), ":"))
 	}
 	return env
 }
@@ -56,8 +75,8 @@ func directHosts(reachesLoopback bool, warn func(string)) []string {
 	return hosts
 }
 
-// writeBundle writes a temporary file with the gateway's CA and the certificates that were trusted before. Those are
-// still needed for hosts that are reached directly or are not intercepted.
+// writeBundle writes a file in a new temporary directory, beside those that lead certifi and wget to it. The file has the gateway's CA and the
+// certificates that were trusted before. Those are still needed for hosts that are reached directly or are not intercepted.
 func writeBundle(ca []byte, warn func(string)) (string, error) {
 	bundle := slices.Concat(ca, systemRoots(warn))
 	for _, name := range slices.Concat(bundleVariables, []string{"SSL_CERT_DIR"}) {
@@ -73,17 +92,37 @@ func writeBundle(ca []byte, warn func(string)) (string, error) {
 			bundle = append(bundle, certificates...)
 		}
 	}
-	f, err := os.CreateTemp("", "fairlead-ca-*.pem")
+
+	dir, err := os.MkdirTemp("", "fairlead-ca-")
 	if err != nil {
 		return "", errors.New("write the CA bundle; check $TMPDIR: " + err.Error()) // not wrapped, or Explain would blame the token file
 	}
-	_, err = f.Write(certificatesIn(bundle))
-	// The file has no secret, and the command may switch to another user.
-	if err := errors.Join(err, f.Chmod(0o644), f.Close()); err != nil {
-		_ = os.Remove(f.Name())
+
+	dir, _ = filepath.Abs(dir) // otherwise it stays relative
+
+	wgetrc := cmp.Or(os.Getenv(wgetVariable), "/etc/wgetrc")
+	settings, _ := os.ReadFile(filepath.Clean(wgetrc))
+	settings = fmt.Appendf(settings, "\nca_certificate = %s\n", filepath.Join(dir, bundleName))
+
+	// The command may switch to another user.
+	for name, content := range map[string][]byte{bundleName: certificatesIn(bundle), "certifi.py": certifiModule, wgetName: settings} {
+		file := filepath.Join(dir, name)
+		mode := os.FileMode(0o644)
+
+		if info, err := os.Stat(wgetrc); err == nil && name == wgetName {
+			mode &= info.Mode() | 0o600 // the settings can hold a login
+		}
+
+		err = errors.Join(err, os.WriteFile(file, content, 0o600), os.Chmod(file, mode))
+	}
+
+	if err := errors.Join(err, os.Chmod(dir, 0o755)); err != nil { // #nosec G302
+		_ = os.RemoveAll(dir)
+
 		return "", fmt.Errorf("write the CA bundle: %w", err)
 	}
-	return filepath.Abs(f.Name())
+
+	return filepath.Join(dir, bundleName), nil
 }
 
 // readCertificates returns the certificates of a file, or of the readable files in a directory.

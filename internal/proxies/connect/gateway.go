@@ -19,6 +19,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/hostname"
 )
 
@@ -36,6 +37,10 @@ type remote struct {
 	user, token string
 	// reachesLoopback is true if a proxy fetches from this machine's loopback interface, as in `fairlead dev`.
 	reachesLoopback bool
+	// reachesPrivate is true if the proxies are on a private network, and asked if the API has said so or not.
+	reachesPrivate, asked bool
+	// run is the value of gateway.HeaderRun.
+	run string
 }
 
 // findGateway returns the gateway of --gateway, or else asks the API. The first needs no access to the API.
@@ -58,7 +63,11 @@ func (o *options) findGateway(ctx context.Context) (*remote, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &remote{url: u, tls: config, user: o.user(), token: token, reachesLoopback: found.ReachesLoopback && hostname.IsLoopback(u.Hostname())}, nil
+
+	return &remote{
+		url: u, tls: config, user: o.user(), token: token, asked: o.gateway == "",
+		reachesLoopback: found.ReachesLoopback && hostname.IsLoopback(u.Hostname()), reachesPrivate: found.ReachesPrivate,
+	}, nil
 }
 
 func (o *options) askAPI(ctx context.Context, config *tls.Config, token string) (client.Gateway, error) {
@@ -148,13 +157,21 @@ func explainTLS(err error) error {
 	return err
 }
 
-// checkLogin has the gateway verify the login, and returns the gateway's CA.
-func (g *remote) checkLogin(ctx context.Context) (ca []byte, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, g.url.Scheme+"://"+g.url.Host+gateway.PathCA, http.NoBody)
+// checkLogin has the gateway verify the login with more options, and returns the gateway's CA.
+func (g *remote) checkLogin(ctx context.Context, more string) (ca []byte, err error) {
+	return g.get(ctx, gateway.PathCA, gateway.ContentTypeCA, more)
+}
+
+// get requests a path of the gateway itself.
+func (g *remote) get(ctx context.Context, path, contentType, more string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, g.url.Scheme+"://"+g.url.Host+path, http.NoBody)
 	if err != nil {
 		return nil, err
 	}
-	request.Header.Set("Proxy-Authorization", g.authorization(""))
+
+	request.Header.Set("Proxy-Authorization", g.authorization(more))
+	request.Header.Set(gateway.HeaderRun, g.run)
+
 	response, err := httpClient(g.tls).Do(request)
 	if err != nil { // not wrapped, or Explain would blame the API
 		return nil, fmt.Errorf("cannot reach the gateway at %s (--gateway sets another address): %s", g.url, explainTLS(err).Error())
@@ -163,11 +180,11 @@ func (g *remote) checkLogin(ctx context.Context) (ca []byte, err error) {
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("read the CA of the gateway at %s: %w", g.url, err)
+		return nil, fmt.Errorf("read %s of the gateway at %s: %w", path, g.url, err)
 	case response.Header.Get("Fairlead-Error") != "":
 		return nil, fmt.Errorf("%s refused the login: %s", g.url, strings.TrimSpace(string(body)))
-	case response.StatusCode != http.StatusOK || response.Header.Get("Content-Type") != gateway.ContentTypeCA:
-		return nil, fmt.Errorf("%s is not a Fairlead gateway: it responds to %s with %s", g.url, gateway.PathCA, response.Status)
+	case response.StatusCode != http.StatusOK || response.Header.Get("Content-Type") != contentType:
+		return nil, fmt.Errorf("%s is not a Fairlead gateway: it responds to %s with %s", g.url, path, response.Status)
 	}
 	return body, nil
 }
@@ -175,6 +192,16 @@ func (g *remote) checkLogin(ctx context.Context) (ca []byte, err error) {
 // authorization returns the Proxy-Authorization header for the flags' options and more, which may be "".
 func (g *remote) authorization(more string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(g.user+","+more+":"+g.token))
+}
+
+// appendLogin appends the fields that identify the token and the run to a request's head.
+func (g *remote) appendLogin(head []byte, more string) []byte {
+	head = http1.AppendField(head, "Proxy-Authorization", g.authorization(more))
+
+	// A gateway of 0.6.0 drops only the unknown fields that are listed as hop-by-hop.
+	head = http1.AppendField(head, "Proxy-Connection", gateway.HeaderRun)
+
+	return http1.AppendField(head, gateway.HeaderRun, g.run)
 }
 
 // halfCloser is a TCP or TLS connection.

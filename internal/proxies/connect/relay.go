@@ -2,14 +2,12 @@ package connect
 
 import (
 	"context"
-	"crypto/subtle"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"net/url"
+	"net/netip"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +15,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"example.com/fairlead/internal/proxies/connect/capture"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 
@@ -38,16 +37,38 @@ type relay struct {
 	gateway *remote
 	// password is "" if clients need none.
 	password string
-	warn     func(string)
+	routes   *routes
+	trust    *trust
+	capture  *capture.Capture
+	log      *notices
 
 	warnings rate.Sometimes
-	// used is true once a request has been passed on.
-	used atomic.Bool
+	// connections counts those to the gateway, and bytes what they have carried.
+	connections, bytes atomic.Int64
+}
+
+// crawler is a client's connection.
+type crawler struct {
+	*http1.Conn
+	program
+	tcp *net.TCPConn
+	// to is the address that a captured connection was meant for.
+	to netip.AddrPort
+}
+
+func newRelay(gateway *remote, listener netip.AddrPort, t *trust, log *notices) *relay {
+	routes := &routes{gateway: gateway, listener: listener, log: log}
+	routes.services.Limit = maxRemembered
+	routes.public.Limit = maxRemembered
+
+	return &relay{
+		gateway: gateway, routes: routes, trust: t, log: log, capture: &capture.Capture{Listener: listener, Policy: routes},
+		warnings: rate.Sometimes{Interval: warnInterval},
+	}
 }
 
 // serve serves the TCP listener l until ctx is canceled, and then closes it and all connections.
 func (r *relay) serve(ctx context.Context, l net.Listener) {
-	r.warnings.Interval = warnInterval
 	var clients sync.WaitGroup
 	defer clients.Wait()
 	context.AfterFunc(ctx, func() { _ = l.Close() })
@@ -60,7 +81,7 @@ func (r *relay) serve(ctx context.Context, l net.Listener) {
 		if ctx.Err() != nil {
 			return
 		}
-		r.warnings.Do(func() { r.warn(err.Error()) }) // usually the limit on open files
+		r.warnings.Do(func() { r.log.warn(err.Error()) }) // usually the limit on open files
 		time.Sleep(acceptPause)
 	}
 }
@@ -68,102 +89,156 @@ func (r *relay) serve(ctx context.Context, l net.Listener) {
 func (r *relay) serveClient(ctx context.Context, tcp *net.TCPConn) {
 	defer func() { _ = tcp.Close() }()
 	defer context.AfterFunc(ctx, func() { abort(tcp) })()
-	client := http1.NewConn(tcp, noTimeout)
+
+	origin, redirected := r.capture.Origin(addressOf(tcp.RemoteAddr()))
+	c := &crawler{Conn: http1.NewConn(tcp, noTimeout), tcp: tcp, to: origin.To}
+	c.pid = origin.PID
+	c.captured = redirected && origin.To != r.routes.listener
+
+	if c.captured {
+		r.serveCaptured(ctx, c)
+	} else {
+		r.serveRequests(ctx, c)
+	}
+}
+
+// serveRequests serves a connection that carries HTTP.
+func (r *relay) serveRequests(ctx context.Context, c *crawler) {
 	var request http1.Head
-	client.ReadUntil(time.Now().Add(firstRequestTimeout))
-	err := client.ReadRequest(&request)
-	client.ReadUntil(time.Time{})
+
+	c.ReadUntil(time.Now().Add(firstRequestTimeout))
+	err := c.ReadRequest(&request)
+	c.ReadUntil(time.Time{})
+
 	if errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) {
-		refuse(tcp, http.StatusBadRequest, "invalid_request", err.Error())
+		refuse(c.tcp, http.StatusBadRequest, "invalid_request", err.Error())
 	}
-	if err != nil {
-		return
-	}
-	if _, ok := r.optionsOf(&request); !ok {
-		refuse(tcp, http.StatusProxyAuthRequired, "unauthorized", "the password of this run is missing or wrong; for a browser, pass --no-password")
-		return
-	}
-	gateway, err := r.gateway.dial(ctx)
-	if err != nil {
-		if ctx.Err() == nil {
-			r.warnings.Do(func() { r.warn(err.Error()) })
-		}
-		refuse(tcp, http.StatusBadGateway, "gateway_unreachable", err.Error())
-		return
-	}
-	defer func() { _ = gateway.Close() }()
-	defer context.AfterFunc(ctx, func() { _ = gateway.Close() })()
-	r.used.Store(true)
 
-	sent := make(chan struct{})
-	go func() {
-		defer close(sent)
-		r.sendRequests(gateway, client, &request)
-		// The gateway finishes its responses, and notices a request that has broken off.
-		_ = gateway.CloseWrite()
-		_, _ = io.Copy(io.Discard, client)
-	}()
-	if _, err := io.Copy(tcp, gateway); err != nil {
-		abort(tcp)
+	if err != nil {
+		return
 	}
-	_ = tcp.CloseWrite()
-	_ = gateway.Close()
-	defer time.AfterFunc(lingerTimeout, func() { _ = tcp.Close() }).Stop()
-	<-sent
+
+	if _, ok := r.optionsOf(c, &request); !ok {
+		refuse(c.tcp, http.StatusProxyAuthRequired, "unauthorized", "the password of this run is missing or wrong; for a browser, pass --no-password")
+
+		return
+	}
+
+	// A client may use one connection to its proxy for a site, and then for its own network.
+	if r.directAddress(ctx, c, &request) != "" || r.serveThroughGateway(ctx, c, &request) {
+		r.serveDirectly(ctx, c, &request)
+	}
 }
 
-// sendRequests passes on request and those that follow it, until one fails or lacks the password.
-func (r *relay) sendRequests(gateway io.Writer, client *http1.Conn, request *http1.Head) {
-	for {
-		options, ok := r.optionsOf(request)
-		if !ok {
-			return
-		}
-		head := requestHead(request, r.gateway.authorization(options))
-		if request.Method == http.MethodConnect || request.Lists("upgrade") && strings.EqualFold(request.Get("Upgrade"), "websocket") {
-			// What follows is not HTTP, unless the request is refused. The gateway must then close the connection,
-			// because a second attempt on it would keep the client's login.
-			if _, err := gateway.Write(append(head, "Connection: close\r\n\r\n"...)); err == nil {
-				_, _ = io.Copy(gateway, client)
+// serveThroughGateway passes on request and those that follow it. It returns true at one that is to go directly.
+func (r *relay) serveThroughGateway(ctx context.Context, c *crawler, request *http1.Head) (switches bool) {
+	gateway, err := r.dialGateway(ctx)
+	if err != nil {
+		refuse(c.tcp, http.StatusBadGateway, "gateway_unreachable", err.Error())
+
+		return false
+	}
+
+	return pump(ctx, c, gateway, &r.bytes, func(up *upstream) bool {
+		for r.sendRequest(up, c, request) && c.ReadRequest(request) == nil {
+			if _, ok := r.optionsOf(c, request); ok && r.directAddress(ctx, c, request) != "" {
+				return true
 			}
-			return
 		}
-		body := client.Body(request)
-		if body.Send(gateway, append(head, "\r\n"...), request.Length == http1.Chunked, func(int) {}) != nil || client.ReadRequest(request) != nil {
-			return
-		}
+
+		return false
+	})
+}
+
+func (r *relay) dialGateway(ctx context.Context) (halfCloser, error) {
+	gateway, err := r.gateway.dial(ctx)
+
+	if err == nil {
+		r.connections.Add(1)
+	} else if ctx.Err() == nil {
+		r.warnings.Do(func() { r.log.warn(err.Error()) })
+	}
+
+	return gateway, err
+}
+
+// sendRequest passes on a request if it has the password, and reports whether another may follow.
+func (r *relay) sendRequest(up *upstream, c *crawler, request *http1.Head) bool {
+	options, ok := r.optionsOf(c, request)
+	if !ok {
+		return false
+	}
+
+	target := request.Target
+	if c.captured {
+		target = "http://" + strings.TrimSuffix(c.authorityFor(request.Get("Host")), ":80") + target
+	}
+
+	intercept := ""
+	if request.Method == http.MethodConnect {
+		intercept = r.trust.optionFor(c.program)
+	}
+
+	head := r.gateway.appendLogin(requestHead(request, target), options+","+intercept)
+
+	if request.Method != http.MethodConnect && !isWebSocket(request) {
+		body := c.Body(request)
+
+		return body.Send(up, append(head, "\r\n"...), request.Length == http1.Chunked, func(int) {}) == nil
+	}
+
+	// What follows is not HTTP, unless the request is refused. The gateway must then close the connection, because a
+	// second attempt on it would keep the client's login.
+	if _, err := up.Write(append(head, "Connection: close\r\n\r\n"...)); err == nil {
+		r.sendTunnel(up, c, c, intercept != "")
+	}
+
+	return false
+}
+
+// sendTunnel copies data, which c sends, until either side closes.
+func (r *relay) sendTunnel(up *upstream, c *crawler, data io.Reader, intercepted bool) {
+	if !intercepted {
+		_, _ = io.Copy(up, data)
+
+		return
+	}
+
+	h := &handshake{Writer: up, trust: r.trust, key: c.key()}
+	_, _ = io.Copy(h, data)
+
+	if !up.ended.Load() {
+		h.clientClosed()
 	}
 }
 
-// optionsOf returns the user name of a request, which may add options to those of the flags. ok reports whether the
-// request has the password, or needs none.
-func (r *relay) optionsOf(request *http1.Head) (options string, ok bool) {
-	_, encoded, _ := strings.Cut(request.Get("Proxy-Authorization"), " ")
-	login, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded)) // an invalid login lacks the password
-	options, password, _ := strings.Cut(string(login), ":")
-	// Node.js does not decode the user name of a proxy URL.
-	if decoded, err := url.PathUnescape(options); err == nil && !strings.Contains(options, "=") && !strings.Contains(decoded, ":") {
-		options = decoded
-	}
-	return options, r.password == "" || subtle.ConstantTimeCompare([]byte(password), []byte(r.password)) == 1
+func isWebSocket(request *http1.Head) bool {
+	return request.Lists("upgrade") && strings.EqualFold(request.Get("Upgrade"), "websocket")
 }
 
-// requestHead returns the head of a request with another login, and without the empty line that ends it.
-func requestHead(request *http1.Head, authorization string) []byte {
+// requestHead returns the head of a request with another target, and without a login or the empty line that ends it.
+func requestHead(request *http1.Head, target string) []byte {
 	version := "HTTP/1.1"
 	if request.Old {
 		version = "HTTP/1.0"
 	}
-	head := fmt.Appendf(nil, "%s %s %s\r\n", request.Method, request.Target, version)
+	head := fmt.Appendf(nil, "%s %s %s\r\n", request.Method, target, version)
 	for _, f := range request.Fields {
 		if !f.Is("Proxy-Authorization") {
 			head = http1.AppendField(head, f.Name, f.Value)
 		}
 	}
-	return http1.AppendField(head, "Proxy-Authorization", authorization)
+
+	return head
 }
 
-// refuse responds to a connection's first request as the gateway would, and ends the connection.
+func addressOf(a net.Addr) netip.AddrPort {
+	address, _ := netip.ParseAddrPort(a.String()) // that of a TCP connection is valid
+
+	return address
+}
+
+// refuse responds to a request as the gateway would, and ends the connection.
 func refuse(tcp *net.TCPConn, status int, code, message string) {
 	body := "fairlead connect: " + message + "\n"
 	head := http1.AppendField(http1.AppendStatus(nil, status, http.StatusText(status)), "Fairlead-Error", code)

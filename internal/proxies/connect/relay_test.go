@@ -22,7 +22,10 @@ func startRelay(t *testing.T, gateway http.HandlerFunc) (dial func(request strin
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &relay{gateway: &remote{url: &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}}, warn: func(string) {}}
+
+	log := &notices{warn: func(string) {}}
+	r := newRelay(&remote{url: &url.URL{Scheme: "http", Host: server.Listener.Addr().String()}}, addressOf(l.Addr()), newTrust(&options{}, nil, log), log)
+
 	var serving sync.WaitGroup
 	serving.Go(func() { r.serve(t.Context(), l) })
 	t.Cleanup(serving.Wait)

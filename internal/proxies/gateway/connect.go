@@ -102,6 +102,8 @@ func (x *exchange) serveTunnel(ctx context.Context, r *response, reply []byte) {
 			x.options.Log.InfoContext(ctx, "a tunnel returned no data; another proxy carries it", "target", x.target.host, "proxy", r.Proxy.Name, "failed", first.Proxy.Name)
 		}
 	}
+
+	x.crawl.update(func(s *RunSummary) { s.Tunnels++ })
 	x.metrics.of(r.Slot).requests.Inc()
 	m.opening = r
 	m.relay(r, x.body)

@@ -104,6 +104,9 @@ func (f *failover) next(ctx context.Context, noWait bool) (attempt, error) {
 		}
 		return a, err
 	}
+
+	f.crawl.used(a)
+
 	f.waited += a.waited
 	if a.Moved != "" {
 		f.moved = a.Moved

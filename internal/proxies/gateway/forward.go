@@ -86,6 +86,8 @@ type exchange struct {
 
 // forward serves a request other than CONNECT, and reports whether the connection can carry another.
 func (p *peer) forward(ctx context.Context, t target) bool {
+	p.crawl.update(func(s *RunSummary) { s.Requests++ })
+
 	x, _ := exchanges.Get().(*exchange)
 	defer exchanges.Put(x)
 	*x = exchange{failover: failover{peer: p, target: t}, needsAttempt: true}

@@ -94,6 +94,7 @@ type Gateway struct {
 	redirects  redirects
 	pacing     pacing
 	controls   controls
+	runs       runs
 
 	draining atomic.Bool
 	mu       sync.Mutex
@@ -127,6 +128,7 @@ func New(o Options) (*Gateway, error) {
 	g.pacing.broker = broker
 	g.pacing.shared.Limit = maxSharedHosts
 	g.controls.latest.Limit = maxControls
+	g.runs.latest.Limit = maxRuns
 	g.slow.slowest.Limit = maxSlowHosts
 	g.redirects.pending.Limit = maxRedirects
 	g.redirects.banPages.Limit = maxRedirects

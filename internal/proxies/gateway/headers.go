@@ -21,7 +21,7 @@ var droppedFields = func() (byLength [32][]string) {
 		"Connection", "Keep-Alive", "TE", "Transfer-Encoding", "Upgrade", "Expect",
 		"Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
 		"Forwarded", "X-Forwarded-For", "X-Real-IP", "Via",
-		headerProxy, headerLease, headerMoved, headerWarning, headerError,
+		headerProxy, headerLease, headerMoved, headerWarning, headerError, HeaderRun,
 	} {
 		byLength[len(name)] = append(byLength[len(name)], name)
 	}

@@ -86,6 +86,11 @@ func (p *peer) advice(err error, f *failover) string {
 	if _, invalid := errors.AsType[upstream.CertificateError](err); invalid {
 		return "to accept it, set `insecureSkipVerify: true` for " + f.target.host + " in the targets file, or pass its CA as --gateway-target-ca"
 	}
+
+	if isProxyRefusal(err) && hostname.LooksPrivate(f.target.host) {
+		return "if " + f.target.host + " is on your own network, add it to NO_PROXY"
+	}
+
 	_, handshake := errors.AsType[upstream.HandshakeError](err)
 	_, response := errors.AsType[responseError](err)
 	unreadable := errors.Is(err, http1.ErrMalformed) || errors.Is(err, http1.ErrTooLarge) || errors.Is(err, errNestedConnect)
@@ -97,6 +102,14 @@ func (p *peer) advice(err error, f *failover) string {
 		return p.tunnelAdvice()
 	}
 	return ""
+}
+
+// isProxyRefusal reports whether err is a proxy's own response to a tunnel or a plain request.
+func isProxyRefusal(err error) bool {
+	_, tunnel := errors.AsType[*upstream.RefusedError](err)
+	page, ok := errors.AsType[*slots.Refusal](err)
+
+	return tunnel || ok && page.Code == "upstream_failed"
 }
 
 func gotNoReply(err error) bool {

@@ -39,6 +39,8 @@ type peer struct {
 	login         *login
 	authorization string
 	routing       routing
+	// crawl is the run of `fairlead connect` that the connection belongs to, or nil.
+	crawl *run
 	// intercepted is the target of all requests inside an intercepted tunnel.
 	intercepted *target
 	// rules are those of the current request's target.
@@ -113,9 +115,14 @@ func (p *peer) serveHTTP(ctx context.Context) {
 func (p *peer) handle(ctx context.Context) bool {
 	p.unread = p.request.Length != 0
 	p.restoreLogin()
-	if p.asksForCA() {
+
+	switch {
+	case p.asksFor(PathCA):
 		return p.serveCA(ctx)
+	case p.asksFor(PathRun):
+		return p.serveRun(ctx)
 	}
+
 	t, err := parseTarget(&p.request, p.intercepted)
 	if err == nil && p.intercepted == nil {
 		err = p.authenticate()

@@ -68,6 +68,7 @@ func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {
 	if f.meter != nil {
 		e.Key = traffic.Key{Host: f.target.host, Proxy: s.Proxy.Name}
 		e.Token = s.Token()
+		e.Run = f.crawl.nameOrEmpty()
 		f.meter.Add(e)
 	}
 }

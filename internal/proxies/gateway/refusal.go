@@ -52,6 +52,8 @@ func (p *peer) refusalOf(err error, f *failover) *slots.Refusal {
 	default:
 		reason = invalidRequest("")
 	}
+
+	p.crawl.update(func(s *RunSummary) { s.Refused[reason.Code]++ })
 	p.metrics.errors.WithLabelValues(reason.Code).Inc()
 	counted := traffic.Refused{Status: reason.Status, Reason: reason.Code, Cause: reason.Cause}
 	if reason.Code != "invalid_request" { // that message may quote the request

@@ -108,6 +108,7 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcom
 	case v.Action != classify.Deliver && time.Since(x.arrived)+v.After < x.options.TurnWait:
 		x.chooseAddress(ctx, r, o, v)
 		x.needsAttempt = x.rest(ctx, v.After)
+		x.countWait(WaitSite, v.After)
 	default:
 		x.lastTry = true
 		x.needsAttempt = x.fallback == nil

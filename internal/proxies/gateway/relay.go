@@ -147,6 +147,8 @@ func (m *monitor) beforeRequest(seen observation, turns int) {
 		}
 
 		waited, err := m.hold.AwaitTurn(m.ctx)
+		f.countWait(WaitSetting, waited)
+
 		if m.afterWait(waited, err); err != nil {
 			return
 		}

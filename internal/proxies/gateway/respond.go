@@ -13,6 +13,11 @@ import (
 func (x *exchange) respond(ctx context.Context, r *response) bool {
 	counters := x.metrics.of(r.Slot)
 	counters.requests.Inc()
+
+	if r.result == traffic.OK {
+		x.crawl.update(func(s *RunSummary) { s.Served++ })
+	}
+
 	b := x.appendResponseHead(x.scratch[:0], r)
 	if r.head.Status == http.StatusSwitchingProtocols {
 		if x.uploaded() {

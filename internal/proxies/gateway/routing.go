@@ -30,6 +30,9 @@ func (p *peer) applyTarget(ctx context.Context, host string) error {
 	if err := p.slots.Login(ctx, p.login.token); err != nil {
 		return err
 	}
+
+	p.joinRun()
+
 	p.rules = p.slots.Rules(host)
 	rules := &p.rules
 	switch {
@@ -111,6 +114,8 @@ func withoutPool(lists map[string][]string) map[string][]string {
 // refuseBlocked responds to a request for a blocked host, and reports whether the connection can carry another.
 // Unlike refuse, it counts no failure, because the operator asked for this outcome.
 func (p *peer) refuseBlocked(host string) bool {
+	p.crawl.update(func(s *RunSummary) { s.Refused[errBlocked.Code]++ })
+
 	if p.request.Method == http.MethodConnect {
 		p.unread = p.conn.Buffered()
 	}

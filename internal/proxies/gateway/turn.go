@@ -94,6 +94,10 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.
 		r.Hurry = r.Hurry || t.banned
 	}
 
+	if f.crawl != nil {
+		defer func(started time.Time) { f.countWait(WaitProxy, time.Since(started)) }(time.Now())
+	}
+
 	return f.slots.Get(ctx, r)
 }
 
@@ -109,7 +113,10 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 	f.metrics.waiting.Add(1)
 	defer f.metrics.waiting.Add(-1)
 
-	for started := time.Now(); ; {
+	started := time.Now()
+	defer func() { f.countWait(WaitSite, time.Since(started)) }()
+
+	for {
 		request := f.turnRequest(r)
 		request.Sections = f.sections()
 		request.Waited += time.Since(started)

@@ -26,14 +26,14 @@ type Meter struct {
 
 type sampleKey struct {
 	Key
-	token string
+	token, run string
 }
 
 // Add counts an event.
 func (m *Meter) Add(e *Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	i, ok := m.index[sampleKey{e.Key, e.Token}]
+	i, ok := m.index[sampleKey{e.Key, e.Token, e.Run}]
 	if !ok {
 		i = m.admit(e)
 	}
@@ -56,17 +56,21 @@ func (m *Meter) admit(e *Event) int {
 	if m.index == nil {
 		m.index, m.hosts = map[sampleKey]int{}, map[string]struct{}{}
 	}
-	key := sampleKey{e.Key, e.Token}
+	key := sampleKey{e.Key, e.Token, e.Run}
 	_, known := m.hosts[key.Host]
 	if len(m.samples) < meterSamples && (known || len(m.hosts) < meterHosts || e.Result == Banned || e.Result == RateLimited) {
 		m.hosts[key.Host] = struct{}{}
 	} else {
 		key.Host = ""
+		if len(m.samples) >= meterSamples {
+			key.run = ""
+		}
+
 		if i, ok := m.index[key]; ok {
 			return i
 		}
 	}
 	m.index[key] = len(m.samples)
-	m.samples = append(m.samples, Sample{Key: key.Key, Token: key.token})
+	m.samples = append(m.samples, Sample{Key: key.Key, Token: key.token, Run: key.run})
 	return len(m.samples) - 1
 }

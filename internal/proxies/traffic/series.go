@@ -68,7 +68,9 @@ type entry struct {
 	refusal *client.Refusal
 	// service is set for a site, or a site and a proxy, once it has been tried.
 	service *Service
-	weight  int64
+	// active is the time of the latest traffic in Unix nanoseconds, in a table of runs.
+	active int64
+	weight int64
 }
 
 // table tracks the traffic of a bounded number of keys, such as sites or proxies. It prefers the keys with the

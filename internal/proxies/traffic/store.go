@@ -43,6 +43,7 @@ type shard struct {
 	// pairs holds the traffic of each combination of host and proxy. It covers only the hosts in the sites table.
 	pairs    table[Key]
 	refusals table[refusalKey]
+	runs     table[runKey]
 	// failures holds lists in time order, none of which is empty.
 	failures map[failureKind][]storedFailure
 }
@@ -70,6 +71,7 @@ func (s *Store) AddBatch(id string, b Batch, now time.Time) {
 	for i := range b.Samples {
 		sample := &b.Samples[i]
 		s.add(sample.Key, b.Client, &sample.counts, sample.shifted(now.UnixNano()-b.Now, now.UnixNano()), now)
+		s.shardOf(team.NamespaceOf(sample.Proxy), now).addRun(sample, b.Client, now)
 	}
 	for i := range b.Refusals {
 		s.addRefusal(&b.Refusals[i], b.Client, now)
@@ -122,7 +124,7 @@ func (s *Store) shardOf(namespace string, now time.Time) *shard {
 			pools: newTable[string](200, 400, true), proxies: newTable[string](20_000, 24_000, false),
 			sites: newTable[string](500, 1000, true), pairs: newTable[Key](8000, 10_000, false),
 			clients: newTable[string](200, 400, true), refusals: newTable[refusalKey](1000, 2000, false),
-			failures: map[failureKind][]storedFailure{},
+			runs: newTable[runKey](1000, 2000, false), failures: map[failureKind][]storedFailure{},
 		}
 	}
 	return s.shards[namespace]
@@ -149,6 +151,7 @@ func (s *Store) age(now time.Time) {
 		t.proxies.age(now)
 		t.clients.age(now)
 		t.refusals.age(now)
+		t.runs.age(now)
 		t.sites.age(now)
 		t.pairs.age(now)
 		day := s.period(client.LastDay, now)
@@ -201,6 +204,8 @@ func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 	}
 	t := client.Traffic{TrafficPeriod: p.TrafficPeriod, Total: p.sum(entries...).view(), StepSeconds: int(step), Refusals: s.refusals(q, p)}
 	t.Failures = s.failures(q, now)
+	t.Runs = s.runs(q, p)
+
 	for i := range points {
 		t.Points = append(t.Points, points[i].view())
 	}
@@ -257,6 +262,7 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 	}
 	site.Other, site.Refusals = other.view(), s.refusals(client.TrafficQuery{Site: host}, p)
 	site.Failures = s.failures(client.TrafficQuery{Site: host, Window: w}, now)
+	site.Runs = s.runs(client.TrafficQuery{Site: host}, p)
 
 	// These counts belong to no proxy.
 	site.Other.Refused = 0

@@ -44,6 +44,8 @@ type Event struct {
 	Token string
 	// Client is the name of the client, for an event that is added to a Store directly.
 	Client string
+	// Run is the name of a run of `fairlead connect`, or empty.
+	Run    string
 	At     time.Time
 	Result Result
 	// Reported is true if the event comes from a client's report on a lease, rather than from the gateway.
@@ -91,10 +93,11 @@ func (b *Batch) OnWire() []Sample {
 	return samples
 }
 
-// Sample sums the events of one Key and Token.
+// Sample sums the events of one Key, Token and Run.
 type Sample struct {
 	Key
 	Token        string `json:"-"`
+	Run          string `json:"run,omitempty"`
 	WireSent     int64  `json:"wireSent,omitempty"`
 	WireReceived int64  `json:"wireReceived,omitempty"`
 	counts
@@ -133,7 +136,9 @@ func (s *Sample) Add(e *Event) {
 
 // Valid reports whether s could have come from a Meter.
 func (s *Sample) Valid() bool {
-	return min(s.Sent, s.Received, s.WireSent, s.WireReceived, s.Latency, s.Wait) >= 0 && (s.Failure == "" || s.Failure == Banned || s.Failure == RateLimited || s.Failure == Failed)
+	knownFailure := s.Failure == "" || s.Failure == Banned || s.Failure == RateLimited || s.Failure == Failed
+
+	return min(s.Sent, s.Received, s.WireSent, s.WireReceived, s.Latency, s.Wait) >= 0 && knownFailure && ValidRunName(s.Run)
 }
 
 // counts is the compact form of client.TrafficCounts.

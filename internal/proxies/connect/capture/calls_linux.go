@@ -1,0 +1,211 @@
+package capture
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// payloadBytes is enough to recognize a datagram's protocol.
+	payloadBytes = 8
+	// sizeofStorage is the size of struct sockaddr_storage.
+	sizeofStorage = 128
+)
+
+// notification is struct seccomp_notif.
+type notification struct {
+	id     uint64
+	thread uint32
+	_      uint32
+	number int32
+	_      uint32
+	_      uint64
+	args   [6]uint64
+}
+
+// reply is struct seccomp_notif_resp.
+type reply struct {
+	id    uint64
+	_     int64
+	error int32
+	flags uint32
+}
+
+// errProceed is the result of a call that the kernel is to carry out.
+var errProceed = errors.New("proceed")
+
+// serve answers the reported calls until listener is closed.
+func (c *Capture) serve(listener *os.File) {
+	raw, _ := listener.SyscallConn() // it fails only for a nil file
+
+	_ = raw.Read(func(fd uintptr) (done bool) {
+		for isReadable(fd) {
+			var n notification
+
+			// This fails if the caller has been interrupted or killed since.
+			if ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_RECV, &n) != nil {
+				continue
+			}
+
+			r := reply{id: n.id}
+
+			result := c.resultOf(fd, &n)
+			if errno, failed := errors.AsType[unix.Errno](result); failed {
+				r.error = -int32(errno) // #nosec G115 -- a small number
+			} else if errors.Is(result, errProceed) {
+				r.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE
+			}
+
+			_ = ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_SEND, &r)
+		}
+
+		return false
+	})
+}
+
+// resultOf returns errProceed, or the errno of a call, which is 0 for success.
+func (c *Capture) resultOf(listener uintptr, n *notification) error {
+	call, err := n.read()
+	if err != nil {
+		c.Policy.Failed(call, err)
+
+		return unix.EACCES
+	}
+
+	if !call.To.IsValid() {
+		return errProceed
+	}
+
+	action := c.Policy.Decide(call)
+
+	switch {
+	case action == Allow:
+		return errProceed
+	case action == Refuse:
+		return unix.EACCES
+	case call.Sends:
+		return unix.EOPNOTSUPP // TCP Fast Open, from which clients fall back to connect
+	}
+
+	errno, err := c.redirect(listener, n, call)
+
+	switch {
+	case err == nil:
+		return errno
+	case call.To == c.Listener:
+		return errProceed
+	}
+
+	c.Policy.Failed(call, err)
+
+	return unix.EACCES
+}
+
+// read returns the call. Its address is invalid unless it is one of TCP or UDP.
+func (n *notification) read() (Call, error) {
+	call := Call{PID: int(n.thread), Sends: n.number != unix.SYS_CONNECT}
+
+	memory, err := os.Open(n.path("mem"))
+	if err != nil {
+		return call, n.unlessLocal(err)
+	}
+
+	defer func() { _ = memory.Close() }()
+
+	// A bad pointer yields zeros, and so a call that proceeds to its EFAULT.
+	peek := func(pointer, size uint64) []byte {
+		data := make([]byte, size)
+		_, _ = memory.ReadAt(data, int64(pointer)) // #nosec G115 -- an address in user space
+
+		return data
+	}
+
+	address := n.args[1]
+
+	switch n.number {
+	case unix.SYS_SENDTO:
+		address = n.args[4]
+		call.Payload = peek(n.args[1], min(n.args[2], payloadBytes))
+	case unix.SYS_SENDMSG, unix.SYS_SENDMMSG:
+		address = binary.NativeEndian.Uint64(peek(address, 8)) // msg_name is the first field
+	}
+
+	to := parseAddress(peek(address, unix.SizeofSockaddrInet6))
+	if !to.IsValid() {
+		return call, nil
+	}
+
+	protocol := make([]byte, 16)
+	if _, err := unix.Getxattr(n.path(fmt.Sprint("fd/", n.descriptor())), "system.sockprotoname", protocol); errors.Is(err, unix.EACCES) {
+		return call, err
+	}
+
+	// A protocol that cannot be read is taken for TCP, so that the call is not let through unseen.
+	call.UDP = strings.HasPrefix(string(protocol), "UDP")
+	if call.UDP || protocol[0] == 0 || strings.Contains(string(protocol), "TCP") {
+		call.To = to
+	}
+
+	return call, nil
+}
+
+// unlessLocal returns err, unless the arguments alone show that the call is not for the network. Agents that hold keys
+// make their memory unreadable, and use only Unix sockets.
+func (n *notification) unlessLocal(err error) error {
+	sizes := []uint64{unix.SizeofSockaddrInet4, unix.SizeofSockaddrInet6, sizeofStorage}
+	if errors.Is(err, os.ErrNotExist) || n.number != unix.SYS_CONNECT || !slices.Contains(sizes, n.args[2]) {
+		return nil
+	}
+
+	return err
+}
+
+func (n *notification) descriptor() int { return int(int32(n.args[0])) } // #nosec G115 -- the kernel's int
+
+// path returns a path in the calling thread's directory of /proc.
+func (n *notification) path(name string) string { return fmt.Sprintf("/proc/%d/%s", n.thread, name) }
+
+// parseAddress reads a struct sockaddr. The result is invalid for other families than IPv4 and IPv6.
+func parseAddress(data []byte) netip.AddrPort {
+	var ip netip.Addr
+
+	switch binary.NativeEndian.Uint16(data) {
+	case unix.AF_INET:
+		ip = netip.AddrFrom4([4]byte(data[4:]))
+	case unix.AF_INET6:
+		ip = netip.AddrFrom16([16]byte(data[8:])).Unmap()
+	}
+
+	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(data[2:]))
+}
+
+func isReadable(fd uintptr) bool {
+	events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}} // #nosec G115 -- a descriptor
+
+	for {
+		if _, err := unix.Poll(events, 0); !errors.Is(err, unix.EINTR) {
+			return events[0].Revents&unix.POLLIN != 0
+		}
+	}
+}
+
+func ioctl[T any](fd, request uintptr, argument *T) error {
+	for {
+		_, _, errno := unix.Syscall(unix.SYS_IOCTL, fd, request, uintptr(unsafe.Pointer(argument))) // #nosec G103
+		if errno == 0 {
+			return nil
+		}
+
+		if errno != unix.EINTR {
+			return errno
+		}
+	}
+}

@@ -1,0 +1,149 @@
+package capture
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"runtime"
+	"sync"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+// Offsets in struct seccomp_data. An argument has 8 bytes, of which the low half comes first.
+const (
+	offsetNumber = 0
+	offsetArch   = 4
+	offsetArg2   = 32
+	offsetArg3   = 40
+	offsetArg4   = 48
+)
+
+var auditArches = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
+
+// Start starts child under the filter. If the error is ErrUnavailable, the caller may still start child by itself.
+// Without CAP_SYS_ADMIN, child cannot gain privileges, as with sudo.
+func (c *Capture) Start(child *exec.Cmd) error {
+	started := make(chan error)
+
+	// A filter belongs to one thread, and to the processes that this thread forks. The thread is never unlocked, so that
+	// it ends with the goroutine.
+	go func() {
+		runtime.LockOSThread()
+
+		started <- c.startOnThisThread(child)
+	}()
+
+	return <-started
+}
+
+func (c *Capture) startOnThisThread(child *exec.Cmd) error {
+	// A sandbox or a /proc of another PID namespace could let the filter be installed, and then hide every address.
+	self, _ := os.Readlink("/proc/self")
+	if self != fmt.Sprint(os.Getpid()) {
+		return fmt.Errorf("%w without /proc", ErrUnavailable)
+	}
+
+	listener, err := install()
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+
+	// Where Yama restricts ptrace, only an ancestor may read a process's addresses, so orphans must remain descendants.
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+	if err := child.Start(); err != nil {
+		return errors.Join(err, listener.Close())
+	}
+
+	c.origins = map[netip.AddrPort]Call{}
+	stopReaping := reapOrphans(child.Process.Pid)
+
+	var serving sync.WaitGroup
+
+	serving.Go(func() { c.serve(listener) })
+
+	c.stop = func() bool {
+		defer serving.Wait()
+		defer func() { _ = listener.Close() }()
+
+		return stopReaping()
+	}
+
+	return nil
+}
+
+// install installs the filter on the calling thread, and returns the descriptor on which calls are reported.
+func install() (*os.File, error) {
+	arch, ok := auditArches[runtime.GOARCH]
+	if !ok {
+		return nil, errors.New("unsupported architecture")
+	}
+
+	instructions := filter(arch)
+	program := unix.SockFprog{Len: uint16(len(instructions)), Filter: &instructions[0]} // #nosec G115 -- a short list
+
+	// TSYNC_ESRCH has no effect here, except that it makes kernels before 5.7 refuse the filter. Most of those could not
+	// let a reported call proceed. WAIT_KILLABLE_RECV, of Linux 5.19, keeps a signal from interrupting a redirect.
+	const required = unix.SECCOMP_FILTER_FLAG_NEW_LISTENER | unix.SECCOMP_FILTER_FLAG_SPEC_ALLOW | unix.SECCOMP_FILTER_FLAG_TSYNC_ESRCH
+
+	flags := uintptr(required | unix.SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV)
+
+	for unprivileged := false; ; {
+		fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, flags, uintptr(unsafe.Pointer(&program))) // #nosec G103
+
+		switch {
+		case errno == 0:
+			_ = unix.SetNonblock(int(fd), true) // #nosec G115 -- only to register the descriptor with Go's poller
+
+			return os.NewFile(fd, "seccomp"), nil
+		case errno == unix.EINVAL && flags != required:
+			flags = required
+		case errno == unix.EACCES && !unprivileged:
+			unprivileged = true
+			_ = unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) // otherwise the next attempt fails too
+		case errno == unix.EBUSY:
+			return nil, errors.New("another program already does, as in WSL's mirrored mode")
+		default:
+			return nil, fmt.Errorf("seccomp of Linux 5.7 or later is required: %w", errno)
+		}
+	}
+}
+
+// filter returns the BPF program. A jump counts the instructions that it skips.
+func filter(arch uint32) []unix.SockFilter {
+	load := func(offset uint32) unix.SockFilter {
+		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: offset}
+	}
+	jump := func(test uint16, value uint32, yes, no uint8) unix.SockFilter {
+		return unix.SockFilter{Code: unix.BPF_JMP | test, K: value, Jt: yes, Jf: no}
+	}
+	result := func(value uint32) unix.SockFilter { return unix.SockFilter{Code: unix.BPF_RET, K: value} }
+
+	allow := result(unix.SECCOMP_RET_ALLOW)
+	report := result(unix.SECCOMP_RET_USER_NOTIF)
+
+	return []unix.SockFilter{
+		load(offsetArch), jump(unix.BPF_JEQ, arch, 1, 0), allow,
+		load(offsetNumber),
+
+		jump(unix.BPF_JEQ, unix.SYS_CONNECT, 0, 1), report,
+
+		// A ring can connect without a system call. Programs fall back when there is none, as under Docker.
+		jump(unix.BPF_JEQ, unix.SYS_IO_URING_SETUP, 0, 1), result(unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)),
+
+		// Most calls of sendto have a null address.
+		jump(unix.BPF_JEQ, unix.SYS_SENDTO, 0, 6),
+		load(offsetArg4), jump(unix.BPF_JEQ, 0, 0, 3), load(offsetArg4 + 4), jump(unix.BPF_JEQ, 0, 0, 1), allow, report,
+
+		// The filter cannot see the address of a message. Streams and IPC pass MSG_NOSIGNAL, and QUIC libraries do not.
+		jump(unix.BPF_JEQ, unix.SYS_SENDMSG, 0, 2), load(offsetArg2), {Code: unix.BPF_JMP | unix.BPF_JA, K: 2},
+		jump(unix.BPF_JEQ, unix.SYS_SENDMMSG, 0, 4), load(offsetArg3),
+		jump(unix.BPF_JSET, unix.MSG_FASTOPEN, 1, 0), jump(unix.BPF_JSET, unix.MSG_NOSIGNAL, 1, 0), report,
+
+		allow,
+	}
+}

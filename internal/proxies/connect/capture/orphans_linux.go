@@ -1,0 +1,64 @@
+package capture
+
+import (
+	"os"
+	"os/signal"
+	"sync"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	// orphanGrace allows for a browser's helpers, which exit just after the browser.
+	orphanGrace = time.Second
+	orphanPoll  = 10 * time.Millisecond
+	// offsetPID is that of si_pid in a siginfo_t, on 64-bit systems.
+	offsetPID = 16
+)
+
+// reapOrphans collects the exit status of every child but the command, so that adopted processes leave no zombies.
+// stop reports whether any are still running.
+func reapOrphans(command int) (stop func() (orphans bool)) {
+	exits := make(chan os.Signal, 1)
+	signal.Notify(exits, unix.SIGCHLD)
+
+	var reaping sync.WaitGroup
+
+	reaping.Go(func() {
+		for range exits {
+			reap(command)
+		}
+	})
+
+	return func() bool {
+		signal.Stop(exits)
+		close(exits)
+		reaping.Wait()
+
+		for deadline := time.Now().Add(orphanGrace); reap(command); time.Sleep(orphanPoll) {
+			if time.Now().After(deadline) {
+				return true
+			}
+		}
+
+		return false
+	}
+}
+
+// reap collects the children that have exited, up to the command, and reports whether any child remains.
+func reap(command int) bool {
+	for {
+		var info unix.Siginfo
+
+		err := unix.Waitid(unix.P_ALL, 0, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil)
+
+		pid := int(*(*int32)(unsafe.Add(unsafe.Pointer(&info), offsetPID))) // #nosec G103
+		if pid == 0 || pid == command {
+			return err == nil
+		}
+
+		_, _ = unix.Wait4(pid, nil, unix.WNOHANG, nil)
+	}
+}

@@ -1,0 +1,14 @@
+//go:build !linux
+
+package capture
+
+import (
+	"fmt"
+	"os/exec"
+	"runtime"
+)
+
+// Start returns ErrUnavailable.
+func (*Capture) Start(*exec.Cmd) error {
+	return fmt.Errorf("%w on %s", ErrUnavailable, runtime.GOOS)
+}

@@ -1,0 +1,61 @@
+package connect
+
+import (
+	"crypto/subtle"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/internal/proxies/gateway/http1"
+)
+
+// optionsOf returns the user name of a request, which may add options to those of the flags. ok reports whether the
+// request has the password, or needs none. Browsers send none, so the command's processes and the same user need none.
+func (r *relay) optionsOf(c *crawler, request *http1.Head) (options string, ok bool) {
+	if c.captured {
+		return "", true
+	}
+
+	_, encoded, _ := strings.Cut(request.Get("Proxy-Authorization"), " ")
+	login, _ := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded)) // an invalid login lacks the password
+	options, password, _ := strings.Cut(string(login), ":")
+	// Node.js does not decode the user name of a proxy URL.
+	if decoded, err := url.PathUnescape(options); err == nil && !strings.Contains(options, "=") && !strings.Contains(decoded, ":") {
+		options = decoded
+	}
+
+	if r.password == "" || password != "" {
+		return options, r.password == "" || subtle.ConstantTimeCompare([]byte(password), []byte(r.password)) == 1
+	}
+
+	c.ignoresLogin = c.ignoresLogin || c.pid != 0 || isOwnUser(addressOf(c.tcp.RemoteAddr()), r.routes.listener)
+
+	return options, c.ignoresLogin
+}
+
+// isOwnUser reports whether the local socket between two addresses belongs to the user of this process. It is false on
+// systems that do not list their sockets in /proc.
+func isOwnUser(from, to netip.AddrPort) bool {
+	// A socket that has been closed has user 0, and no inode.
+	row := regexp.MustCompile(fmt.Sprintf(`(?m)^\s*\d+: \w*%s \w*%s(?: \S+){4}\s+%d\s+\d+ [1-9]`, hexAddress(from), hexAddress(to), os.Geteuid()))
+
+	return slices.ContainsFunc([]string{"/proc/net/tcp", "/proc/net/tcp6"}, func(file string) bool {
+		table, _ := os.ReadFile(filepath.Clean(file))
+
+		return row.Match(table)
+	})
+}
+
+// hexAddress spells an IPv4 address as /proc/net/tcp does.
+func hexAddress(a netip.AddrPort) string {
+	ip := a.Addr().As4()
+
+	return fmt.Sprintf("%08X:%04X", binary.NativeEndian.Uint32(ip[:]), a.Port())
+}

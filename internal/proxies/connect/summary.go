@@ -1,0 +1,153 @@
+package connect
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/traffic"
+)
+
+const (
+	summaryTimeout = 2 * time.Second
+	// minWait is the shortest wait that is worth a mention.
+	minWait = 500 * time.Millisecond
+	// maxNamed limits the hosts in a summary, and the words in a default name.
+	maxNamed = 3
+)
+
+var (
+	// plainWord matches a program, a script or a subcommand. Options and URLs may hold secrets, and so may long words.
+	plainWord = regexp.MustCompile(`^(/?[\w.][\w.-]*/)*[A-Za-z][\w.-]{0,23}$`)
+
+	waitCauses = map[gateway.WaitCause]string{
+		gateway.WaitSite: "the limit of ", gateway.WaitSetting: "the limit that is set for ", gateway.WaitProxy: "a free proxy for ",
+	}
+)
+
+// defaultName returns the name of a run, such as "scrapy crawl shop on laptop".
+func defaultName(args []string) string {
+	var words []string
+
+	for i, arg := range args[:min(len(args), maxNamed)] {
+		if i > 0 && !plainWord.MatchString(arg) {
+			break
+		}
+
+		words = append(words, filepath.Base(arg))
+	}
+
+	machine, _ := os.Hostname()
+	name := text.Head(cmp.Or(strings.Join(words, " "), "connect")+" on "+machine, traffic.MaxRunName, "")
+
+	if !traffic.ValidRunName(name) {
+		return "connect"
+	}
+
+	return name
+}
+
+// summarize writes one line about the run, if w is a terminal.
+func (r *relay) summarize(ctx context.Context, w io.Writer) {
+	if file, ok := w.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) { // #nosec G115 -- a descriptor
+		return
+	}
+
+	r.log.warn(r.summary(ctx))
+}
+
+func (r *relay) summary(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
+	defer cancel()
+
+	// Without an answer, as from a gateway of 0.6.0, only the relay's own counts are known.
+	var s gateway.RunSummary
+
+	body, _ := r.gateway.get(ctx, gateway.PathRun, "application/json", "")
+	line := count(int(r.connections.Load()), "connection", "connections") + ", " + text.Bytes(r.bytes.Load())
+
+	if json.Unmarshal(body, &s) == nil {
+		line = describeTraffic(&s) + ", " + text.Bytes(r.bytes.Load())
+
+		// The gateway has also counted the connection that asked.
+		if int64(s.Connections) <= r.connections.Load() {
+			line = "at least " + line
+		}
+	}
+
+	var refused []string
+
+	for _, code := range slices.Sorted(maps.Keys(s.Refused)) {
+		refused = append(refused, fmt.Sprint(s.Refused[code], " ", code))
+	}
+
+	line += list("; refused: ", append(refused, r.log.subjects(kindRefused)...))
+	line += list("; direct: ", r.log.subjects(kindDirect))
+
+	return line + describeWait(s.Waits)
+}
+
+func describeTraffic(s *gateway.RunSummary) string {
+	var parts []string
+
+	if s.Requests > 0 || s.Tunnels == 0 {
+		parts = append(parts, count(s.Requests, "request", "requests"), count(s.Served, "page", "pages")+" served")
+	}
+
+	if s.Tunnels > 0 {
+		parts = append(parts, count(s.Tunnels, "opaque tunnel", "opaque tunnels"))
+	}
+
+	return strings.Join(append(parts, count(s.Addresses, "address", "addresses")), ", ")
+}
+
+// describeWait names the cause of most of the waiting.
+func describeWait(waits map[gateway.WaitCause]gateway.RunWait) string {
+	var worst gateway.WaitCause
+
+	for cause, w := range waits {
+		if w.Longest >= minWait && w.Total > waits[worst].Total {
+			worst = cause
+		}
+	}
+
+	if worst == "" {
+		return ""
+	}
+
+	w := waits[worst]
+
+	return fmt.Sprintf("; waited up to %s for %s%s", w.Longest.Round(time.Second/10), waitCauses[worst], w.Host)
+}
+
+func list(label string, items []string) string {
+	switch {
+	case len(items) == 0:
+		return ""
+	case len(items) > maxNamed:
+		return fmt.Sprintf("%s%s and %d more", label, strings.Join(items[:maxNamed], ", "), len(items)-maxNamed)
+	}
+
+	return label + strings.Join(items, ", ")
+}
+
+func count(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+
+	return fmt.Sprint(n, " ", many)
+}

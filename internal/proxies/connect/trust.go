@@ -1,0 +1,215 @@
+package connect
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	optionIntercept = "intercept"
+
+	tlsHandshake = 0x16
+	recordHeader = 5
+	// After its ClientHello, a client sends between minAlert and maxAlert bytes to reject a certificate, and at most
+	// maxFinished to complete the handshake and close. A request makes it more.
+	minAlert    = 7
+	maxAlert    = 50
+	maxFinished = 100
+	// doubtFor is how long a client may close its tunnels unused. Some first probe a site's protocols.
+	doubtFor = 2 * time.Second
+)
+
+var (
+	// ownRoots matches the programs that contain a TLS library which reads the variables, and do not let it.
+	ownRoots = regexp.MustCompile(`^(chrom|headless_shell|msedge|electron|firefox|java$|yt-dlp|php|aria2c)`)
+	// mappedCode matches the executable files in /proc/PID/maps.
+	mappedCode = regexp.MustCompile(`(?m)^\S+ r-xp \S+ \S+ \d+\s+(/.+)$`)
+)
+
+// program is what is known about the client of a connection.
+type program struct {
+	// pid is 0 if connections are not captured.
+	pid int
+	// ignoresLogin is true if the client sent no password, although the proxy's URL has one.
+	ignoresLogin bool
+	// captured is true if the client ignored the proxy.
+	captured bool
+}
+
+// clientKey identifies the clients that are taken to trust the same certificates.
+type clientKey struct {
+	name                   string
+	ignoresLogin, captured bool
+}
+
+// trust decides whose HTTPS is intercepted. A client that does not trust the gateway's CA would get no page, so it gets
+// opaque tunnels. It is safe for concurrent use.
+type trust struct {
+	// opaque and always are the flags --opaque and --intercept.
+	opaque, always bool
+	// command is the name of the command, which stands for a client that cannot be identified.
+	command string
+	log     *notices
+
+	mu sync.Mutex
+	// accepts has the clients that have sent a request through an intercepted tunnel, or have rejected one.
+	accepts map[clientKey]bool
+	// doubts holds when a client first closed an intercepted tunnel without an alert or a request.
+	doubts map[clientKey]time.Time
+	// mentions records whether a file names a variable that leads to the bundle.
+	mentions map[string]bool
+}
+
+func newTrust(o *options, args []string, log *notices) *trust {
+	t := &trust{opaque: o.opaque, always: o.intercept, log: log}
+	t.accepts = map[clientKey]bool{}
+	t.doubts = map[clientKey]time.Time{}
+	t.mentions = map[string]bool{}
+
+	if len(args) > 0 {
+		t.command = filepath.Base(args[0])
+	}
+
+	return t
+}
+
+// optionFor returns the option of the gateway's user name for a tunnel of p.
+func (t *trust) optionFor(p program) string {
+	if t.opaque {
+		return ""
+	}
+
+	key := p.key()
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	accepts, known := t.accepts[key]
+	if t.always || accepts || !known && t.readsBundle(p, key.name) {
+		return optionIntercept
+	}
+
+	t.log.once(kindOpaque, key.name, key.name+" does not read the CA bundle, so its HTTPS is not intercepted: "+
+		"each connection stays on one address, and bans go unnoticed")
+
+	return ""
+}
+
+// readsBundle looks for evidence before p's first handshake. A process can obey only a variable that its code names.
+// It requires t.mu.
+func (t *trust) readsBundle(p program, name string) bool {
+	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", p.pid))
+
+	switch {
+	case err != nil:
+		return !p.ignoresLogin && !ownRoots.MatchString(t.command) // browsers ignore the login
+	case ownRoots.MatchString(name):
+		return false
+	}
+
+	return slices.ContainsFunc(mappedCode.FindAllSubmatch(maps, -1), func(match [][]byte) bool {
+		path := string(match[1])
+		if _, scanned := t.mentions[path]; !scanned {
+			t.mentions[path] = mentionsBundle(path)
+		}
+
+		return t.mentions[path]
+	})
+}
+
+func mentionsBundle(path string) bool {
+	file, err := os.Open(filepath.Clean(path))
+	if err != nil {
+		return false
+	}
+
+	defer func() { _ = file.Close() }()
+
+	size, _ := file.Seek(0, io.SeekEnd)
+
+	code, err := unix.Mmap(int(file.Fd()), 0, int(size), unix.PROT_READ, unix.MAP_PRIVATE) // #nosec G115 -- a descriptor
+	if err != nil {
+		return false
+	}
+
+	defer func() { _ = unix.Munmap(code) }()
+
+	return slices.ContainsFunc(append([]string{wgetVariable}, bundleVariables...), func(name string) bool { return bytes.Contains(code, []byte(name)) })
+}
+
+// handshake watches what a client sends in an intercepted tunnel, to learn whether it accepts the certificate.
+type handshake struct {
+	io.Writer
+	trust *trust
+	key   clientKey
+	// hello is the size of the ClientHello, or 0 without TLS. sent includes it.
+	hello, sent int
+}
+
+func (h *handshake) Write(p []byte) (int, error) {
+	if h.sent == 0 && len(p) >= recordHeader && p[0] == tlsHandshake {
+		h.hello = recordHeader + int(p[3])<<8 + int(p[4])
+	}
+
+	undecided := h.hello > 0 && h.sent-h.hello <= maxFinished
+	h.sent += len(p)
+
+	if undecided && h.sent-h.hello > maxFinished {
+		h.trust.mu.Lock()
+		if _, known := h.trust.accepts[h.key]; !known {
+			h.trust.accepts[h.key] = true
+		}
+		h.trust.mu.Unlock()
+	}
+
+	return h.Writer.Write(p)
+}
+
+// clientClosed concludes a tunnel that the client has ended. Some clients reject a certificate without an alert, but a
+// client that has accepted one before has only canceled a request.
+func (h *handshake) clientClosed() {
+	after := h.sent - h.hello
+	alerted := after >= minAlert && after <= maxAlert
+
+	h.trust.mu.Lock()
+	defer h.trust.mu.Unlock()
+
+	if h.trust.always || h.hello == 0 || after > maxFinished || h.trust.accepts[h.key] && !alerted {
+		return
+	}
+
+	h.trust.doubts[h.key] = cmp.Or(h.trust.doubts[h.key], time.Now())
+	if !alerted && time.Since(h.trust.doubts[h.key]) < doubtFor {
+		return
+	}
+
+	h.trust.accepts[h.key] = false
+	h.trust.log.once(kindOpaque, h.key.name, h.key.name+" rejected the gateway's certificate, so its HTTPS is no longer intercepted: "+
+		"each connection stays on one address, and bans go unnoticed. If it lost a request, pass --opaque")
+}
+
+func (p program) key() clientKey {
+	return clientKey{name: nameOf(p.pid), ignoresLogin: p.ignoresLogin, captured: p.captured}
+}
+
+// nameOf returns the name of a process: that of its script, or else of its executable.
+func nameOf(pid int) string {
+	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+	if len(name) == 0 {
+		return "the client"
+	}
+
+	return strings.Trim(strconv.Quote(strings.TrimSpace(string(name))), `"`)
+}

@@ -1,0 +1,39 @@
+"""fetch.py LIBRARY URL [PAGES]: prints the body of each request. No client has a proxy setting."""
+
+import asyncio
+import ssl
+import sys
+
+library, url = sys.argv[1:3]
+pages = int(sys.argv[3]) if len(sys.argv) > 3 else 2
+
+
+async def with_aiohttp(**options):
+    import aiohttp
+
+    async def work(session, count):
+        for _ in range(count):
+            async with session.get(url) as response:
+                print((await response.text()).strip(), flush=True)
+
+    workers = 1 if pages < 100 else 10
+    trust_env = library.endswith("-env")
+    async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(**options), trust_env=trust_env) as session:
+        await asyncio.gather(*(work(session, pages // workers) for _ in range(workers)))
+
+
+if library == "aiohttp-certifi":
+    import certifi
+
+    asyncio.run(with_aiohttp(ssl=ssl.create_default_context(cafile=certifi.where())))
+elif library.startswith("aiohttp"):
+    asyncio.run(with_aiohttp(force_close="-close" in library))
+elif library == "urllib":
+    import urllib.request
+
+    for _ in range(pages):
+        print(urllib.request.urlopen(url).read().decode().strip(), flush=True)
+else:
+    client = __import__(library)
+    for _ in range(pages):
+        print(client.get(url).text.strip(), flush=True)
