@@ -53,6 +53,7 @@ func TrafficCommand() *cobra.Command {
 			}
 		}
 		t.Row(countRow(traffic.Total, "total")...)
+
 		return errors.Join(flushWithPeriod(t, traffic.TrafficPeriod), printRuns(w, traffic.Runs),
 			printFailures(w, traffic.Failures), printRefusals(w, traffic.Refusals), printClient(w, q.Client, traffic.Client))
 	})
@@ -173,6 +174,7 @@ func showSite(ctx context.Context, api *client.Client, cmd *cobra.Command, outpu
 	}
 	t.Row(countRow(site.TrafficCounts, "total", "", "", "", "")...)
 	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "", "")
+
 	return errors.Join(flushWithPeriod(t, site.TrafficPeriod), printRuns(w, site.Runs), printBans(w, &site), printMoves(w, site.Moves),
 		printFailures(w, site.Failures), printRefusals(w, site.Refusals))
 }

@@ -35,10 +35,13 @@ func (s *stack) checkConnect() {
 		{"the bundle has the gateway's CA", `connect -- curl -sS -o /dev/null -w '%header{fairlead-error}' $HTTPS`, "bad_certificate", 0},
 		{"bodies arrive", `connect -- curl -fsS -d a $UPLOAD --next -H 'Transfer-Encoding: chunked' -H 'Expect: 100-continue' -d b $UPLOAD --next -d c $UPLOAD`, "abc", 0},
 		{"earlier variables are replaced", `NO_PROXY='*' ALL_PROXY=x http_proxy=x connect -- curl -fsS $HTTP 2> /dev/null | grep -vc '^127.0.0.1$'`, "1", 0},
-		{"a wrong password", `connect -- sh -c 'curl -s -x "any:wrong@${http_proxy#*@}" $HTTP; exit 3'`, "password of this run is missing", 3},
-		{"no password", `connect --no-password -- sh -c 'curl -fsS -o /dev/null $HTTP && echo ${http_proxy%:*}'`, "http://127.0.0.1", 0},
+		{"the password is required", `connect -- sh -c 'curl -s -x "${http_proxy#*@}" $HTTP; exit 3'`, "password of this run is missing", 3},
+		{"or dropped", `connect --no-password -- sh -c 'curl -fsS -o /dev/null $HTTP && echo ${http_proxy%:*}'`, "http://127.0.0.1", 0},
 		{"the API is optional", `connect --api-url http://127.0.0.1:1 --gateway $GATEWAY -- curl -fsS --noproxy none -o /dev/null -w '%{http_code}' $HTTP`, "200", 0},
 		{"the proxy outlasts a signal", `connect -- sh -c 'trap "curl -fsS -o /dev/null $HTTP && exit 7" TERM; kill $PPID; while :; do sleep 0.05; done'`, "", 7},
+		{"a signal to the group arrives once", `setsid -w $FAIRLEAD connect -- sh -c 'trap "echo TERM" TERM; trap "exit 5" USR1
+			until [ "$(cat /proc/$PPID/task/*/children | wc -w)" = 2 ]; do sleep 0.05; done
+			kill 0; sleep 1; kill -USR1 $PPID; while :; do sleep 0.05; done'`, "TERM", 5},
 		{"a fatal signal", `connect -- sh -c 'kill -KILL $$'`, "", 137},
 		{"nohup is retained", `trap '' HUP; connect -- sh -c 'kill -HUP $PPID $$; exit 4'`, "", 4},
 		{"no such program", `connect -- no-such-program`, "run no-such-program", 127},

@@ -124,6 +124,7 @@ func newNetwork(t *testing.T) *network {
 	shell(t, `ip link add wan type bridge; ip link set wan up; ip address add %s/24 dev wan
 		for i in 1 2 3 4 5; do ip address add 198.51.100.10$i/32 dev wan; done`, machineIP)
 	t.Cleanup(func() { shell(t, "ip link delete wan") })
+
 	for host, ip := range map[string]string{"site": siteIP, "vendor0": vendorIPs[0], "vendor1": vendorIPs[1], "crawler": crawlerIP} {
 		shell(t, `ip netns add %[1]s; ip link add %[1]s type veth peer name eth0 netns %[1]s; ip link set %[1]s master wan up
 			ip -n %[1]s address add %[2]s/24 dev eth0; ip -n %[1]s link set eth0 up; ip -n %[1]s link set lo up`, host, ip)

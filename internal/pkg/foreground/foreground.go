@@ -60,7 +60,9 @@ func RunWith(ctx context.Context, child *exec.Cmd, start func() error) (code int
 		return startFailed(child, err), nil
 	}
 
-	w := startWitness(child.Args)
+	w := &witness{child: child}
+
+	w.start()
 	defer w.stop()
 
 	ended := make(chan error, 1)
@@ -70,7 +72,7 @@ func RunWith(ctx context.Context, child *exec.Cmd, start func() error) (code int
 		case err := <-ended:
 			return exitCode(child, err)
 		case s := <-signals:
-			if !fromTerminal(s) && !w.reachedChild(s, child.Process.Pid) {
+			if !w.reachedChild(s) && !fromTerminal(s) {
 				_ = child.Process.Signal(s) // the child may have exited
 			}
 		}

@@ -1,7 +1,8 @@
 package foreground
 
 import (
-	"context"
+	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -9,78 +10,81 @@ import (
 	"time"
 )
 
-// broadcastWindow is how far apart the copies of a signal to several processes may arrive.
-const broadcastWindow = 200 * time.Millisecond
+const (
+	// broadcastWindow is how far apart the copies of a signal to several processes may be sent.
+	broadcastWindow = 100 * time.Millisecond
+	// echoTimeout applies to a witness that is suspended.
+	echoTimeout = 3 * time.Second
+)
 
 // witness finds out whether a signal was sent to this process alone, or also to the child. systemd signals a unit's
-// whole control group, a shell the process group, and pkill -f every command line that matches. A copy from this process
-// would then be a second signal, after which Scrapy and others exit without cleaning up.
+// whole control group, and a shell or timeout(1) the process group. A copy from this process would then be a second
+// signal, after which Scrapy and others exit without cleaning up.
 //
-// The witness is an idle shell beside the child, with the child's command line among its arguments. Such a signal ends it.
+// The witness is a shell that echoes lines until such a signal ends it.
 type witness struct {
-	deaths chan time.Time
-	cancel context.CancelFunc
+	child *exec.Cmd
+	// shell is nil if none could be started.
+	shell *exec.Cmd
+	in    io.Writer
+	out   io.Reader
+	// broadcast is when the latest signal was found to have reached the child.
+	broadcast time.Time
 }
 
-func startWitness(args []string) *witness {
-	ctx, cancel := context.WithCancel(context.Background())
-	w := &witness{deaths: make(chan time.Time, 1), cancel: cancel}
+func (w *witness) start() {
+	const script = "trap '' QUIT USR1 USR2; while read -r _; do echo; done"
 
-	go func() {
-		defer close(w.deaths)
+	w.shell = exec.Command("/bin/sh", "-c", script)
+	w.shell.Dir = "/"
 
-		for runWitness(ctx, args) {
-			select {
-			case <-w.deaths: // nobody has asked about the previous one
-			default:
-			}
+	// Start fails if a pipe is missing.
+	w.in, _ = w.shell.StdinPipe()
+	w.out, _ = w.shell.StdoutPipe()
 
-			w.deaths <- time.Now()
-		}
-	}()
-
-	return w
+	if w.shell.Start() != nil {
+		w.shell = nil
+	}
 }
 
-// runWitness runs one shell, and reports whether a signal of another process has ended it.
-func runWitness(ctx context.Context, args []string) bool {
-	// #nosec G204 -- the script does not use its arguments
-	shell := exec.CommandContext(ctx, "/bin/sh", slices.Concat([]string{"-c", "trap '' QUIT USR1 USR2; read -r _"}, args)...)
-	shell.Dir = "/"
-
-	// The pipe closes when this process dies.
-	if _, err := shell.StdinPipe(); err != nil || shell.Start() != nil {
+// reachedChild reports whether the child has got its own copy of a signal that has just arrived.
+func (w *witness) reachedChild(s os.Signal) bool {
+	if w.shell == nil || !slices.Contains([]os.Signal{syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP}, s) {
 		return false
 	}
 
-	// The status is unknown if a reaper of orphans was faster.
-	_ = shell.Wait()
+	// timeout(1) signals this process, and then its group.
+	if time.Since(w.broadcast) < broadcastWindow {
+		return true
+	}
 
-	return ctx.Err() == nil && (shell.ProcessState == nil || !shell.ProcessState.Exited())
-}
+	time.Sleep(broadcastWindow)
 
-// reachedChild reports whether the process with the given ID has got its own copy of a signal that has just arrived.
-func (w *witness) reachedChild(s os.Signal, child int) bool {
-	group, _ := syscall.Getpgid(child)
-	if group != syscall.Getpgrp() || s != syscall.SIGTERM && s != syscall.SIGINT && s != syscall.SIGHUP {
+	if pipe, ok := w.out.(*os.File); ok {
+		_ = pipe.SetReadDeadline(time.Now().Add(echoTimeout))
+	}
+
+	_, _ = io.WriteString(w.in, "\n")
+	if _, err := w.out.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		return false
 	}
 
-	for timeout := time.After(broadcastWindow); ; {
-		select {
-		case died, running := <-w.deaths:
-			if !running || time.Since(died) < broadcastWindow {
-				return running
-			}
-		case <-timeout:
-			return false
-		}
+	w.stop()
+	w.start()
+
+	// A child that has left the process group may have been missed.
+	if group, _ := syscall.Getpgid(w.child.Process.Pid); group != syscall.Getpgrp() {
+		return false
 	}
+
+	w.broadcast = time.Now()
+
+	return true
 }
 
 func (w *witness) stop() {
-	w.cancel()
-
-	for range w.deaths { //nolint:revive // the channel closes when the last shell has exited
+	if w.shell != nil {
+		_ = w.shell.Process.Kill()
+		_ = w.shell.Wait()
 	}
 }

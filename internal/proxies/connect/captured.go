@@ -43,18 +43,19 @@ func (r *relay) serveCaptured(ctx context.Context, c *crawler) {
 	case first == tlsHandshake:
 		r.serveCapturedTLS(ctx, c)
 	case first >= 'A' && first <= 'Z' && originRequest.Match(c.Peek(methodBytes, time.Now().Add(greetingWait))):
+		r.routes.foundWebsite(c.to)
 		r.serveRequests(ctx, c)
 	case first == 'P' && c.to.Port() == 80: // HTTP/2 without TLS
 		r.tunnel(ctx, c, c.to.String(), c, "")
 	default:
 		r.routes.foundService(c.to, "")
-		r.join(ctx, c, c)
+		r.join(ctx, c, c, c.to.String())
 	}
 }
 
 // awaitFirstByte waits for the client to speak. If its server does so first, it relays the connection and returns false.
 func (r *relay) awaitFirstByte(ctx context.Context, c *crawler) (first byte, ok bool) {
-	if slices.Contains(webPorts, c.to.Port()) {
+	if r.routes.isWebsite(c.to) || browsers.MatchString(nameOf(c.pid)) {
 		first, err := c.Await(noTimeout)
 
 		return first, err == nil
@@ -64,6 +65,8 @@ func (r *relay) awaitFirstByte(ctx context.Context, c *crawler) (first byte, ok 
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return first, err == nil
 	}
+
+	r.routes.nameDirect(c.to.String(), "its client seems to wait for the server to speak first")
 
 	server, err := dialDirectly(ctx, c.to.String())
 	if err != nil {
@@ -99,27 +102,26 @@ func (r *relay) serveCapturedTLS(ctx context.Context, c *crawler) {
 	data := io.MultiReader(&consumed, c)
 	authority := c.authorityFor(name)
 
-	// Many HTTP clients name no protocol, and so do the clients of databases.
-	port := c.to.Port()
-	offersHTTP1 := slices.Contains(protocols, "http/1.1") || slices.Contains(protocols, "http/1.0")
-	unnamedWeb := len(protocols) == 0 && (port < firstHostedPort || port > lastHostedPort)
+	route := routeOfHello(name, protocols, c.to.Port())
 
 	switch {
 	case r.routes.isExempt(authority):
 		r.routes.nameDirect(authority, "NO_PROXY lists it")
-		r.join(ctx, c, data)
-	case offersHTTP1 || unnamedWeb:
-		r.tunnel(ctx, c, authority, data, r.trust.optionFor(c.program))
-	case slices.Contains(protocols, "h2"): // an intercepted tunnel speaks only HTTP/1
+		r.join(ctx, c, data, authority)
+	case route == asWebsite:
+		r.tunnel(ctx, c, authority, data, r.trust.optionFor(c.program, authority))
+	case route == asTunnel:
 		r.tunnel(ctx, c, authority, data, "")
 	default:
 		r.routes.foundService(c.to, name)
-		r.join(ctx, c, data)
+		r.join(ctx, c, data, authority)
 	}
 }
 
 // tunnel sends data, which c sends, through a tunnel of the gateway. The client cannot be told why that fails.
 func (r *relay) tunnel(ctx context.Context, c *crawler, authority string, data io.Reader, intercept string) {
+	r.routes.foundWebsite(c.to)
+
 	gateway, err := r.dialGateway(ctx)
 	if err != nil {
 		abort(c.tcp)
@@ -140,7 +142,7 @@ func (r *relay) tunnel(ctx context.Context, c *crawler, authority string, data i
 		// The site speaks only after the client, so nothing has been read ahead.
 		conn.Detach()
 		pump(ctx, c, gateway, &r.bytes, func(up *upstream) bool {
-			r.sendTunnel(up, c, data, intercept != "")
+			r.sendTunnel(up, c, data, authority, intercept)
 
 			return false
 		})
@@ -148,15 +150,21 @@ func (r *relay) tunnel(ctx context.Context, c *crawler, authority string, data i
 		return
 	} else if err == nil {
 		body := conn.Body(&response)
-		r.log.once(kindRefused, authority, "cannot reach "+authority+": "+strings.TrimSpace(string(body.Peek(maxExplanation, greetingWait))))
+		explanation := strings.TrimSpace(string(body.Peek(maxExplanation, greetingWait)))
+
+		if !slices.Contains(webPorts, c.to.Port()) {
+			explanation += "; if that is your own service, add it to NO_PROXY"
+		}
+
+		r.log.once(kindRefused, authority, "cannot reach "+authority+": "+explanation)
 	}
 
 	abort(c.tcp)
 }
 
-// join sends data, which c sends, to the address that c was meant for.
-func (r *relay) join(ctx context.Context, c *crawler, data io.Reader) {
-	server, err := dialDirectly(ctx, c.to.String())
+// join sends data, which c sends, to the address that c was meant for, or else to the host that it has named.
+func (r *relay) join(ctx context.Context, c *crawler, data io.Reader, authority string) {
+	server, err := dialDirectly(ctx, c.to.String(), authority)
 	if err != nil {
 		r.log.once(kindRefused, c.to.String(), err.Error())
 		abort(c.tcp)

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -41,6 +42,7 @@ type options struct {
 	pool, session, name                string
 	opaque, noPassword, allowPlaintext bool
 	intercept, noCapture, proxyPrivate bool
+	requirePassword                    bool
 	port                               uint16
 }
 
@@ -75,6 +77,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.StringVar(&o.name, "name", "", "`name` of this run in the traffic statistics (default: the command and the machine)")
 	f.Uint16Var(&o.port, "port", 0, "`port` to listen on at 127.0.0.1 (default: a free one)")
 	f.BoolVar(&o.noPassword, "no-password", false, "listen without a password; every user of this machine can then crawl with your token")
+	f.BoolVar(&o.requirePassword, "require-password", false, "ask browsers and Java for the proxy's login too, so that the options in their user name apply")
 	f.StringVar(&o.gateway, "gateway", "", "`URL` of the gateway, such as https://proxy.example.com:8091 (default: ask the API)")
 	f.StringVar(&o.caFile, "ca-file", "", "PEM `file` of certificates that verify the API and the gateway, besides the system's roots")
 	f.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "send the token to another machine without TLS, which exposes it to the network")
@@ -142,12 +145,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	gateway.run = rand.Text() + " " + cmp.Or(o.name, defaultName(args))
 	trust := newTrust(o, args, log)
 
-	option := optionIntercept
-	if o.opaque {
-		option = ""
-	}
-
-	ca, err := gateway.checkLogin(ctx, option)
+	ca, err := gateway.checkLogin(ctx, trust.defaultOption())
 	if err != nil {
 		return err
 	}
@@ -166,6 +164,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	}
 
 	r := newRelay(gateway, addressOf(l.Addr()), trust, log)
+	r.requirePassword = o.requirePassword
 	r.routes.proxyPrivate = o.proxyPrivate
 
 	proxy := "http://" + l.Addr().String()
@@ -221,8 +220,9 @@ func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) erro
 		return child.Start()
 	})
 
-	if r.capture.Stop() {
-		r.log.warn("the command left processes running, which can no longer open connections; wait for them, or pass --no-capture")
+	exited := time.Now()
+	if r.capture.Stop(func() bool { return code == 0 && ctx.Err() == nil && r.use.crawlsInBackground(exited) }) {
+		r.log.warn("the command left processes running, which can no longer open connections; if they crawl, have the command wait for them")
 	}
 
 	switch {
@@ -230,7 +230,7 @@ func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) erro
 		return &leasecli.Ended{Code: code}
 	case err != nil || r.connections.Load() > 0:
 	case captured:
-		r.log.warn("the command sent no request through the gateway")
+		r.log.warn("the command sent no request through the gateway; if it used a browser or a proxy that it did not start, sites saw that one's address")
 	default:
 		r.log.warn("the command sent no request through the gateway; if it ignores HTTPS_PROXY, sites saw this machine's address")
 	}

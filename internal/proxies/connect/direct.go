@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -22,19 +23,30 @@ func (r *relay) directAddress(ctx context.Context, c *crawler, request *http1.He
 
 	switch {
 	case c.captured && r.routes.isExempt(c.authorityFor(request.Get("Host"))):
-		r.routes.nameDirect(c.authorityFor(request.Get("Host")), "NO_PROXY lists it")
+		authority = c.authorityFor(request.Get("Host"))
+		r.routes.nameDirect(authority, "NO_PROXY lists it")
 
-		return c.to.String()
+		return authority
 	case c.captured:
 		return ""
 	case request.Method != http.MethodConnect:
 		authority, _ = splitURL(request.Target)
 	}
 
+	// httpx omits the brackets of an IPv6 address, except in the Host field of a plain request.
+	if i := strings.LastIndexByte(authority, ':'); strings.Count(authority, ":") > 1 && authority[0] != '[' {
+		authority = net.JoinHostPort(authority[:i], authority[i+1:])
+
+		if request.Method != http.MethodConnect {
+			authority = request.Get("Host")
+		}
+	}
+
 	host, err := hostname.Normalize(authority)
 	_, port, _ := net.SplitHostPort(authority)
 	port = cmp.Or(port, "80")
-	suspect := port != "80" && port != "443" || request.Get("Authorization") != ""
+	writes := request.Method == http.MethodPut || request.Method == http.MethodDelete
+	suspect := writes || request.Get("Authorization") != "" || port != "80" && port != "443"
 
 	if err != nil || host == "" || !r.routes.isOwn(ctx, host, suspect) {
 		return ""
@@ -47,8 +59,13 @@ func (r *relay) directAddress(ctx context.Context, c *crawler, request *http1.He
 }
 
 // serveDirectly serves one request or tunnel without the gateway.
-func (r *relay) serveDirectly(ctx context.Context, c *crawler, request *http1.Head) {
-	server, err := dialDirectly(ctx, r.directAddress(ctx, c, request))
+func (r *relay) serveDirectly(ctx context.Context, c *crawler, request *http1.Head, address string) {
+	addresses := []string{address}
+	if c.captured {
+		addresses = []string{c.to.String(), address}
+	}
+
+	server, err := dialDirectly(ctx, addresses...)
 	if err != nil {
 		refuse(c.tcp, http.StatusBadGateway, "direct_failed", err.Error())
 
@@ -85,9 +102,18 @@ func (r *relay) serveDirectly(ctx context.Context, c *crawler, request *http1.He
 	})
 }
 
-func dialDirectly(ctx context.Context, address string) (*net.TCPConn, error) {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
-	tcp, _ := conn.(*net.TCPConn)
+// dialDirectly connects to the first of the addresses that it can reach. A captured client cannot fall back from IPv6
+// by itself, because its connection has seemed to succeed.
+func dialDirectly(ctx context.Context, addresses ...string) (tcp *net.TCPConn, err error) {
+	for _, address := range slices.Compact(addresses) {
+		var conn net.Conn
+
+		if conn, err = (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address); err == nil {
+			tcp, _ = conn.(*net.TCPConn)
+
+			break
+		}
+	}
 
 	return tcp, err
 }

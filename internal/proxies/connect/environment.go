@@ -69,7 +69,9 @@ func directHosts(reachesLoopback bool, warn func(string)) []string {
 		hosts = append(hosts, "127.0.0.1", "::1")
 	}
 	hosts = slices.Compact(slices.Sorted(slices.Values(append(hosts, "localhost"))))
-	if remote := slices.DeleteFunc(slices.Clone(hosts), hostname.IsLoopback); len(remote) > 0 {
+
+	expected := func(host string) bool { return hostname.IsLoopback(host) || slices.Contains(metadataHosts, host) }
+	if remote := slices.DeleteFunc(slices.Clone(hosts), expected); len(remote) > 0 {
 		warn("these hosts bypass the gateway, because NO_PROXY lists them: " + strings.Join(remote, ", "))
 	}
 	return hosts
@@ -109,11 +111,11 @@ func writeBundle(ca []byte, warn func(string)) (string, error) {
 		file := filepath.Join(dir, name)
 		mode := os.FileMode(0o644)
 
-		if info, err := os.Stat(wgetrc); err == nil && name == wgetName {
+		if info, err := os.Stat(filepath.Clean(wgetrc)); err == nil && name == wgetName {
 			mode &= info.Mode() | 0o600 // the settings can hold a login
 		}
 
-		err = errors.Join(err, os.WriteFile(file, content, 0o600), os.Chmod(file, mode))
+		err = errors.Join(err, os.WriteFile(file, content, 0o600), os.Chmod(file, mode)) // #nosec G703 -- in a new directory
 	}
 
 	if err := errors.Join(err, os.Chmod(dir, 0o755)); err != nil { // #nosec G302

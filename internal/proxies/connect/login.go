@@ -17,7 +17,7 @@ import (
 )
 
 // optionsOf returns the user name of a request, which may add options to those of the flags. ok reports whether the
-// request has the password, or needs none. Browsers send none, so the command's processes and the same user need none.
+// request has the password, or needs none.
 func (r *relay) optionsOf(c *crawler, request *http1.Head) (options string, ok bool) {
 	if c.captured {
 		return "", true
@@ -35,9 +35,29 @@ func (r *relay) optionsOf(c *crawler, request *http1.Head) (options string, ok b
 		return options, r.password == "" || subtle.ConstantTimeCompare([]byte(password), []byte(r.password)) == 1
 	}
 
-	c.ignoresLogin = c.ignoresLogin || c.pid != 0 || isOwnUser(addressOf(c.tcp.RemoteAddr()), r.routes.listener)
+	c.ignoresLogin = c.ignoresLogin || r.admits(c)
 
 	return options, c.ignoresLogin
+}
+
+// admits reports whether a client may go without the password. A browser takes the proxy's address from the variables,
+// but not its login, and fails if it is asked for one. Other clients are asked, and then send their options.
+func (r *relay) admits(c *crawler) bool {
+	ownUser := c.pid != 0 || isOwnUser(addressOf(c.tcp.RemoteAddr()), r.routes.listener)
+	if !ownUser || r.requirePassword || r.trust.understandsVariables(c.program) {
+		return false
+	}
+
+	name := nameOf(c.pid)
+	notice := name + " sends no proxy login; if it has one with options, pass --require-password"
+
+	if !r.trust.opaque && !r.trust.always {
+		notice += ". Its HTTPS is not intercepted: " + opaqueCost
+	}
+
+	r.log.once(kindOpaque, name, notice)
+
+	return true
 }
 
 // isOwnUser reports whether the local socket between two addresses belongs to the user of this process. It is false on

@@ -28,6 +28,7 @@ const (
 	// the client could miss the response.
 	lingerTimeout = 2 * time.Second
 	acceptPause   = 50 * time.Millisecond
+	lastAccept    = 10 * time.Millisecond
 	warnInterval  = 30 * time.Second
 )
 
@@ -37,14 +38,17 @@ type relay struct {
 	gateway *remote
 	// password is "" if clients need none.
 	password string
-	routes   *routes
-	trust    *trust
-	capture  *capture.Capture
-	log      *notices
+	// requirePassword is the flag --require-password.
+	requirePassword bool
+	routes          *routes
+	trust           *trust
+	capture         *capture.Capture
+	log             *notices
 
 	warnings rate.Sometimes
 	// connections counts those to the gateway, and bytes what they have carried.
 	connections, bytes atomic.Int64
+	use                use
 }
 
 // crawler is a client's connection.
@@ -67,15 +71,24 @@ func newRelay(gateway *remote, listener netip.AddrPort, t *trust, log *notices) 
 	}
 }
 
-// serve serves the TCP listener l until ctx is canceled, and then closes it and all connections.
+// serve serves the TCP listener l until ctx is canceled, and then closes it and all connections. What a client has sent
+// just before it exited is still delivered.
 func (r *relay) serve(ctx context.Context, l net.Listener) {
+	work, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+
 	var clients sync.WaitGroup
 	defer clients.Wait()
-	context.AfterFunc(ctx, func() { _ = l.Close() })
+
+	context.AfterFunc(ctx, func() {
+		time.AfterFunc(lastAccept, func() { _ = l.Close() })
+		time.AfterFunc(lingerTimeout, cancel)
+	})
+
 	for {
 		conn, err := l.Accept()
 		if tcp, ok := conn.(*net.TCPConn); ok {
-			clients.Go(func() { r.serveClient(ctx, tcp) })
+			clients.Go(func() { r.serveClient(work, tcp) })
 			continue
 		}
 		if ctx.Err() != nil {
@@ -89,6 +102,9 @@ func (r *relay) serve(ctx context.Context, l net.Listener) {
 func (r *relay) serveClient(ctx context.Context, tcp *net.TCPConn) {
 	defer func() { _ = tcp.Close() }()
 	defer context.AfterFunc(ctx, func() { abort(tcp) })()
+
+	r.use.add(1)
+	defer r.use.add(-1)
 
 	origin, redirected := r.capture.Origin(addressOf(tcp.RemoteAddr()))
 	c := &crawler{Conn: http1.NewConn(tcp, noTimeout), tcp: tcp, to: origin.To}
@@ -125,29 +141,39 @@ func (r *relay) serveRequests(ctx context.Context, c *crawler) {
 	}
 
 	// A client may use one connection to its proxy for a site, and then for its own network.
-	if r.directAddress(ctx, c, &request) != "" || r.serveThroughGateway(ctx, c, &request) {
-		r.serveDirectly(ctx, c, &request)
+	direct := r.directAddress(ctx, c, &request)
+	if direct == "" {
+		direct = r.serveThroughGateway(ctx, c, &request)
+	}
+
+	if direct != "" {
+		r.serveDirectly(ctx, c, &request, direct)
 	}
 }
 
-// serveThroughGateway passes on request and those that follow it. It returns true at one that is to go directly.
-func (r *relay) serveThroughGateway(ctx context.Context, c *crawler, request *http1.Head) (switches bool) {
+// serveThroughGateway passes on request and those that follow it. At one that is to go directly, it returns its address.
+func (r *relay) serveThroughGateway(ctx context.Context, c *crawler, request *http1.Head) (direct string) {
 	gateway, err := r.dialGateway(ctx)
 	if err != nil {
 		refuse(c.tcp, http.StatusBadGateway, "gateway_unreachable", err.Error())
 
-		return false
+		return ""
 	}
 
-	return pump(ctx, c, gateway, &r.bytes, func(up *upstream) bool {
-		for r.sendRequest(up, c, request) && c.ReadRequest(request) == nil {
-			if _, ok := r.optionsOf(c, request); ok && r.directAddress(ctx, c, request) != "" {
-				return true
+	continues := pump(ctx, c, gateway, &r.bytes, func(up *upstream) bool {
+		for direct == "" && r.sendRequest(up, c, request) && c.ReadRequest(request) == nil {
+			if _, ok := r.optionsOf(c, request); ok {
+				direct = r.directAddress(ctx, c, request)
 			}
 		}
 
-		return false
+		return direct != ""
 	})
+	if !continues {
+		return ""
+	}
+
+	return direct
 }
 
 func (r *relay) dialGateway(ctx context.Context) (halfCloser, error) {
@@ -174,9 +200,9 @@ func (r *relay) sendRequest(up *upstream, c *crawler, request *http1.Head) bool 
 		target = "http://" + strings.TrimSuffix(c.authorityFor(request.Get("Host")), ":80") + target
 	}
 
-	intercept := ""
+	intercept := r.trust.defaultOption()
 	if request.Method == http.MethodConnect {
-		intercept = r.trust.optionFor(c.program)
+		intercept = r.trust.optionFor(c.program, target)
 	}
 
 	head := r.gateway.appendLogin(requestHead(request, target), options+","+intercept)
@@ -190,21 +216,21 @@ func (r *relay) sendRequest(up *upstream, c *crawler, request *http1.Head) bool 
 	// What follows is not HTTP, unless the request is refused. The gateway must then close the connection, because a
 	// second attempt on it would keep the client's login.
 	if _, err := up.Write(append(head, "Connection: close\r\n\r\n"...)); err == nil {
-		r.sendTunnel(up, c, c, intercept != "")
+		r.sendTunnel(up, c, c, target, intercept)
 	}
 
 	return false
 }
 
 // sendTunnel copies data, which c sends, until either side closes.
-func (r *relay) sendTunnel(up *upstream, c *crawler, data io.Reader, intercepted bool) {
-	if !intercepted {
+func (r *relay) sendTunnel(up *upstream, c *crawler, data io.Reader, authority, option string) {
+	if option != optionIntercept {
 		_, _ = io.Copy(up, data)
 
 		return
 	}
 
-	h := &handshake{Writer: up, trust: r.trust, key: c.key()}
+	h := &handshake{Writer: up, trust: r.trust, key: c.key(), authority: authority}
 	_, _ = io.Copy(h, data)
 
 	if !up.ended.Load() {
@@ -222,6 +248,7 @@ func requestHead(request *http1.Head, target string) []byte {
 	if request.Old {
 		version = "HTTP/1.0"
 	}
+
 	head := fmt.Appendf(nil, "%s %s %s\r\n", request.Method, target, version)
 	for _, f := range request.Fields {
 		if !f.Is("Proxy-Authorization") {

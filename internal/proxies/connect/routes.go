@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -36,7 +37,7 @@ var (
 	}
 
 	// webPorts carry a website, unless the client's first bytes show otherwise.
-	webPorts = []uint16{80, 443, 8080, 8443}
+	webPorts = []uint16{80, 81, 443, 3000, 4443, 8000, 8008, 8080, 8081, 8443, 8888, 9443}
 
 	// servicePorts belong to mail, directories, databases and queues. Their connections are not inspected.
 	servicePorts = []uint16{
@@ -44,11 +45,31 @@ var (
 		6514, 7233, 7687, 8086, 8123, 8883, 9042, 9092, 9093, 9094, 9096, 9098, 9142, 9200, 9243, 9440, 11211, 26257, 27017,
 	}
 
+	// proxyPorts are those of SOCKS, Squid and Privoxy.
+	proxyPorts = []uint16{1080, 3128, 8118}
+
+	// serviceName matches the hosts of hosted databases and queues, and privateName those that companies resolve internally.
+	serviceName = regexp.MustCompile(`redis|valkey|cache|mongo|db\b|\bdb|database|sql|kafka|amqp|rabbit|mq|queue|nats|cassandra|aiven|upstash|rlwy`)
+	privateName = regexp.MustCompile(`\b(corp|internal|intra|intranet|lan|local|home|priv|private|vpc|svc)\b`)
+
+	// hostsFile resolves names without a query.
+	hostsFile = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
+
 	// quicPorts are those of HTTP/3. Programs also connect UDP sockets to port 80, only to learn their own address.
 	quicPorts = []uint16{443, 8443}
 
 	// stunCookie marks the packets of WebRTC, with which a page learns its visitor's address (RFC 8489).
 	stunCookie = []byte{0x21, 0x12, 0xa4, 0x42}
+)
+
+// helloRoute is where a captured TLS connection goes.
+type helloRoute int
+
+const (
+	asService helloRoute = iota
+	asWebsite
+	// asTunnel goes through the gateway without interception, which carries any protocol.
+	asTunnel
 )
 
 // routes decides which connections bypass the gateway. It implements capture.Policy, and is safe for concurrent use.
@@ -62,10 +83,31 @@ type routes struct {
 	noProxy func(*url.URL) (*url.URL, error)
 
 	mu sync.Mutex
-	// services holds the addresses on other than webPorts that have turned out not to be websites.
+	// services holds, for addresses on other than webPorts, whether they have turned out not to be websites.
 	services recent.Map[netip.AddrPort, bool]
-	// public holds the names that have no private address.
-	public recent.Map[string, bool]
+	// public holds until when a name is taken to have no private address.
+	public recent.Map[string, time.Time]
+}
+
+// routeOfHello judges a ClientHello by its server name and protocols. Many HTTP clients name no protocol, and neither
+// do those of databases. In doubt, the connection uses the gateway.
+func routeOfHello(name string, protocols []string, port uint16) helloRoute {
+	hosted := port >= firstHostedPort && port <= lastHostedPort
+
+	switch {
+	case slices.Contains(protocols, "http/1.1"), slices.Contains(protocols, "http/1.0"):
+		return asWebsite
+	case slices.Contains(protocols, "h2"): // an intercepted tunnel speaks only HTTP/1
+		return asTunnel
+	case len(protocols) > 0:
+		return asService
+	case slices.Contains(webPorts, port):
+		return asWebsite
+	case serviceName.MatchString(name), name == "" && hosted:
+		return asService
+	}
+
+	return asTunnel
 }
 
 // exempt sets the hosts of NO_PROXY. Call it before the command starts.
@@ -80,11 +122,14 @@ func (r *routes) exempt(hosts []string) {
 func (r *routes) Decide(call capture.Call) capture.Action {
 	ip := call.To.Addr()
 	port := call.To.Port()
+	private := hostname.IsPrivate(ip)
 
 	switch {
 	case call.To == r.listener && !call.UDP:
 		return capture.Redirect // only to learn which program this is
-	case hostname.IsPrivate(ip) || port == portDNS || slices.Contains(metadataHosts, ip.String()):
+	case private && !call.UDP && slices.Contains(proxyPorts, port) && !r.isExempt(call.To.String()):
+		r.nameDirect(call.To.String(), "it is private. If it is a proxy in the crawler's settings, sites see its address")
+	case private && (!r.proxyPrivate || call.UDP || !ip.IsGlobalUnicast()), port == portDNS, slices.Contains(metadataHosts, ip.String()):
 		return capture.Allow
 	case call.UDP:
 		return r.decideDatagram(call)
@@ -142,6 +187,23 @@ func (r *routes) isService(to netip.AddrPort) bool {
 	return known
 }
 
+// isWebsite reports whether an address has a website's port, or has been sent a website's request.
+func (r *routes) isWebsite(to netip.AddrPort) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	service, known := r.services.Get(to)
+
+	return known && !service || slices.Contains(webPorts, to.Port())
+}
+
+func (r *routes) foundWebsite(to netip.AddrPort) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	r.services.Set(to, false)
+}
+
 // foundService names a public address that is not a website. Its later connections are not inspected.
 func (r *routes) foundService(to netip.AddrPort, name string) {
 	r.log.once(kindDirect, to.String(), strings.TrimSpace(name+" "+to.String())+" is reached directly, because it is not a website")
@@ -170,7 +232,11 @@ func (r *routes) isOwn(ctx context.Context, host string, suspect bool) bool {
 		return r.isOwnAddress(address)
 	}
 
-	return (suspect || hostname.LooksPrivate(host)) && r.resolvesToOwn(ctx, host)
+	if suspect || hostname.LooksPrivate(host) || privateName.MatchString(host) {
+		return r.resolvesToOwn(ctx, net.DefaultResolver, host, host)
+	}
+
+	return r.resolvesToOwn(ctx, hostsFile, host, "file "+host)
 }
 
 func (r *routes) isOwnAddress(address netip.Addr) bool {
@@ -182,12 +248,13 @@ func (r *routes) isOwnAddress(address netip.Addr) bool {
 	return hostname.IsPrivate(address)
 }
 
-func (r *routes) resolvesToOwn(ctx context.Context, name string) bool {
+// resolvesToOwn caches a negative answer under key.
+func (r *routes) resolvesToOwn(ctx context.Context, resolver *net.Resolver, name, key string) bool {
 	r.mu.Lock()
-	public, _ := r.public.Get(name)
+	until, _ := r.public.Get(key)
 	r.mu.Unlock()
 
-	if public {
+	if time.Now().Before(until) {
 		return false
 	}
 
@@ -195,13 +262,18 @@ func (r *routes) resolvesToOwn(ctx context.Context, name string) bool {
 	defer cancel()
 
 	// A name that only the proxies can resolve is theirs.
-	addresses, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
+	addresses, _ := resolver.LookupNetIP(ctx, "ip", name)
 	own := len(addresses) > 0 && !slices.ContainsFunc(addresses, func(a netip.Addr) bool { return !r.isOwnAddress(a.Unmap()) })
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	r.public.Set(name, !own)
+	// A service that is still starting may have no name yet.
+	if len(addresses) == 0 {
+		r.public.Set(key, time.Now().Add(lookupTimeout))
+	} else if !own {
+		r.public.Set(key, time.Now().Add(time.Hour))
+	}
 
 	return own
 }

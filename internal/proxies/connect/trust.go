@@ -15,10 +15,13 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (
 	optionIntercept = "intercept"
+	opaqueCost      = "each connection stays on one address, and bans go unnoticed"
 
 	tlsHandshake = 0x16
 	recordHeader = 5
@@ -33,7 +36,8 @@ const (
 
 var (
 	// ownRoots matches the programs that contain a TLS library which reads the variables, and do not let it.
-	ownRoots = regexp.MustCompile(`^(chrom|headless_shell|msedge|electron|firefox|java$|yt-dlp|php|aria2c)`)
+	ownRoots = regexp.MustCompile(browsers.String() + `|^(java$|yt-dlp|php|aria2c)`)
+	browsers = regexp.MustCompile(`^(chrom|headless_shell|msedge|brave|opera$|electron|firefox|camoufox)`)
 	// mappedCode matches the executable files in /proc/PID/maps.
 	mappedCode = regexp.MustCompile(`(?m)^\S+ r-xp \S+ \S+ \d+\s+(/.+)$`)
 )
@@ -66,6 +70,8 @@ type trust struct {
 	mu sync.Mutex
 	// accepts has the clients that have sent a request through an intercepted tunnel, or have rejected one.
 	accepts map[clientKey]bool
+	// rejected has the exceptions of clients that accept: their name, a space, and a host and port.
+	rejected recent.Map[string, bool]
 	// doubts holds when a client first closed an intercepted tunnel without an alert or a request.
 	doubts map[clientKey]time.Time
 	// mentions records whether a file names a variable that leads to the bundle.
@@ -75,6 +81,7 @@ type trust struct {
 func newTrust(o *options, args []string, log *notices) *trust {
 	t := &trust{opaque: o.opaque, always: o.intercept, log: log}
 	t.accepts = map[clientKey]bool{}
+	t.rejected.Limit = maxRemembered
 	t.doubts = map[clientKey]time.Time{}
 	t.mentions = map[string]bool{}
 
@@ -85,10 +92,19 @@ func newTrust(o *options, args []string, log *notices) *trust {
 	return t
 }
 
-// optionFor returns the option of the gateway's user name for a tunnel of p.
-func (t *trust) optionFor(p program) string {
+// defaultOption returns the option of the gateway's user name for a request without TLS.
+func (t *trust) defaultOption() string {
 	if t.opaque {
 		return ""
+	}
+
+	return optionIntercept
+}
+
+// optionFor returns the option of the gateway's user name for a tunnel of p to a host and port.
+func (t *trust) optionFor(p program, authority string) string {
+	if t.opaque || t.always {
+		return t.defaultOption()
 	}
 
 	key := p.key()
@@ -96,13 +112,16 @@ func (t *trust) optionFor(p program) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
+	if rejected, _ := t.rejected.Get(key.name + " " + authority); rejected {
+		return ""
+	}
+
 	accepts, known := t.accepts[key]
-	if t.always || accepts || !known && t.readsBundle(p, key.name) {
+	if accepts || !known && t.readsBundle(p, key.name) {
 		return optionIntercept
 	}
 
-	t.log.once(kindOpaque, key.name, key.name+" does not read the CA bundle, so its HTTPS is not intercepted: "+
-		"each connection stays on one address, and bans go unnoticed")
+	t.log.once(kindOpaque, key.name, key.name+" does not read the CA bundle, so its HTTPS is not intercepted: "+opaqueCost)
 
 	return ""
 }
@@ -152,8 +171,9 @@ func mentionsBundle(path string) bool {
 // handshake watches what a client sends in an intercepted tunnel, to learn whether it accepts the certificate.
 type handshake struct {
 	io.Writer
-	trust *trust
-	key   clientKey
+	trust     *trust
+	key       clientKey
+	authority string
 	// hello is the size of the ClientHello, or 0 without TLS. sent includes it.
 	hello, sent int
 }
@@ -195,9 +215,26 @@ func (h *handshake) clientClosed() {
 		return
 	}
 
-	h.trust.accepts[h.key] = false
-	h.trust.log.once(kindOpaque, h.key.name, h.key.name+" rejected the gateway's certificate, so its HTTPS is no longer intercepted: "+
-		"each connection stays on one address, and bans go unnoticed. If it lost a request, pass --opaque")
+	// The site's own certificate may be at fault, if the gateway does not intercept that site.
+	scope := "its HTTPS"
+
+	if h.trust.accepts[h.key] {
+		scope += " to " + h.authority
+		h.trust.rejected.Set(h.key.name+" "+h.authority, true)
+	} else {
+		h.trust.accepts[h.key] = false
+	}
+
+	h.trust.log.once(kindOpaque, h.key.name,
+		h.key.name+" rejected a certificate, so "+scope+" is no longer intercepted: "+opaqueCost+". If it lost a request, pass --opaque")
+}
+
+// understandsVariables reports whether p is known to be a client that reads the variables in full.
+func (t *trust) understandsVariables(p program) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return p.pid != 0 && t.readsBundle(p, nameOf(p.pid))
 }
 
 func (p program) key() clientKey {

@@ -33,6 +33,7 @@ type sampleKey struct {
 func (m *Meter) Add(e *Event) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	i, ok := m.index[sampleKey{e.Key, e.Token, e.Run}]
 	if !ok {
 		i = m.admit(e)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"unsafe"
@@ -42,40 +43,42 @@ type reply struct {
 // errProceed is the result of a call that the kernel is to carry out.
 var errProceed = errors.New("proceed")
 
-// serve answers the reported calls until listener is closed.
-func (c *Capture) serve(listener *os.File) {
-	raw, _ := listener.SyscallConn() // it fails only for a nil file
+// serve answers the reported calls until the descriptor `stop` is readable.
+//
+// Until a call has been received, a signal interrupts it. So serve waits in the kernel and not in Go's poller, which
+// would wake it later.
+func (c *Capture) serve(listener, stop uintptr) {
+	// With Linux 6.6, the caller hands its processor to this thread.
+	_, _, _ = unix.Syscall(unix.SYS_IOCTL, listener, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP)
 
-	_ = raw.Read(func(fd uintptr) (done bool) {
-		for isReadable(fd) {
-			var n notification
+	for awaitCall(listener, stop) {
+		var n notification
 
-			// This fails if the caller has been interrupted or killed since.
-			if ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_RECV, &n) != nil {
-				continue
-			}
-
-			r := reply{id: n.id}
-
-			result := c.resultOf(fd, &n)
-			if errno, failed := errors.AsType[unix.Errno](result); failed {
-				r.error = -int32(errno) // #nosec G115 -- a small number
-			} else if errors.Is(result, errProceed) {
-				r.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE
-			}
-
-			_ = ioctl(fd, unix.SECCOMP_IOCTL_NOTIF_SEND, &r)
+		// This fails if the caller has been interrupted or killed since.
+		if ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_RECV, &n) != nil {
+			continue
 		}
 
-		return false
-	})
+		r := reply{id: n.id}
+
+		result := c.resultOf(listener, &n)
+		if errno, failed := errors.AsType[unix.Errno](result); failed {
+			r.error = -int32(errno) // #nosec G115 -- a small number
+		} else if errors.Is(result, errProceed) {
+			r.flags = unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE
+		}
+
+		_ = ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_SEND, &r)
+	}
 }
 
 // resultOf returns errProceed, or the errno of a call, which is 0 for success.
 func (c *Capture) resultOf(listener uintptr, n *notification) error {
+	defer n.actAsOwner()()
+
 	call, err := n.read()
 	if err != nil {
-		c.Policy.Failed(call, err)
+		c.Policy.Failed(call, fmt.Errorf("%w; pass --no-capture, or in Docker --cap-add SYS_PTRACE", err))
 
 		return unix.EACCES
 	}
@@ -107,6 +110,28 @@ func (c *Capture) resultOf(listener uintptr, n *notification) error {
 	c.Policy.Failed(call, err)
 
 	return unix.EACCES
+}
+
+// actAsOwner gives this goroutine the file permissions of the caller's user until restore is called. In a container,
+// root lacks CAP_SYS_PTRACE, and could otherwise not inspect a command that has switched to another user.
+func (n *notification) actAsOwner() (restore func()) {
+	var owner unix.Stat_t
+
+	if os.Geteuid() != 0 || unix.Stat(n.path("mem"), &owner) != nil || owner.Uid == 0 {
+		return func() {}
+	}
+
+	runtime.LockOSThread()
+
+	_ = unix.Setfsgid(int(owner.Gid))
+	_ = unix.Setfsuid(int(owner.Uid))
+
+	return func() {
+		_ = unix.Setfsuid(0)
+		_ = unix.Setfsgid(os.Getegid())
+
+		runtime.UnlockOSThread()
+	}
 }
 
 // read returns the call. Its address is invalid unless it is one of TCP or UDP.
@@ -187,12 +212,13 @@ func parseAddress(data []byte) netip.AddrPort {
 	return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(data[2:]))
 }
 
-func isReadable(fd uintptr) bool {
-	events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}} // #nosec G115 -- a descriptor
+// awaitCall returns false once `stop` is readable, or no process has the filter.
+func awaitCall(listener, stop uintptr) bool {
+	events := []unix.PollFd{{Fd: int32(listener), Events: unix.POLLIN}, {Fd: int32(stop), Events: unix.POLLIN}} // #nosec G115 -- descriptors
 
 	for {
-		if _, err := unix.Poll(events, 0); !errors.Is(err, unix.EINTR) {
-			return events[0].Revents&unix.POLLIN != 0
+		if _, err := unix.Poll(events, -1); !errors.Is(err, unix.EINTR) {
+			return events[0].Revents&unix.POLLIN != 0 && events[1].Revents == 0
 		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"errors"
 	"net/netip"
 	"sync"
+
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 // ErrUnavailable means that the command was not started, because its connections cannot be seen on this system.
@@ -51,8 +53,10 @@ type Capture struct {
 	Listener netip.AddrPort
 	Policy   Policy
 
+	// replacements holds the names of the latest sockets that took the place of a program's.
+	replacements recent.Map[string, bool]
 	// stop is set by Start.
-	stop func() (orphans bool)
+	stop func(await func() bool) (orphans bool)
 
 	// mu is held from a redirect until its entry in origins exists, because the listener can accept it in between.
 	mu      sync.Mutex
@@ -71,8 +75,8 @@ func (c *Capture) Origin(peer netip.AddrPort) (call Call, ok bool) {
 	return call, ok
 }
 
-// Stop ends the capture after the command has exited. It reports whether the command left processes behind, which can no
-// longer open connections.
-func (c *Capture) Stop() (orphans bool) {
-	return c.stop != nil && c.stop()
+// Stop ends the capture after the command has exited. It waits for the processes that the command left behind while await
+// returns true, and reports whether any remain. Those can no longer open connections.
+func (c *Capture) Stop(await func() bool) (orphans bool) {
+	return c.stop != nil && c.stop(await)
 }

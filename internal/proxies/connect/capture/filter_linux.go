@@ -22,6 +22,8 @@ const (
 	offsetArg4   = 48
 )
 
+const maxReplacements = 1 << 12
+
 var auditArches = map[string]uint32{"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64}
 
 // Start starts child under the filter. If the error is ErrUnavailable, the caller may still start child by itself.
@@ -55,22 +57,37 @@ func (c *Capture) startOnThisThread(child *exec.Cmd) error {
 	// Where Yama restricts ptrace, only an ancestor may read a process's addresses, so orphans must remain descendants.
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
-	if err := child.Start(); err != nil {
-		return errors.Join(err, listener.Close())
+	// A shell can leave children to this process, such as the reader of its output. They are not the command's.
+	inherited := reap(0)
+
+	stopped, stop, err := os.Pipe()
+	if err == nil {
+		err = child.Start()
 	}
 
+	if err != nil {
+		_ = errors.Join(listener.Close(), stopped.Close(), stop.Close())
+
+		return err
+	}
+
+	c.replacements.Limit = maxReplacements
 	c.origins = map[netip.AddrPort]Call{}
-	stopReaping := reapOrphans(child.Process.Pid)
+	stopReaping := reapOrphans(child.Process.Pid, inherited)
 
 	var serving sync.WaitGroup
 
-	serving.Go(func() { c.serve(listener) })
+	serving.Go(func() {
+		c.serve(listener.Fd(), stopped.Fd())
 
-	c.stop = func() bool {
+		_ = errors.Join(listener.Close(), stopped.Close())
+	})
+
+	c.stop = func(await func() bool) bool {
 		defer serving.Wait()
-		defer func() { _ = listener.Close() }()
+		defer func() { _ = stop.Close() }()
 
-		return stopReaping()
+		return stopReaping(await)
 	}
 
 	return nil
@@ -97,8 +114,6 @@ func install() (*os.File, error) {
 
 		switch {
 		case errno == 0:
-			_ = unix.SetNonblock(int(fd), true) // #nosec G115 -- only to register the descriptor with Go's poller
-
 			return os.NewFile(fd, "seccomp"), nil
 		case errno == unix.EINVAL && flags != required:
 			flags = required

@@ -19,8 +19,8 @@ const (
 )
 
 // reapOrphans collects the exit status of every child but the command, so that adopted processes leave no zombies.
-// stop reports whether any are still running.
-func reapOrphans(command int) (stop func() (orphans bool)) {
+// stop reports whether any are still running, which it cannot know beside inherited children.
+func reapOrphans(command int, inherited bool) (stop func(await func() bool) (orphans bool)) {
 	exits := make(chan os.Signal, 1)
 	signal.Notify(exits, unix.SIGCHLD)
 
@@ -32,13 +32,13 @@ func reapOrphans(command int) (stop func() (orphans bool)) {
 		}
 	})
 
-	return func() bool {
+	return func(await func() bool) bool {
 		signal.Stop(exits)
 		close(exits)
 		reaping.Wait()
 
-		for deadline := time.Now().Add(orphanGrace); reap(command); time.Sleep(orphanPoll) {
-			if time.Now().After(deadline) {
+		for deadline := time.Now().Add(orphanGrace); !inherited && reap(command); time.Sleep(orphanPoll) {
+			if time.Now().After(deadline) && !await() {
 				return true
 			}
 		}

@@ -28,7 +28,19 @@ func (c *Capture) redirect(listener uintptr, n *notification, call Call) (unix.E
 
 	socket, err := copySocket(call.PID, n.descriptor())
 	if err != nil {
+		// Some programs repeat the call until it succeeds.
+		descriptor := n.path(fmt.Sprint("fd/", n.descriptor()))
+		name, _ := os.Readlink(descriptor)
+
+		if replaced, _ := c.replacements.Get(name); replaced {
+			return 0, nil
+		}
+
 		socket, err = replaceSocket(listener, n)
+
+		if name, _ = os.Readlink(descriptor); err == nil && name != "" {
+			c.replacements.Set(name, true)
+		}
 	}
 
 	if err != nil {
@@ -54,7 +66,6 @@ func (c *Capture) redirect(listener uintptr, n *notification, call Call) (unix.E
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	// Some programs repeat the call until it succeeds.
 	_, notConnected := unix.Getpeername(socket)
 	errno, _ := errors.AsType[unix.Errno](unix.Connect(socket, to))
 

@@ -1,0 +1,47 @@
+package connect
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestADefaultNameOmitsWhatMayBeSecret(t *testing.T) {
+	machine, _ := os.Hostname()
+
+	for command, want := range map[string]string{
+		"":                                    "connect",
+		"scrapy crawl shop -o items.json":     "scrapy crawl shop",
+		"/usr/bin/python3 ./jobs/crawl.py":    "python3 crawl.py",
+		"curl https://shop.example/?key=1234": "curl",
+		"env KEY=1234 crawl":                  "env",
+		"crawl --password hunter2":            "crawl",
+	} {
+		if got := defaultName(strings.Fields(command)); got != want+" on "+machine {
+			t.Errorf("%q: name = %q, want %q on %s", command, got, want, machine)
+		}
+	}
+}
+
+func TestSummary(t *testing.T) {
+	for response, want := range map[string]string{
+		`{"connections": 3, "requests": 9, "served": 7, "addresses": 4, "refused": {"no_proxy": 2}, "waits": {
+			"site": {"total": 9e9, "longest": 42e8, "host": "shop.example"}, "proxy": {"total": 5e9, "longest": 5e9, "host": "cdn.example"}}}`: "" +
+			"9 requests, 7 pages served, 4 addresses, 0 B; refused: 2 no_proxy; direct: db.example:5432; waited up to 4.2s for the limit of shop.example",
+		`{"connections": 2, "tunnels": 1, "addresses": 1}`: "at least 1 opaque tunnel, 1 address, 0 B; direct: db.example:5432",
+		"a gateway of 0.6.0": "2 connections, 0 B; direct: db.example:5432",
+	} {
+		r := newTestRelay(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = io.WriteString(w, strings.NewReplacer("9e9", "9000000000", "42e8", "4200000000", "5e9", "5000000000").Replace(response))
+		})
+		r.connections.Store(2)
+		r.routes.nameDirect("db.example:5432", "")
+
+		if got := r.summary(t.Context()); got != want {
+			t.Errorf("summary = %q, want %q", got, want)
+		}
+	}
+}
