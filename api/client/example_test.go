@@ -102,7 +102,7 @@ func Example() {
 }
 
 func TestDocsMatchTheExample(t *testing.T) {
-	document := string(must(os.ReadFile("../../docs/proxies/crawlers.md"))(t))
+	document := string(must(os.ReadFile("../../docs/proxies/leases.md"))(t))
 	code := string(must(os.ReadFile("example_test.go"))(t))
 	blocks := strings.Split(document, "```go\n")[1:]
 	if len(blocks) == 0 {
