@@ -59,9 +59,11 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 // getForPoll reads the Addon for AwaitHealth. Polls are frequent right after a sync, so it returns the cached
 // Addon if the cache already shows that sync as finished. Otherwise it reads from the API server.
 func (a *Activities) getForPoll(ctx context.Context, in wire.AddonSettleInput) (*addons.Addon, error) {
-	if o := a.cached(ctx, in.Addon); o != nil && look.Settled(o) && o.Status.Sets.Inventory == in.Inventory && a.justSynced(o) {
+	// A single check is not a poll. A stale Addon could make it judge a new release as if it had rolled out.
+	if o := a.cached(ctx, in.Addon); !in.Once && o != nil && look.Settled(o) && o.Status.Sets.Inventory == in.Inventory && a.justSynced(o) {
 		return o, nil
 	}
+
 	return a.getActive(ctx, in.Addon)
 }
 

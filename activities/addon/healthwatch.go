@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -44,6 +45,10 @@ type healthPoll struct {
 	// checked holds the versions that the watches had before the last check. It is zero if they lacked one, or the
 	// check failed.
 	checked healthKey
+
+	// objects and retryDelay replace checked while the add-on is healthy. See checkHealthy.
+	objects    map[manifest.ID]objectCheck
+	retryDelay time.Duration
 }
 
 // watchedAndOld reports whether a check that is due can find only a new message.
@@ -51,10 +56,8 @@ func (p *healthPoll) watchedAndOld() bool {
 	return p.checked != (healthKey{}) && time.Since(p.started) >= messageDelay
 }
 
-// watchHealth signals the add-ons that await a change of health when it happens, until ctx ends.
-//
-// The status depends only on the add-on's objects, so it is checked when the watches report a change. The message also
-// depends on pods, which are not watched, so a full check is due whenever the period has grown by half.
+// watchHealth signals an add-on when its health changes, until ctx ends. It checks each add-on at most once in
+// checkHealthEvery, however often its objects change.
 func (a *Activities) watchHealth(ctx context.Context) {
 	var checks errgroup.Group
 	checks.SetLimit(parallelHealthChecks)
@@ -80,19 +83,23 @@ func (a *Activities) watchHealth(ctx context.Context) {
 			if p.running.Load() {
 				continue
 			}
-			due := !time.Now().Before(p.due) && (!p.watchedAndOld() || messages.Allow())
-			changed := p.checked != (healthKey{}) && a.watchedHealthKey(o, p.inventory) != p.checked
-			if !due && !changed {
+
+			check := a.dueHealthCheck(o, p, messages)
+			if check == nil {
 				continue
 			}
+
 			p.running.Store(true)
 			checks.Go(func() error {
 				defer p.running.Store(false)
-				if err := a.checkHealth(ctx, o, p, due); err != nil {
+
+				ctx, cancel := context.WithTimeout(account.With(ctx, o), checkTimeout)
+				defer cancel()
+
+				if err := check(ctx); err != nil {
 					a.Log.DebugContext(ctx, "failed to check the health; retrying", slog.String("addon", o.Name), slog.Any("error", err))
-					p.checked = healthKey{}
-					p.due = time.Now().Add(min(time.Since(p.started)/2, time.Minute))
 				}
+
 				return nil
 			})
 		}
@@ -101,14 +108,45 @@ func (a *Activities) watchHealth(ctx context.Context) {
 	_ = checks.Wait() // the checks return no errors
 }
 
-// awaitsHealth reports whether the add-on is not healthy, or waits to retry a sync, which does not update its health.
-// The sweep checks the health of the others.
+// dueHealthCheck returns the check that the add-on needs now, or nil.
+//
+// The health status is checked when the watches report a change. The message of an unhealthy add-on also depends on
+// pods, which are not watched, so its full check is due whenever the period has grown by half.
+func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *rate.Limiter) func(context.Context) error {
+	if isHealthy(&o.Status) {
+		if !a.healthyCheckDue(p) {
+			return nil
+		}
+
+		return func(ctx context.Context) error { return a.checkHealthy(ctx, o, p) }
+	}
+
+	due := !time.Now().Before(p.due) && (!p.watchedAndOld() || messages.Allow())
+	changed := p.checked != (healthKey{}) && a.watchedHealthKey(o, p.inventory) != p.checked
+
+	if !due && !changed {
+		return nil
+	}
+
+	return func(ctx context.Context) error {
+		err := a.checkHealth(ctx, o, p, due)
+		if err != nil {
+			p.checked = healthKey{}
+			p.due = time.Now().Add(min(time.Since(p.started)/2, time.Minute))
+		}
+
+		return err
+	}
+}
+
+// awaitsHealth reports whether the add-on is idle or waits to retry a sync, so that its workflow does not update its health.
 func awaitsHealth(o *addons.Addon) bool {
 	s := &o.Status
 	if s.Health == nil || s.Sets == nil || s.Sets.Inventory == "" || !sweepable(o) {
 		return false
 	}
-	return s.Phase == addons.PhaseError && s.NextTry != nil || look.Settled(o) && s.Health.Status != addons.HealthHealthy
+
+	return s.Phase == addons.PhaseError && s.NextTry != nil || look.Settled(o)
 }
 
 func healthPeriodOf(o *addons.Addon) healthPeriod {
@@ -126,11 +164,7 @@ func (a *Activities) watchedHealthKey(o *addons.Addon, inventory kept.Inventory)
 // checkHealth signals the workflow if the add-on's health differs from its status. If the check was due, and not caused
 // by a change, it schedules the next one.
 func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *healthPoll, due bool) (err error) {
-	ctx, cancel := context.WithTimeout(account.With(ctx, o), checkTimeout)
-	defer cancel()
-	if p.inventory == nil {
-		p.inventory, err = a.Look.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory))
-	}
+	err = a.loadInventory(ctx, o, p)
 	p.checked = a.watchedHealthKey(o, p.inventory)
 	if err != nil {
 		return err
@@ -152,6 +186,19 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	if !changed || err != nil {
 		return err
 	}
+
+	return a.signalHealth(ctx, o)
+}
+
+func (a *Activities) loadInventory(ctx context.Context, o *addons.Addon, p *healthPoll) (err error) {
+	if p.inventory == nil {
+		p.inventory, err = a.Look.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory))
+	}
+
+	return err
+}
+
+func (a *Activities) signalHealth(ctx context.Context, o *addons.Addon) error {
 	if a.Drift == nil {
 		return a.Workflows.AddonChanged(ctx, addonRef(o))
 	}

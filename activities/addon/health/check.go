@@ -52,8 +52,8 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 	return sum.health(podProblem(ctx, reader, sum.worst)), nil
 }
 
-// Progress is a cheaper version of Check, meant for polling. It reads no pods. It also skips the kinds for which
-// Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
+// Progress is a cheaper version of Check, meant for polling. It does not look for a cause in the pods. It also skips
+// the kinds for which Static is true, such as ConfigMaps, so it does not notice if such an object is missing.
 func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
 	checks := account.HealthChecks(ctx)
 	static := func(o Owned) bool { return Static(o.GroupKind) && !healthcheck.Applies(checks, o.GroupKind) }

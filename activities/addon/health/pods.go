@@ -35,20 +35,29 @@ func selectorOf(live *unstructured.Unstructured) map[string]any {
 // podProblem explains why a workload's pods are not running, since the workload's own status does not give the
 // cause. It is best effort, and returns "" on any error.
 func podProblem(ctx context.Context, reader client.Reader, f finding) string {
-	var of metav1.LabelSelector
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(f.selector, &of); err != nil {
-		return ""
-	}
-	selector, err := metav1.LabelSelectorAsSelector(&of)
-	if err != nil || selector.Empty() {
-		return ""
-	}
-	var list corev1.PodList
-	if err := reader.List(ctx, &list, client.InNamespace(f.id.Namespace), client.MatchingLabelsSelector{Selector: selector}, client.Limit(maxPods)); err != nil {
-		return ""
-	}
+	all, _ := listPods(ctx, reader, f.id.Namespace, f.selector)
+
 	// A crashed container is ready again as soon as it restarts, which the workload's status reflects only later.
-	return cmp.Or(pods.Waiting(list.Items), pods.Failure(restartedSince(list.Items, time.Now().Add(-recentRestart))))
+	return cmp.Or(pods.Waiting(all), pods.Failure(restartedSince(all, time.Now().Add(-recentRestart))))
+}
+
+// listPods returns up to maxPods pods of a workload, or none if its selector is empty or invalid.
+func listPods(ctx context.Context, reader client.Reader, namespace string, podSelector map[string]any) ([]corev1.Pod, error) {
+	var of metav1.LabelSelector
+
+	convertErr := runtime.DefaultUnstructuredConverter.FromUnstructured(podSelector, &of)
+	selector, err := metav1.LabelSelectorAsSelector(&of)
+
+	usable := convertErr == nil && err == nil && !selector.Empty()
+	if !usable {
+		return nil, nil
+	}
+
+	var list corev1.PodList
+
+	err = reader.List(ctx, &list, client.InNamespace(namespace), client.MatchingLabelsSelector{Selector: selector}, client.Limit(maxPods))
+
+	return list.Items, err
 }
 
 // restartedSince returns the pods with a container that has restarted since t.

@@ -57,7 +57,8 @@ func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Own
 	case k.check != nil && live.GetDeletionTimestamp() == nil:
 		return byCheck(ctx, k.check, live), live, nil
 	default:
-		return Judge(live), live, nil
+		v, err := judgeServing(ctx, reader, live)
+		return v, live, err
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/transport"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
 )
 
 // ErrForeignHistory means that an Addon has the name of a release history that was saved with another
@@ -27,15 +28,18 @@ type Account struct {
 }
 
 type (
-	key       struct{}
-	checksKey struct{}
+	key          struct{}
+	checksKey    struct{}
+	rolledOutKey struct{}
 )
 
 // With returns a context for working on a. It is confined to spec.serviceAccountRef if that is set, and unconfined
-// otherwise, whatever ctx was. It also carries spec.healthChecks: every read of an add-on's objects needs this
-// context, so no code can assess their health without the checks.
+// otherwise, whatever ctx was. It also carries spec.healthChecks and the result of RolledOut: every read of an add-on's
+// objects needs this context, so no code can assess their health without them.
 func With(ctx context.Context, a *addons.Addon) context.Context {
 	ctx = context.WithValue(ctx, checksKey{}, a.Spec.HealthChecks)
+	ctx = context.WithValue(ctx, rolledOutKey{}, RolledOut(&a.Status))
+
 	ref := a.Spec.ServiceAccountRef
 	if ref == nil {
 		return Unconfined(ctx)
@@ -62,6 +66,27 @@ func From(ctx context.Context) *Account {
 func HealthChecks(ctx context.Context) []addons.HealthCheck {
 	checks, _ := ctx.Value(checksKey{}).([]addons.HealthCheck)
 	return checks
+}
+
+// RolledOut reports whether the running release has been healthy, and no other has started to replace it.
+func RolledOut(s *addons.AddonStatus) bool {
+	current := s.CurrentRelease()
+	if current == nil || !current.Healthy || s.Sets == nil || s.Sets.Render != current.Render {
+		return false
+	}
+
+	if s.Sync == nil {
+		return true
+	}
+
+	// Correcting drift and a postponed prune are part of the running release.
+	return s.Sync.Hash == s.AppliedHash && (s.Sync.Lifecycle == "" || s.Sync.Lifecycle == wire.LifecyclePrune)
+}
+
+// IsRolledOut returns RolledOut of the add-on that was last passed to With.
+func IsRolledOut(ctx context.Context) bool {
+	rolledOut, _ := ctx.Value(rolledOutKey{}).(bool)
+	return rolledOut
 }
 
 // Verify calls check, unless an earlier call for this operation succeeded.

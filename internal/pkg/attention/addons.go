@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -132,7 +133,12 @@ func healthFindings(a *addons.Addon, now time.Time) []Finding {
 	switch {
 	case !s.Adopted: // nothing is installed yet
 	case health.Status == addons.HealthDegraded, health.Status == addons.HealthMissing:
-		f.Active, f.Grace = true, healingGrace
+		f.Active = true
+
+		// A rollout can pass through these states, as when an APIService waits for its pod. Later, they are an outage.
+		if !account.RolledOut(s) {
+			f.Grace = healingGrace
+		}
 	case health.Status == addons.HealthProgressing && now.Sub(timeOf(s.LastSynced)) > slowAfter && now.Sub(f.Since) > slowAfter:
 		f.Active, f.Warning, f.Grace = true, true, healingGrace
 	}

@@ -1,0 +1,116 @@
+package health_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta/testrestmapper"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes/scheme"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"example.com/fairlead/activities/addon/health"
+	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
+)
+
+// podState describes a pod by its age, the time since its Ready condition changed, and its restarts.
+type podState struct {
+	ready      corev1.ConditionStatus
+	age, since time.Duration
+	restarts   int32
+}
+
+var (
+	runningPod     = podState{corev1.ConditionTrue, time.Hour, time.Hour, 0}
+	startingPod    = podState{corev1.ConditionFalse, time.Second, time.Second, 0}
+	restartingPod  = podState{corev1.ConditionFalse, time.Hour, time.Second, 1}
+	newCrashingPod = podState{corev1.ConditionFalse, time.Minute, time.Second, 2}
+	stuckPod       = podState{corev1.ConditionFalse, 6 * time.Minute, 6 * time.Minute, 0}
+)
+
+func (p podState) times(n int) []podState { return slices.Repeat([]podState{p}, n) }
+
+func (p podState) pod(name string) *corev1.Pod {
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{"app": "web"}, CreationTimestamp: metav1.NewTime(time.Now().Add(-p.age))},
+		Status: corev1.PodStatus{
+			Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: p.ready, LastTransitionTime: metav1.NewTime(time.Now().Add(-p.since))}},
+			ContainerStatuses: []corev1.ContainerStatus{{RestartCount: p.restarts}},
+		},
+	}
+}
+
+// workload returns a manifest of generation 2. Decoding drops the fields that its kind lacks.
+func workload(kind string, observed, want, created, ready int, conditions string) string {
+	return fmt.Sprintf(`
+apiVersion: apps/v1
+kind: %s
+metadata: {name: web, namespace: shop, generation: 2}
+spec: {replicas: %[3]d, selector: {matchLabels: {app: web}}}
+status: {observedGeneration: %[2]d, replicas: %[4]d, updatedReplicas: %[4]d, readyReplicas: %[5]d, availableReplicas: %[5]d, conditions: [%[6]s],
+  desiredNumberScheduled: %[3]d, currentNumberScheduled: %[4]d, updatedNumberScheduled: %[4]d, numberReady: %[5]d, numberAvailable: %[5]d}
+`, kind, observed, want, created, ready, conditions)
+}
+
+func TestRolledOutWorkloadIsJudgedByWhetherItServes(t *testing.T) {
+	t.Parallel()
+
+	const (
+		quota = `{type: ReplicaFailure, status: "True", message: exceeded quota}`
+		late  = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded, message: timed out}`
+	)
+
+	web := func(want, ready int) string { return workload("Deployment", 2, want, want, ready, "") }
+	for name, c := range map[string]struct {
+		live string
+		pods []podState
+		want health.Verdict
+	}{
+		"one more replica":              {web(11, 10), nil, healthy},
+		"five times the replicas":       {web(5, 1), append(startingPod.times(4), runningPod), healthy},
+		"more replicas, not observed":   {workload("Deployment", 1, 5, 1, 1, ""), runningPod.times(1), healthy},
+		"fewer replicas":                {workload("Deployment", 2, 2, 10, 10, ""), nil, healthy},
+		"scaling to zero":               {workload("Deployment", 2, 0, 1, 0, ""), nil, healthy},
+		"a StatefulSet grows in order":  {workload("StatefulSet", 2, 5, 2, 1, ""), []podState{runningPod, startingPod}, healthy},
+		"new nodes":                     {workload("DaemonSet", 2, 3, 3, 1, ""), append(startingPod.times(2), runningPod), healthy},
+		"one of two pods restarts":      {web(2, 1), []podState{runningPod, restartingPod}, healthy},
+		"a new pod never starts":        {web(11, 10), append(runningPod.times(10), stuckPod), progressing("10 of 11 replicas are available")},
+		"a quota stops the scaling":     {workload("Deployment", 2, 11, 10, 10, quota), nil, progressing("10 of 11 replicas are created: exceeded quota")},
+		"a third of the pods is lost":   {web(9, 6), append(runningPod.times(6), restartingPod.times(3)...), progressing("6 of 9 replicas are available")},
+		"most pods are lost":            {web(10, 4), nil, degraded("4 of 10 replicas are ready")},
+		"most are lost, and one starts": {web(4, 1), []podState{runningPod, restartingPod, restartingPod, startingPod}, degraded("1 of 4 replicas are ready")},
+		"the new pods crash":            {web(5, 1), append(newCrashingPod.times(4), runningPod), degraded("1 of 5 replicas are ready")},
+		"the only pod is replaced":      {web(1, 0), startingPod.times(1), degraded("0 of 1 replicas are ready")},
+		"it was recreated":              {workload("Deployment", 0, 2, 0, 0, ""), nil, degraded("0 of 2 replicas are ready")},
+		"a DaemonSet is down":           {workload("DaemonSet", 2, 3, 3, 0, ""), nil, degraded("0 of 3 pods are ready")},
+		"a restart misses its deadline": {workload("Deployment", 2, 4, 5, 4, late), nil, degraded("Progress deadline exceeded: timed out")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			live := object(t, c.live)
+			cluster := fake.NewClientBuilder().WithObjects(live)
+
+			for i, p := range c.pods {
+				cluster.WithObjects(p.pod(fmt.Sprint("web-", i)))
+			}
+
+			ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{
+				Sets: &addons.Sets{}, Releases: []addons.ReleaseRecord{{Outcome: addons.OutcomeSucceeded, Healthy: true}},
+			}})
+
+			got, err := health.Each(ctx, cluster.Build(), testrestmapper.TestOnlyStaticRESTMapper(scheme.Scheme), []health.Owned{{ID: manifest.IDOf(live)}})
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if diff := cmp.Diff([]health.Verdict{c.want}, got); diff != "" {
+				t.Errorf("verdict (-want +got):\n%s", diff)
+			}
+		})
+	}
+}

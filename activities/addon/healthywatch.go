@@ -1,0 +1,91 @@
+package addon
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/plan"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// This file finds the failure of a healthy add-on. Any one object can prove it, so only changed objects are read.
+
+// recheckAfter is when a changed object is read once more. A pod that never starts does not change its workload again,
+// so this must exceed the five minutes that package health allows for the start.
+const recheckAfter = 6 * time.Minute
+
+// objectCheck records the last check of one object.
+type objectCheck struct {
+	// version is the resourceVersion that the watch had before the check, or "".
+	version string
+	// again is when the object is due without a change, or zero.
+	again time.Time
+}
+
+func (a *Activities) healthyCheckDue(p *healthPoll) bool {
+	if time.Now().Before(p.due) {
+		return false
+	}
+
+	return p.objects == nil || slices.ContainsFunc(p.inventory, func(o plan.Owned) bool { return a.objectDue(p, o.ID) })
+}
+
+func (a *Activities) objectDue(p *healthPoll, id manifest.ID) bool {
+	last, checked := p.objects[id]
+	expired := !last.again.IsZero() && time.Now().After(last.again)
+
+	return !checked || expired || last.version != a.Drift.version(id)
+}
+
+// checkHealthy signals the workflow if an object that is due is not healthy. After a signal or an error, all objects
+// are due again after a growing delay, so the signal repeats until the status shows the failure.
+func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healthPoll) error {
+	var status addons.HealthStatus
+
+	err := a.loadInventory(ctx, o, p)
+	if err == nil {
+		status, err = a.Look.Progress(ctx, a.takeDueObjects(p))
+	}
+
+	if err == nil && status == addons.HealthHealthy {
+		p.retryDelay = 0
+		return nil
+	}
+
+	p.objects = nil
+	p.retryDelay = min(max(2*p.retryDelay, checkHealthEvery), time.Minute)
+	p.due = time.Now().Add(p.retryDelay)
+
+	if err != nil {
+		return err
+	}
+
+	return a.signalHealth(ctx, o)
+}
+
+// takeDueObjects returns the objects that are due, and records them as checked. The caller reads them afterwards, so a
+// change during the check makes the object due again.
+func (a *Activities) takeDueObjects(p *healthPoll) (due kept.Inventory) {
+	if p.objects == nil {
+		p.objects = map[manifest.ID]objectCheck{}
+	}
+
+	for _, o := range p.inventory {
+		if !a.objectDue(p, o.ID) {
+			continue
+		}
+
+		check := objectCheck{version: a.Drift.version(o.ID)}
+		if check.version != p.objects[o.ID].version {
+			check.again = time.Now().Add(recheckAfter)
+		}
+
+		p.objects[o.ID] = check
+		due = append(due, o)
+	}
+
+	return due
+}
