@@ -56,6 +56,8 @@ type DriftWatcher struct {
 	kinds  atomic.Pointer[watch.Kinds]
 	health *cache.Expiring
 	known  atomic.Pointer[inventories]
+	// added holds the last plan.Item.Added of each object that has one, by addedKey.
+	added *cache.Expiring
 
 	backoff watch.Backoff
 	mu      sync.Mutex
@@ -73,6 +75,7 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 	w.queue = workqueue.NewTypedDelayingQueue[string]()
 	w.retries = workqueue.NewTypedItemExponentialFailureRateLimiter[string](time.Second, 5*time.Minute)
 	w.suspects = map[string]sets.Set[string]{}
+	w.added = cache.NewExpiring()
 	w.mu.Unlock()
 	var workers sync.WaitGroup
 	for range driftWorkers {
@@ -256,9 +259,15 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return w.checkPlan(ctx, a, objects)
 	}
 	d, err := w.Look.Drift(ctx, a, objectMatcher(objects))
-	switch {
-	case err != nil:
+	if err != nil {
 		return w.reportRefusal(ctx, a, err)
+	}
+
+	if err := w.reportAdditions(ctx, a, d.Plan.Items); err != nil {
+		return err
+	}
+
+	switch {
 	case waiting && len(restorable(a, d)) == 0:
 		return w.checkPlan(ctx, a, objects)
 	case len(d.Changed) > 0 && d.Plan.Err() != nil:

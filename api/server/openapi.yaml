@@ -635,7 +635,7 @@ paths:
       operationId: listActivity
       summary: List syncs, approvals, rollbacks, heals, removals, replacements, pool changes and notifications, newest first. Requires scope read or operator.
       parameters:
-        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, import, notification, freeze]}}
+        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, warning, import, notification, freeze]}}
         - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Certificate, Token, Site, Receiver]}}
         - {name: name, in: query, description: An object's name. A pool includes its members., schema: {type: string}}
         - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
@@ -1981,7 +1981,7 @@ components:
       required: [time, action, kind]
       properties:
         time: {type: string, format: date-time}
-        action: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, import, notification, freeze]}
+        action: {enum: [sync, approval, rollback, heal, removal, replacement, health, cooldown, scale, edit, suspension, warning, import, notification, freeze]}
         outcome: {enum: [Succeeded, Failed, Stopped]}
         kind: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider, Cluster, Component, Token, Site, Receiver]}
         namespace: {type: string}

@@ -682,6 +682,11 @@ spec:
                     pattern: ^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$
                     type: string
                 type: object
+              removeKubectlFields:
+                description: |-
+                  removeKubectlFields treats a field that was added with kubectl as drift, and removes it. Replicas, the fields in
+                  ignoreDifferences and those of controllers are retained. By default, such a field is only reported.
+                type: boolean
               replacePolicy:
                 default: Never
                 description: |-

@@ -31,7 +31,8 @@ func (a activity) Tone() string {
 	switch {
 	case a.Outcome == client.SyncFailed, a.Outcome == client.SyncStopped, a.Action == client.ActionSync, a.Action == client.ActionHealth:
 		return tone(a.Outcome)
-	case a.Action == client.ActionRollback, a.Action == client.ActionRemoval, a.Action == client.ActionFreeze, a.Action == client.ActionSuspension:
+	case a.Action == client.ActionRollback, a.Action == client.ActionRemoval, a.Action == client.ActionFreeze, a.Action == client.ActionSuspension,
+		a.Action == client.ActionWarning:
 		return "warn"
 	case a.Action == client.ActionNotification:
 		return "idle"

@@ -148,7 +148,7 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 	return plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a), Wants: l.Neighbours.Wants,
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,
-		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a),
+		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a), RemoveKubectlFields: a.Spec.RemoveKubectlFields,
 		Chart: render.Release.Revision > 0, Applied: a.Status.Adopted && a.Status.AppliedHash == render.Content,
 	}
 }

@@ -11,8 +11,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
-
-	"example.com/fairlead/internal/pkg/text"
 )
 
 // This file handles foreign fields: those that other managers own and the source does not set. Server-side
@@ -130,31 +128,6 @@ func (s *session) displacingFields(t *target, invalid error) []fieldpath.Path {
 		have, _ := valueAt(t.live.Object, parent).(map[string]any)
 		return !blamed || len(keysOf(want, have)) == len(have)
 	})
-}
-
-// kubectlAnnotations are annotations that kubectl writes itself, which do not count as manual additions.
-var kubectlAnnotations = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
-
-// addedByHand returns a warning about fields that were added with kubectl and are not in the source, or "" if there
-// are none. It looks for them in `planned`, which is the object as it would be after the apply.
-func (s *session) addedByHand(t *target, planned map[string]any) string {
-	if t.live == nil || t.Shared || s.adopts(t) {
-		return ""
-	}
-	edits := fieldsOf(&unstructured.Unstructured{Object: planned}, func(e metav1.ManagedFieldsEntry) bool {
-		return strings.HasPrefix(e.Manager, "kubectl") && e.Subresource != "status"
-	})
-	var added []string
-	for _, path := range s.unrendered(t, edits) {
-		if name := path[len(path)-1].FieldName; name == nil || !slices.Contains(kubectlAnnotations, *name) {
-			added = append(added, path.String())
-		}
-	}
-	if len(added) == 0 {
-		return ""
-	}
-	slices.Sort(added)
-	return "added with kubectl and not in the source: " + text.Head(s.mask.Leaf(strings.Join(added, ", ")), maxReason, "…")
 }
 
 // selectorOf formats the key of a list entry as a selector, such as [name="web"]. The function `selects` matches

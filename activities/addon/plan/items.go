@@ -49,7 +49,7 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 // actually applied.
 func (s *session) item(ctx context.Context, t *target, caveat string) (Item, error) {
 	if t.drops == nil {
-		drops, err := s.withoutCoOwned(ctx, t, s.fieldsToDrop(t))
+		drops, err := s.withoutCoOwned(ctx, t, s.fieldsToDrop(t).Union(s.kubectlFieldsToDrop(t)))
 		if err != nil {
 			return Item{}, err
 		}
@@ -59,10 +59,12 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	if err != nil {
 		return Item{}, err
 	}
+
+	added := s.addedByHand(t, f.planned)
 	item := Item{
-		ID: t.id, Version: t.GroupVersionKind().Version,
+		ID: t.id, Version: t.GroupVersionKind().Version, Added: added,
 		Immutable: f.immutable, Unverified: f.unverified, Shared: t.Shared, Manager: t.manager, Content: s.jobContent(t),
-		Warning: s.warning(t, f), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
+		Warning: s.warning(t, added), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
 		After: f.after, Drops: encodeFields(t.drops),
 	}
 	switch {

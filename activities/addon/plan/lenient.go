@@ -67,9 +67,9 @@ func flawsIn(message string) []flaw {
 //   - Fields that were added with kubectl.
 //   - Each JSON pointer in spec.ignoreDifferences that selects a different list entry than it did in the last
 //     applied manifest.
-func (s *session) warning(t *target, f forecast) string {
+func (s *session) warning(t *target, added string) string {
 	all := s.movedRules(t)
-	if added := s.addedByHand(t, f.planned); added != "" {
+	if added != "" {
 		all = append(all, added)
 	}
 	if t.Warning != "" {

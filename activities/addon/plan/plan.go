@@ -86,6 +86,8 @@ type Item struct {
 	// Warning describes problems that do not fail the plan, such as unknown fields in the manifest, fields that
 	// were added with kubectl, or the error in Failed.
 	Warning string `json:"warning,omitempty"`
+	// Added is the part of Warning that names the fields that were added with kubectl. It is not stored.
+	Added string `json:"-"`
 	// Regenerated lists the keys of a Secret that get a new random value.
 	Regenerated []string `json:"regenerated,omitempty"`
 	// Drift names a field that differs from the applied render and, if known, who changed it.
@@ -99,8 +101,9 @@ type Item struct {
 	Failed string `json:"failed,omitempty"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
-	// Drops lists fields that are no longer rendered but that another field manager also owns. Server-side apply
-	// would leave them in place, so the sync removes them explicitly. The format is the FieldsV1 of managedFields.
+	// Drops lists fields that another field manager owns, and that are no longer rendered or fall under
+	// Request.RemoveKubectlFields. Server-side apply would leave them in place, so the sync removes them explicitly.
+	// The format is the FieldsV1 of managedFields.
 	Drops string `json:"drops,omitempty"`
 }
 
@@ -183,6 +186,8 @@ type Request struct {
 	ReplaceAllowed bool
 	// Ignore names fields whose live values are preserved. Their rendered values apply only to new objects.
 	Ignore []addons.IgnoredDifference
+	// RemoveKubectlFields removes the fields that were added with kubectl, instead of warning of them.
+	RemoveKubectlFields bool
 	// Others answers two questions about other add-ons: whether an add-on still owns an object that has its label,
 	// and whether an add-on takes over an object that this plan would prune. If Others is nil, the label alone
 	// decides ownership, and no object moves between add-ons.

@@ -33,6 +33,15 @@ func addonHealthChange(old, a *addons.Addon, now time.Time) []api.Activity {
 	return []api.Activity{e}
 }
 
+// newWarning returns the entry for a new status.warning, such as one about a field that was added with kubectl.
+func newWarning(old, a *addons.Addon, now time.Time) []api.Activity {
+	if a.Status.Warning == "" || a.Status.Warning == old.Status.Warning {
+		return nil
+	}
+
+	return []api.Activity{{Time: now, Action: api.ActionWarning, Kind: "Addon", Name: a.Name, Message: a.Status.Warning}}
+}
+
 // suspension returns the entry for an add-on that is suspended or resumed, by its spec or by the annotation.
 func suspension(old, a *addons.Addon, now time.Time) []api.Activity {
 	if old.Suspended() == a.Suspended() && old.Spec.Suspend == a.Spec.Suspend {

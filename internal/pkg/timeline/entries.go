@@ -86,7 +86,7 @@ func entriesForDeletion(o client.Object, now time.Time) []api.Activity {
 }
 
 func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
-	entries := slices.Concat(evictedSyncs(old, a), planApproval(old, a, now), failureWithoutSync(old, a, now), addonHealthChange(old, a, now), suspension(old, a, now))
+	entries := slices.Concat(evictedSyncs(old, a), planApproval(old, a, now), failureWithoutSync(old, a, now), addonHealthChange(old, a, now), suspension(old, a, now), newWarning(old, a, now))
 	if old.DeletionTimestamp == nil && a.DeletionTimestamp != nil {
 		entries = append(entries, addonRemoval(a, a.DeletionTimestamp.UTC()))
 	}

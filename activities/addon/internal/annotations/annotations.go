@@ -69,6 +69,11 @@ func Retained(o metav1.Object, uninstall bool) string {
 	return ""
 }
 
+// CanRetain reports whether Retained reads the annotation or label with this key.
+func CanRetain(key string) bool {
+	return slices.Contains([]string{helmKeep, argoOptions, fluxPrune, fluxReconcile, fluxSSA}, key)
+}
+
 // Paused reports whether Flux's annotations exclude o from being applied.
 func Paused(o metav1.Object) bool {
 	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
