@@ -34,6 +34,7 @@ func TestReleases(t *testing.T) {
 		"git": survivesRevertsInGit, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
 		"protection": protectsFromTheOldToolOnly, "lost-objects": reportsRecreatedObjects, "lost-inventory": refusesUninstallWithoutInventory,
 		"renamed": continuesRenamedRelease, "renamed-in-git": renamesInGit, "on-call": answersOnCall,
+		"health": followsHealth, "additions": reportsAndRemovesAdditions,
 	} {
 		run(name, true, scenario)
 	}
