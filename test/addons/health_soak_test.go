@@ -125,10 +125,10 @@ func (s *stage) historyOf(a *addons.Addon) string {
 	flag := func(name string) string { return s.flags[slices.Index(s.flags, name)+1] }
 	temporal := localtest.DialTemporal(s, flag("--temporal-address"), flag("--temporal-namespace"))
 
-	described, err := temporal.DescribeWorkflowExecution(s.Context(), wire.AddonID(wire.AddonRef{Name: a.Name, UID: string(a.UID)}), "")
+	described, err := temporal.DescribeWorkflow(s.Context(), wire.AddonID(wire.AddonRef{Name: a.Name, UID: string(a.UID)}), "")
 	s.must(err)
 
-	info := described.GetWorkflowExecutionInfo()
+	info := described.RawResponse.GetWorkflowExecutionInfo()
 
 	return fmt.Sprintf("event %d of run %s", info.GetHistoryLength(), info.GetExecution().GetRunId())
 }
