@@ -60,6 +60,7 @@ allowAdoptChanges: true
 protectFrom: ArgoCD
 prune: true
 replacePolicy: OnApproval
+removeKubectlFields: true
 ignoreDifferences:
 - {group: apps, kind: Deployment, namespace: web, name: web, jsonPointers: [/spec/replicas, /metadata/annotations/a~1b]}
 dependsOn: [{name: longhorn}, {name: umami}]
@@ -131,7 +132,7 @@ func TestParseValidDefinitions(t *testing.T) {
 				{SecretRef: &addons.ValuesRef{Name: "web"}},
 				{ConfigMapRef: &addons.ValuesRef{Name: "web", Key: "more.yaml", Optional: true}},
 			},
-			Adopt: true, AllowAdoptChanges: true, ProtectFrom: addons.ToolArgoCD, Prune: true, ReplacePolicy: addons.ReplaceOnApproval,
+			Adopt: true, AllowAdoptChanges: true, ProtectFrom: addons.ToolArgoCD, Prune: true, ReplacePolicy: addons.ReplaceOnApproval, RemoveKubectlFields: true,
 			IgnoreDifferences: []addons.IgnoredDifference{{
 				Group: "apps", Kind: "Deployment", Namespace: "web", Name: "web", JSONPointers: []string{"/spec/replicas", "/metadata/annotations/a~1b"},
 			}},

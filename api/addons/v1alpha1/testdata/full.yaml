@@ -21,6 +21,7 @@ spec:
   prune: true
   createNamespace: true
   replacePolicy: OnApproval
+  removeKubectlFields: true
   ignoreDifferences:
     - {group: apps, kind: Deployment, namespace: cnpg-system, name: operator, jsonPointers: [/spec/replicas, /metadata/annotations/example.com~1note]}
     - {kind: Secret, jsonPointers: [/data]}
