@@ -3,9 +3,12 @@
 package addons_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -20,6 +23,20 @@ import (
 )
 
 func TestSoakSimulatedSequences(t *testing.T) { simulateSequences(t, 0, 100) }
+
+// TestSoakPromotionFailsClosed runs 300 sequences, from the seed in $FIRST_SEED.
+func TestSoakPromotionFailsClosed(t *testing.T) {
+	const sequences, maxNeedlessPercent = 300, 5
+	first, err := strconv.ParseUint(cmp.Or(os.Getenv("FIRST_SEED"), "0"), 10, 64)
+	env{T: t}.must(err)
+
+	sum := playSettings(t, first, first+sequences)
+	percent := 100 * float64(sum.needless) / float64(sum.changes)
+	t.Logf("%d changes, %d questions, %d of them needless: %.1f %% of the changes", sum.changes, sum.questions, sum.needless, percent)
+	if percent >= maxNeedlessPercent {
+		t.Errorf("want under %d %%", maxNeedlessPercent)
+	}
+}
 
 // A report of 0.5.0 is judged by its sources. The sequences must be hard enough to make that fail often.
 func TestSoakSequencesDefeatSources(t *testing.T) {

@@ -75,14 +75,21 @@ type simulatedPair struct {
 // simulate returns a sequence whose first content runs in both clusters.
 func simulate(t *testing.T, repository string, seed uint64) (*stagedRun, *simulatedPair) {
 	s := newStagedRun(t, site{name: "app", charts: repository}, "", seed, simulatedSoak)
+	p := s.connect()
+	s.pass(2)
+	return s, p
+}
+
+// connect gives the sequence two simulated clusters.
+func (s *stagedRun) connect() *simulatedPair {
+	t := s.T
 	p := &simulatedPair{clock: clocktesting.NewFakePassiveClock(time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC))}
 	p.staging = newSimulated(t, p.clock, s.gitSync(false, 2*tick, ""))
 	server := httptest.NewServer(p.staging)
 	t.Cleanup(server.Close)
 	p.production = newSimulated(t, p.clock, s.gitSync(true, 3*tick, server.URL))
 	s.clusterPair = p
-	s.pass(2)
-	return s, p
+	return p
 }
 
 func (s *stagedRun) gitSync(production bool, interval time.Duration, staging string) *addons.GitSync {
@@ -155,11 +162,16 @@ type simulated struct {
 	ran           []tagRun
 	// sourcesOnly makes the report like that of 0.5.0.
 	sourcesOnly bool
+	// describe returns the tag of a render, and whether it is healthy.
+	describe func(manifest.Set) (tag string, healthy bool)
+	// approves, if it is set, is asked whether to override a hold of the render with the given tag.
+	approves func(hold wire.AddonHold, tag string) bool
 }
 
 func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.GitSync) *simulated {
 	objects := &memory{objects: map[string]client.Object{}}
 	c := &simulated{env: env{T: t}}
+	c.describe = c.deploymentOf
 	sets, err := setstore.Open(t.Context(), setstore.Options{Client: objects, Namespace: "system", Clock: clock, Random: rand.Reader})
 	c.must(err)
 	store := kept.Store{Store: sets}
@@ -241,6 +253,9 @@ func (c *simulated) step(poll bool) {
 		c.must(err)
 		s.Phase = wire.AddonPending
 		s.Hold = cmp.Or(holds.Follow, holds.Schedule)
+		if tag, _ := c.describe(c.planned.Set); c.approves != nil && c.approves(s.Hold, tag) {
+			s.Hold = holds.Schedule
+		}
 		if s.Hold.Reason == "" {
 			c.upgrade(s, a.Spec.Remediation != nil, holds.Note)
 			return
@@ -304,14 +319,19 @@ func (c *simulated) rollBack(to wire.AddonRollback) {
 	c.publish(s, target.Render, &wire.AddonSyncEnd{Outcome: wire.OutcomeSucceeded, Revision: target.Revision})
 }
 
-// start runs the Deployment of a render, and reports whether it is healthy.
+// start runs a render, and reports whether it is healthy.
 func (c *simulated) start(set manifest.Set) bool {
+	tag, healthy := c.describe(set)
+	c.ran = append(c.ran, tagRun{tag: tag, healthy: healthy, from: c.Now(), to: c.Now()})
+	return healthy
+}
+
+func (c *simulated) deploymentOf(set manifest.Set) (tag string, healthy bool) {
 	var d appsv1.Deployment
 	i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.GetKind() == "Deployment" })
 	c.must(runtime.DefaultUnstructuredConverter.FromUnstructured(set.Objects[i].Object, &d))
-	tag := tagOf(d.Spec.Template)
-	c.ran = append(c.ran, tagRun{tag: tag, healthy: !parseTag(tag).bad(), from: c.Now(), to: c.Now()})
-	return tip(c.ran).healthy
+	tag = tagOf(d.Spec.Template)
+	return tag, !parseTag(tag).bad()
 }
 
 func (c *simulated) publish(s wire.AddonStatus, render string, ended *wire.AddonSyncEnd) {
