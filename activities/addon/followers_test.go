@@ -192,7 +192,7 @@ func TestUpgradeRemovesOnlyTheDigestsThatSecretsInfluenced(t *testing.T) {
 	w.must(err)
 
 	want := history(clean.Clone().Insert(failed), clean, sets.New(dropped))
-	want.Format = current.Format
+	want.Format = 1
 
 	if diff := cmp.Diff(want, w.object().Status.Rendered); diff != "" {
 		t.Errorf("status.rendered (-want +got):\n%s", diff)

@@ -109,7 +109,7 @@ var renderedCases = map[string]promotionCase{
 		s.inOverlay(false, tagPart, "")
 		s.pass(1)
 		s.inOverlay(true, tagPart, "t1")
-	}, "", "staging has reverted commit", ""},
+	}, "", "waiting for approval: staging has reverted image app:t1: it got the value with commit", ""},
 }
 
 var historyCases = map[string]promotionCase{

@@ -15,6 +15,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -85,16 +86,22 @@ type Source struct {
 // does not render, decrypt or substitute. It therefore works for content that is broken, and never sees the plain text
 // of a SOPS file or a referenced Secret. It fails only if ctx ends.
 func Inputs(ctx context.Context, spec *addons.AddonSpec, resolved string, files fs.FS) (Source, error) {
-	d := &digester{ctx: ctx, files: files, Source: Source{Inputs: rollout.Inputs{}}, visited: map[string]bool{}}
-	d.definition(spec, resolved)
+	d := &digester{ctx: ctx, files: files, Source: Source{Inputs: rollout.Inputs{}}, visited: map[string]bool{}, layers: map[string][]string{}}
+
+	// Values are read in Helm's order, in which the last one wins.
 	if source := spec.Source.Git; source != nil && files != nil {
 		for _, name := range spec.ValuesFiles {
-			data, _ := folder.ReadFile(ctx, files, name) // a missing file has no values
 			d.visited[path.Clean(name)] = true
-			d.values(data)
 		}
 		d.source(spec)
+
+		for _, name := range spec.ValuesFiles {
+			data, _ := folder.ReadFile(ctx, files, name) // a missing file has no values
+			d.values(data)
+		}
 	}
+	d.definition(spec, resolved)
+
 	return d.Source, ctx.Err()
 }
 
@@ -104,6 +111,8 @@ type digester struct {
 	ctx     context.Context // stored for the duration of one call of Inputs
 	files   fs.FS
 	visited map[string]bool
+	// layers has what each values document has set a value to, in order.
+	layers map[string][]string
 }
 
 func (d *digester) definition(spec *addons.AddonSpec, resolved string) {
@@ -223,14 +232,26 @@ func (d *digester) file(name string) []any {
 }
 
 func (d *digester) tree(root string, document any) {
+	values := map[string]string{}
 	leaves(root, document, func(name string, value any) {
 		text, _ := json.Marshal(value) // the value was decoded from JSON
 		d.add(name, string(text))
-		templated := strings.HasPrefix(name, "values.") || strings.HasPrefix(name, "spec.substitute.")
+		if strings.HasPrefix(name, rollout.ValuesInput) {
+			values[name] = string(text)
+		}
+		templated := strings.HasPrefix(name, rollout.ValuesInput) || strings.HasPrefix(name, "spec.substitute.")
 		if templated && looksLikeCredential(name, string(text)) && value != "" {
 			d.Credentials = append(d.Credentials, fmt.Sprint(value))
 		}
 	})
+
+	// An override that restores an earlier layer's value would add no digest, and so hide that it overrides another.
+	for name, text := range values {
+		if earlier := d.layers[name]; slices.Contains(earlier, text) && earlier[len(earlier)-1] != text {
+			d.add(name, text+" again")
+		}
+		d.layers[name] = append(d.layers[name], text)
+	}
 }
 
 func (d *digester) add(name, value string) {

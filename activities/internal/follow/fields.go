@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -117,15 +118,13 @@ func (r *fieldReader) walk(p part, at string, node any) {
 		if len(node) == 0 && !strings.Contains(at, "metadata") {
 			r.leaf(p, at, "", "{}")
 		}
-		for key, child := range node {
+		for _, key := range slices.Sorted(maps.Keys(node)) {
 			if below := at + "." + key; below != "metadata.name" && !echoed.MatchString(below) {
-				r.walk(p, below, child)
+				r.walk(p, below, node[key])
 			}
 		}
 	case []any:
-		for _, element := range node {
-			r.element(p, at, element)
-		}
+		r.list(p, at, node)
 	default:
 		r.scalar(p, at, node)
 	}
@@ -133,8 +132,7 @@ func (r *fieldReader) walk(p part, at string, node any) {
 
 func (r *fieldReader) element(p part, at string, element any) {
 	object, _ := element.(map[string]any)
-	name, _ := object["name"].(string)
-	switch {
+	switch name := nameOf(element); {
 	case name == "":
 		r.walk(p, at, element)
 	case strings.HasSuffix(at, "ontainers"):
@@ -142,9 +140,9 @@ func (r *fieldReader) element(p part, at string, element any) {
 		p.name += "/" + name
 		p.shown += " container " + name
 		r.name(p)
-		for key, child := range object {
+		for _, key := range slices.Sorted(maps.Keys(object)) {
 			if key != "name" {
-				r.walk(p, key, child)
+				r.walk(p, key, object[key])
 			}
 		}
 	default:
@@ -162,6 +160,7 @@ func (r *fieldReader) scalar(p part, at string, value any) {
 		r.fields = append(r.fields, p.field(rollout.SecretField, at, "secret", fmt.Sprintf("%#v", value)))
 	}
 	lines := strings.Split(text, "\n")
+	start := len(r.fields)
 	switch {
 	case p.kind == "Secret", len(lines) > maxSplitLines, len(lines) == 1 && at != "args" && at != "command" && path.Ext("."+at) != ".image":
 		r.leaf(p, at, "", text)
@@ -171,6 +170,12 @@ func (r *fieldReader) scalar(p part, at string, value any) {
 		for _, line := range lines {
 			r.leaf(p, at, settingKey.FindString(line), line)
 		}
+	}
+
+	added := r.fields[start:]
+	splitText := len(lines) > 1 && len(added) > 1
+	if splitText || isQuoted(value) && added[0].Kind == rollout.PlainField {
+		r.whole(p, at, [][]rollout.Field{added})
 	}
 }
 

@@ -113,7 +113,7 @@ func TestANewTagMustHaveRunEvenIfTheImageHasAnotherName(t *testing.T) {
 	}
 	staging := []rendered{at("staging", "shop-preprod:v1"), at("staging", "shop-preprod:bad")}
 	got := verdict(t, staging, at("production", "shop-prod:v1"), at("production", "shop-prod:v9"))
-	if want := "staging has not run image shop-prod:v9 yet"; got != want {
+	if want := "waiting for approval: staging has not run image shop-prod:v9 yet"; got != want {
 		t.Errorf("verdict %q, want %q", got, want)
 	}
 }

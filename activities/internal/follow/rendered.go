@@ -125,21 +125,31 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 	fields := fieldsOf(render.Set, from.Credentials, r.Store.Hash)
 	var earlier kept.Render
 	for _, recorded := range []string{h.Render, cmp.Or(a.Status.Sets, &addons.Sets{}).Render} {
-		if earlier.Content != "" || len(h.Records) == 0 || !rollout.LargeRender(fields) {
+		if earlier.Content != "" || len(h.Records) == 0 || !rollout.LargeRender(fields) && h.Format >= rollout.WholeFormat {
 			break
 		}
 		if earlier, err = r.stored(ctx, a, recorded); err != nil {
 			return err
 		}
 	}
-	rollout.AppendFields(h, fields, fieldsOf(earlier.Set, from.Credentials, r.Store.Hash), at)
+	change := rollout.Rendering{Running: fieldsOf(earlier.Set, from.Credentials, r.Store.Hash), Proposed: fields}
 	h.Render = digest
+
+	// The same render is not a new version, although 0.6.0 recorded fewer of its fields.
+	if h.Format < rollout.WholeFormat && earlier.Content != "" && !change.ChangesPublicFields() {
+		return nil
+	}
+
+	rollout.AppendFields(h, fields, change.Running, at)
+	if !NeedsScrub(h) {
+		h.Format = rollout.WholeFormat
+	}
 	return nil
 }
 
 // historyOfReleases returns the rendered history of an add-on that has none, from its stored releases.
 func (r Reader) historyOfReleases(ctx context.Context, a *addons.Addon, from Source, now time.Time) (*addons.ContentHistory, error) {
-	h := &addons.ContentHistory{Format: renderedFormat}
+	h := &addons.ContentHistory{Format: rollout.WholeFormat}
 	for _, release := range a.Status.ReleaseHistory() {
 		if err := r.appendRender(ctx, a, h, release.Render, from, cmp.Or(release.At, &metav1.Time{Time: now}).Time); err != nil {
 			return nil, err

@@ -11,11 +11,11 @@ import (
 	"example.com/fairlead/internal/addons/rollout"
 )
 
-// renderedFormat is the Format of the histories that this version writes to status.rendered.
-const renderedFormat = 1
+// scrubbedFormat is the first Format of status.rendered that no secret input influences.
+const scrubbedFormat = 1
 
 // NeedsScrub reports whether 0.6.0 wrote a rendered history, which may be nil.
-func NeedsScrub(h *addons.ContentHistory) bool { return h != nil && h.Format < renderedFormat }
+func NeedsScrub(h *addons.ContentHistory) bool { return h != nil && h.Format < scrubbedFormat }
 
 // Scrub removes from a.Status.Rendered the digests that 0.6.0 recorded for the data of Secrets although the render had
 // a secret input. It retains every record with its outcome, because followers judge by those. After an error, the
@@ -48,7 +48,7 @@ func (r Reader) Scrub(ctx context.Context, a *addons.Addon) error {
 	}
 
 	rollout.Forget(h, secret, public)
-	h.Format = renderedFormat
+	h.Format = scrubbedFormat
 
 	return nil
 }

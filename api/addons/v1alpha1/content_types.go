@@ -41,7 +41,7 @@ type ContentHistory struct {
 	// +optional
 	Render string `json:"render,omitempty"`
 	// format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
-	// removes those from a history without it.
+	// removes those from a history without it. It is 2 once the last record also has a digest for each whole text and list.
 	// +optional
 	Format int32 `json:"format,omitempty"`
 	// partial is true if the add-on had content before the first record.

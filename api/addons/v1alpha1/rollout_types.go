@@ -58,7 +58,7 @@ const (
 
 // HoldCause is why the wait for a followed cluster may not end by itself.
 //
-// +kubebuilder:validation:Enum=Untested;Behind
+// +kubebuilder:validation:Enum=Untested;Behind;Stalled;Rejected
 type HoldCause string
 
 // The causes of a hold.
@@ -67,6 +67,10 @@ const (
 	HoldUntested HoldCause = "Untested"
 	// HoldBehind means that the followed cluster gets commits faster than they can soak.
 	HoldBehind HoldCause = "Behind"
+	// HoldStalled means that the followed cluster is not going to soak the change, for example because it has reverted it.
+	HoldStalled HoldCause = "Stalled"
+	// HoldRejected means that a part of the change failed in the followed cluster, or was rolled back there.
+	HoldRejected HoldCause = "Rejected"
 )
 
 // Hold describes why a plan or an uninstall is not executed yet.

@@ -58,6 +58,7 @@ func verdictOf(t *testing.T, r Report, running, proposed string, edit func(*Chan
 
 func TestVerdictByContent(t *testing.T) {
 	const (
+		yesterday = "at 2026-01-04T12:00:00Z"
 		failed    = "commit m (tag) failed in staging, or was rolled back there"
 		unsettled = "staging has not accepted commit m (tag)"
 		soaks     = "commit m is soaking in staging until 2026-01-05T12:01:00Z"
@@ -67,7 +68,7 @@ func TestVerdictByContent(t *testing.T) {
 		"soaking":                    {"soaked: tag=1, soaking: tag=2", "tag=1", "tag=2", soaks},
 		"being tried":                {"soaked: tag=1, failed: tag=2", "tag=1", "tag=2", unsettled},
 		"rejected earlier":           {"soaked: tag=1, failed: tag=2, running: tag=3", "tag=1", "tag=2", failed},
-		"replaced too soon":          {"replaced: tag=2, running: tag=3", "tag=1", "tag=2", "staging replaced commit m (tag) before the end of its soak"},
+		"replaced too soon":          {"replaced: tag=2, running: tag=3", "tag=1", "tag=2", "waiting for approval: staging replaced commit m (tag) before the end of its soak: it got the value " + yesterday + ", and another " + yesterday},
 		"soaked before a bad change": {"soaked: tag=2, failed: tag=3", "tag=1", "tag=2", ""},
 		"a revert":                   {"soaked: tag=1, soaked: tag=2, soaking: tag=1", "tag=2", "tag=1", ""},
 		"a first install":            {"running: tag=1 size=s", "", "tag=1 size=p", ": size"},
@@ -84,7 +85,7 @@ func TestVerdictByContent(t *testing.T) {
 		"a rejected removal":             {"soaked: tag=1 a=1, failed: tag=1", "tag=1 a=1", "tag=1", "staging has not accepted commit m (a removal)"},
 		"the removal of an own value":    {"soaked: tag=1, failed: tag=2", "tag=1 a=1", "tag=1", ": a removal"},
 		"a chart version left behind":    {"soaked: chart=2, running: chart=3", "chart=1", "chart=2", ""},
-		"a chart version that never ran": {"running: chart=1", "chart=1", "chart=2", "staging has not run shop-2 yet"},
+		"a chart version that never ran": {"running: chart=1", "chart=1", "chart=2", "waiting for approval: staging has not run shop-2 yet"},
 		"many own values":                {"running: tag=1", "tag=1", "tag=1 a=1 b=1 c=1 d=1 e=1", ": a, b, c, and 2 more"},
 	} {
 		if got := verdictOf(t, stagingWith(strings.Split(c.staging, ", ")...), c.running, c.proposed, nil); got != c.want {
@@ -120,7 +121,7 @@ func TestAChangeIsThisClustersOwnOnlyIfStagingWouldKnowIt(t *testing.T) {
 			seenFor(c, 4*time.Minute)
 		}, own},
 		"within its records":     {func(r *Report, _ *GitSync, c *Change) { r.Addons[0].Content.Partial = true; seenFor(c, 23*time.Hour) }, own},
-		"older than its records": {func(r *Report, _ *GitSync, c *Change) { r.Addons[0].Content.Partial = true; seenFor(c, 25*time.Hour) }, "staging may have rejected commit m (tag), which is older than its records"},
+		"older than its records": {func(r *Report, _ *GitSync, c *Change) { r.Addons[0].Content.Partial = true; seenFor(c, 25*time.Hour) }, "waiting for approval: staging may have rejected commit m (tag), which is older than its records"},
 		"replaced by a later commit": {
 			func(_ *Report, _ *GitSync, c *Change) { c.Newer = []Content{sets.KeySet(inputsOf("tag=1"))} }, "staging skipped commit m",
 		},

@@ -28,6 +28,8 @@ const (
 	TagField
 	// PlainField has a full digest.
 	PlainField
+	// WholeField is a text or a list with its entries in order. Each entry is also a field, but without a position.
+	WholeField
 	// NameField is one word of a part's name. It only helps to pair the parts of two clusters.
 	NameField
 	// CredentialField has only one byte of its digest in common with other clusters. The others are keyed, so they
@@ -46,6 +48,8 @@ type Field struct {
 	Kind FieldKind
 	// Name is for messages.
 	Name string
+	// Entries has the digests of a whole text or list, in order. They are not recorded.
+	Entries []Digest
 }
 
 // Rendering is a change as the cluster will run it.
@@ -99,7 +103,9 @@ func AppendFields(h *addons.ContentHistory, fields, earlier []Field, at time.Tim
 }
 
 // LargeRender reports whether a render has too many fields to record them all.
-func LargeRender(fields []Field) bool { return len(fields) > maxFields }
+func LargeRender(fields []Field) bool {
+	return len(slices.DeleteFunc(slices.Clone(fields), func(f Field) bool { return f.Entries != nil })) > maxFields
+}
 
 // trackedNames adds to the varying names those of the images, and those that identify a part with a varying field.
 func trackedNames(fields []Field, varying sets.Set[uint32]) sets.Set[uint32] {
@@ -133,9 +139,13 @@ func pairParts(fields []Field, known Content) map[uint32]uint32 {
 		namesByValue[d.value()] = append(namesByValue[d.value()], d.name())
 	}
 	common := map[pair]int{}
-	for f := range sets.New(fields...) {
-		for _, name := range namesByValue[f.Digest.value()] {
-			common[pair{f.Part, name ^ f.Digest.name() ^ f.Part}]++
+	parts := map[Digest]uint32{}
+	for _, f := range fields {
+		parts[f.Digest] = f.Part
+	}
+	for digest, part := range parts {
+		for _, name := range namesByValue[digest.value()] {
+			common[pair{part, name ^ digest.name() ^ part}]++
 		}
 	}
 	rank := func(p pair) int {

@@ -168,6 +168,9 @@ func (j Judge) compare(ctx context.Context, c Change) (Verdict, error) {
 		return j.byCommits(ctx, c, theirs)
 	}
 	d := j.decide(c, theirs)
+	if d.Cause == addons.HoldStalled {
+		return j.confirmStall(ctx, c, theirs, d.Verdict)
+	}
 	if d.Waits != "" || d.final || c.Chosen {
 		return d.Verdict, nil
 	}
@@ -179,6 +182,22 @@ func (j Judge) compare(ctx context.Context, c Change) (Verdict, error) {
 		return Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe(edit{}))}, err
 	}
 	return d.Verdict, nil
+}
+
+// confirmStall asks for approval, unless the other cluster has yet to read or apply something that may end the wait.
+func (j Judge) confirmStall(ctx context.Context, c Change, theirs *Addon, v Verdict) (Verdict, error) {
+	busy := theirs.Phase == addons.PhasePending || theirs.Phase == addons.PhaseSyncing
+	if busy || c.Chosen || len(c.Newer) > 0 {
+		return Verdict{Waits: v.Waits}, nil
+	}
+
+	read, err := j.hasRead(ctx, c, theirs)
+	if !read || err != nil {
+		return Verdict{Waits: v.Waits}, err
+	}
+
+	v.Waits = "waiting for approval: " + v.Waits
+	return v, nil
 }
 
 // hasRead reports whether the other cluster's content history would show the change if that cluster had it too.

@@ -74,6 +74,12 @@ func (a *Addon) rendersLater() bool {
 	return a.HasRendered() && a.Rendered.ObservedGeneration != a.Content.ObservedGeneration && !records[len(records)-1].Failed
 }
 
+// hasFailed reports whether the add-on's newest content has failed, as opposed to not being healthy yet.
+func (a *Addon) hasFailed() bool {
+	degraded := a.Phase == addons.PhaseSynced && a.Health == addons.HealthDegraded
+	return degraded || a.RolledBack || a.Tests == addons.TestsFailed || a.Phase == addons.PhaseError || a.Phase == addons.PhaseBlocked
+}
+
 // ContentReport is an add-on's content history, and the state of its running release.
 type ContentReport struct {
 	addons.ContentHistory

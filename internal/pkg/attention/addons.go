@@ -48,7 +48,7 @@ func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
 	case s.Phase == addons.PhaseSynced:
 		message := text.Joined("synced", credit.Origin(a, s.Revision))
 		return []Finding{{Type: SyncFailed, Message: message}, {Type: ApprovalNeeded, Message: message}, {Type: RolledBack, Message: message}}
-	case s.Phase != addons.PhaseOutOfSync && (s.Hold == nil || s.Hold.Cause != addons.HoldUntested):
+	case s.Phase != addons.PhaseOutOfSync && !needsApproval(s.Hold):
 		return nil
 	}
 	if _, requested := a.RollbackRequest(); s.Rollback != nil && !requested {
@@ -64,6 +64,11 @@ func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
 		Type: ApprovalNeeded, Active: true, Warning: true, Episode: s.Plan.Hash, Message: s.Message, Since: notReadySince(s.Conditions),
 		Remedy: fmt.Sprintf("review `fairlead addon diff %[1]s`, then approve with `fairlead addon sync %[1]s`", a.Name), Commit: repos.Pending(a),
 	}}
+}
+
+// needsApproval reports whether a hold, which may be nil, asks for a person's approval.
+func needsApproval(hold *addons.Hold) bool {
+	return hold != nil && (hold.Cause == addons.HoldUntested || hold.Cause == addons.HoldStalled)
 }
 
 // retriesUninstall reports whether an uninstall has failed and is running again. An attempt can last minutes, while it
@@ -160,8 +165,10 @@ func holdFinding(a *addons.Addon, now time.Time) Finding {
 		Message: "waiting since " + hold.Since.UTC().Format(time.RFC3339) + ": " + hold.Message,
 	}
 	switch hold.Cause {
-	case addons.HoldUntested: // reported as ApprovalNeeded
+	case addons.HoldUntested, addons.HoldStalled: // reported as ApprovalNeeded
 		f.Active = false
+	case addons.HoldRejected:
+		f.Remedy = "fix or revert the rejected change; `fairlead addon diff " + a.Name + "` shows it"
 	case addons.HoldBehind:
 		f.Active = true
 		f.Message = "falling behind, because commits come faster than the soak; " + f.Message

@@ -41,6 +41,11 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 		} else if v.Note != "" {
 			notes = append(notes, v.Note)
 		}
+
+		// One cluster's question must not hide another's rejection.
+		if v.Cause == addons.HoldRejected {
+			cause = v.Cause
+		}
 	}
 	if len(waits) == 0 {
 		return Hold{}, strings.Join(notes, "; ")

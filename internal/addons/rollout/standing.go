@@ -1,0 +1,163 @@
+package rollout
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// standing is what a followed cluster's history says about one edit. A change has the worst standing of its edits.
+type standing int
+
+// The standings, from best to worst. docs/addons/follow.md has a row for each group.
+const (
+	// implied needs no soak of its own: other edits of the change cover it, or this cluster has run it before.
+	implied standing = iota
+	soakedEarlier
+	soakedAndRunning
+
+	// untested is the standing of every edit for which there is no evidence.
+	untested
+
+	soaking
+	// pending is in the followed cluster's newest version, which is not healthy yet.
+	pending
+	// withdrawn is in an earlier commit, and the tip of this cluster's branch reverts it.
+	withdrawn
+
+	// notRun is a new version of a chart or image that the followed cluster runs.
+	notRun
+	// skipped was replaced in git before the followed cluster could read it.
+	skipped
+	// forgotten is older than the followed cluster's records.
+	forgotten
+	// superseded was replaced before the end of its soak, without having failed.
+	superseded
+	// reverted was taken back by a later version.
+	reverted
+
+	// rejectedLongAgo was never healthy, and its record has been dropped.
+	rejectedLongAgo
+	// rejected failed, or was rolled back.
+	rejected
+	// failing is rejected in the followed cluster's newest version.
+	failing
+)
+
+// waits has the standings that hold a change. In a message, CLUSTER is the followed cluster, CHANGE names the commit or
+// chart, WHAT adds the fields to that, SET and UNDONE are commits of the followed cluster, and UNTIL ends the soak.
+var waits = map[standing]struct {
+	cause   addons.HoldCause
+	message string
+}{
+	soaking:   {"", "CHANGE is soaking in CLUSTER until UNTIL"},
+	pending:   {"", "CLUSTER has not accepted WHAT"},
+	withdrawn: {"", "a later commit reverts FIELDS"},
+
+	notRun:     {addons.HoldStalled, "CLUSTER has not run VERSION yet"},
+	skipped:    {addons.HoldStalled, "CLUSTER skipped CHANGE"},
+	forgotten:  {addons.HoldStalled, "CLUSTER may have rejected WHAT, which is older than its records"},
+	superseded: {addons.HoldStalled, "CLUSTER replaced WHAT before the end of its soak: it got the value SET, and another UNDONE"},
+	reverted:   {addons.HoldStalled, "CLUSTER has reverted FIELDS: it got the value SET, and went back UNDONE"},
+
+	rejectedLongAgo: {addons.HoldRejected, "CLUSTER may have rejected WHAT, which is older than its records"},
+	rejected:        {addons.HoldRejected, "WHAT failed in CLUSTER, or was rolled back there"},
+	failing:         {addons.HoldRejected, "CLUSTER has not accepted WHAT"},
+}
+
+// hasVerdict reports whether a version with this standing says if an edit works, or is about to.
+func (s standing) hasVerdict() bool { return s != superseded && s != reverted }
+
+// objects reports whether the followed cluster has rejected an edit, or may be about to.
+func (s standing) objects() bool { return s == soaking || s == pending || s >= rejectedLongAgo }
+
+// finding is the standing of one edit, and what it rests on.
+type finding struct {
+	edit
+	standing standing
+
+	// set and undone are the followed cluster's sources that brought the edit and that ended it. Either may be zero.
+	set, undone addons.ContentRecord
+	// exact is true if the finding rests on a version that is just like the proposed content.
+	exact bool
+}
+
+// verdictOn returns the verdict that follows from the worst of a change's findings.
+func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict) {
+	var worst finding
+	for _, f := range findings {
+		v.Running = v.Running || f.standing == soakedAndRunning
+		if f.standing > worst.standing {
+			worst = f
+		}
+	}
+
+	// A message about one of the followed cluster's commits names only that commit's fields.
+	fields := fieldNames(slices.DeleteFunc(slices.Clone(findings), func(f finding) bool {
+		return f.standing != worst.standing || f.set.Commit != worst.set.Commit || f.isInput != worst.isInput
+	}))
+	wait, holds := waits[worst.standing]
+	if !holds {
+		if worst.standing == untested {
+			v.Note = fmt.Sprintf("not tested in %s, because only this cluster has it: %s", j.Cluster, fields)
+		}
+		return v
+	}
+
+	v = Verdict{Cause: wait.cause}
+	if worst.standing == soaking {
+		v.Until = theirs.Content.HealthySince.Add(j.Soak)
+	}
+
+	change := c.blame(worst)
+	what := change
+	if change != c.Chart {
+		what += " (" + fields + ")"
+	}
+	v.Waits = strings.NewReplacer(
+		"CLUSTER", j.Cluster, "CHANGE", change, "WHAT", what, "FIELDS", fields, "VERSION", c.version(worst.edit),
+		"SET", describeRecord(worst.set), "UNDONE", describeRecord(worst.undone), "UNTIL", v.Until.Format(time.RFC3339),
+	).Replace(wait.message)
+
+	if worst.standing == pending || worst.standing == failing {
+		return j.withCause(v, theirs)
+	}
+	return v
+}
+
+// blame names the change that a finding is about. If the followed cluster got the edit with another commit than this
+// cluster's newest, that commit is to blame.
+func (c Change) blame(f finding) string {
+	followsBranch := c.SourceCommit != "" && !c.Pinned
+	if f.standing != soaking && !followsBranch && !strings.HasPrefix(c.FirstCommit, f.set.Commit) {
+		c.ChangedBy = f.set.Commit
+	}
+	return c.describe(f.edit)
+}
+
+func describeRecord(r addons.ContentRecord) string {
+	at := "at " + r.At.UTC().Format(time.RFC3339)
+	if r.Commit == "" {
+		return at
+	}
+	return fmt.Sprintf("with commit %.7s %s", r.Commit, at)
+}
+
+// fieldNames names the first few fields of some findings.
+func fieldNames(findings []finding) string {
+	const shown = 3
+
+	var names []string
+	for _, f := range findings {
+		if !slices.Contains(names, f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	if len(names) > shown {
+		names = append(names[:shown], fmt.Sprintf("and %d more", len(names)-shown))
+	}
+	return strings.Join(names, ", ")
+}
