@@ -207,6 +207,7 @@ func (s *settingsRun) now() time.Time { return s.pair.clock.Now() }
 
 // await lets time pass, in which staging's workload may be scaled, and checks what production has done.
 func (s *settingsRun) await(soaks float64) {
+	s.pair.staging.autoscales = s.random.IntN(3) == 0
 	s.pass(soaks)
 	s.check(s.ranUnasked())
 

@@ -162,6 +162,8 @@ type simulated struct {
 	ran           []tagRun
 	// sourcesOnly makes the report like that of 0.5.0.
 	sourcesOnly bool
+	// autoscales makes the workload's status change in each step, so that the status is written again. It remains healthy.
+	autoscales bool
 	// describe returns the tag of a render, and whether it is healthy.
 	describe func(manifest.Set) (tag string, healthy bool)
 	// approves, if it is set, is asked whether to override a hold of the render with the given tag.
@@ -228,7 +230,8 @@ func (c *simulated) step(poll bool) {
 	if c.status.Sync != nil {
 		c.rollBack(wire.AddonRollback{Revision: a.Status.LastHealthy(), SourceHash: c.status.Sync.Hash, Automatic: true})
 	}
-	if a.Generation != c.status.ObservedGeneration || poll && !a.SourcePinned() {
+	sourceMayChange := poll && !a.SourcePinned()
+	if a.Generation != c.status.ObservedGeneration || sourceMayChange {
 		c.render(c.app())
 	}
 	s := c.status
@@ -261,7 +264,7 @@ func (c *simulated) step(poll bool) {
 			return
 		}
 	}
-	if !reflect.DeepEqual(s, c.status) {
+	if !reflect.DeepEqual(s, c.status) || c.autoscales {
 		c.publish(s, c.plannedDigest, nil)
 	}
 }

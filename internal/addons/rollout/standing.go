@@ -23,8 +23,6 @@ const (
 	untested
 
 	soaking
-	// pending is in the followed cluster's newest version, which is not healthy yet.
-	pending
 	// withdrawn is in an earlier commit, and the tip of this cluster's branch reverts it.
 	withdrawn
 
@@ -38,6 +36,9 @@ const (
 	superseded
 	// reverted was taken back by a later version.
 	reverted
+
+	// pending is in the followed cluster's newest version, which is not healthy yet. Nobody is asked before it is.
+	pending
 
 	// rejectedLongAgo was never healthy, and its record has been dropped.
 	rejectedLongAgo
@@ -54,7 +55,6 @@ var waits = map[standing]struct {
 	message string
 }{
 	soaking:   {"", "CHANGE is soaking in CLUSTER until UNTIL"},
-	pending:   {"", "CLUSTER has not accepted WHAT"},
 	withdrawn: {"", "a later commit reverts FIELDS"},
 
 	notRun:     {addons.HoldStalled, "CLUSTER has not run VERSION yet"},
@@ -62,6 +62,8 @@ var waits = map[standing]struct {
 	forgotten:  {addons.HoldStalled, "CLUSTER may have rejected WHAT, which is older than its records"},
 	superseded: {addons.HoldStalled, "CLUSTER replaced WHAT before the end of its soak: it got the value SET, and another UNDONE"},
 	reverted:   {addons.HoldStalled, "CLUSTER has reverted FIELDS: it got the value SET, and went back UNDONE"},
+
+	pending: {"", "CLUSTER has not accepted WHAT"},
 
 	rejectedLongAgo: {addons.HoldRejected, "CLUSTER may have rejected WHAT, which is older than its records"},
 	rejected:        {addons.HoldRejected, "WHAT failed in CLUSTER, or was rolled back there"},
@@ -72,7 +74,7 @@ var waits = map[standing]struct {
 func (s standing) hasVerdict() bool { return s != superseded && s != reverted }
 
 // objects reports whether the followed cluster has rejected an edit, or may be about to.
-func (s standing) objects() bool { return s == soaking || s == pending || s >= rejectedLongAgo }
+func (s standing) objects() bool { return s == soaking || s >= pending }
 
 // finding is the standing of one edit, and what it rests on.
 type finding struct {
