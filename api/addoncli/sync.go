@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/prompt"
 )
 
 const (
@@ -25,6 +26,7 @@ type syncOptions struct {
 	commands
 	plan    string
 	wait    bool
+	yes     bool
 	timeout time.Duration
 }
 
@@ -37,6 +39,7 @@ func (c commands) sync() *cobra.Command {
 8 characters, and defaults to the pending plan. If the cluster has changed since the plan was
 computed, the sync stops and a new plan needs approval.
 If the chart's tests have failed and no plan is pending, they run again.
+If a followed cluster has rejected a part of the plan, the command warns, and asks on a terminal.
 The command fails if the approved plan still waits for a dependency.
 With --wait, the command prints progress and succeeds only if the add-on becomes Synced and
 passes any tests, or if the approved plan must wait for a window or the end of a freeze.`,
@@ -48,6 +51,7 @@ passes any tests, or if the approved plan must wait for a window or the end of a
 	f := cmd.Flags()
 	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve (default: the pending plan)")
 	f.BoolVar(&s.wait, flagWait, false, "wait for the sync to finish")
+	f.BoolVarP(&s.yes, flagYes, "y", false, "skip the confirmation prompt for a change that a followed cluster has rejected")
 	f.DurationVar(&s.timeout, flagTimeout, 30*time.Minute, "maximum `duration` of --wait")
 	return c.withAPI(cmd, s.run)
 }
@@ -69,6 +73,9 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, sanitize(healthSuffix(before.Addon)))
 		return err
 	}
+	if err := s.confirmRejected(cmd, before, plan); err != nil {
+		return err
+	}
 	approved, err := api.Sync(ctx, name, plan)
 	if err != nil {
 		return err
@@ -81,6 +88,21 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	}
 	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
 	return f.follow(ctx, s.timeout)
+}
+
+// confirmRejected warns if the plan includes what a followed cluster has rejected. Only a terminal is asked, so that
+// scripts go ahead.
+func (s *syncOptions) confirmRejected(cmd *cobra.Command, a client.AddonDetails, plan string) error {
+	if a.Rejected == "" || plan != a.Plan.Hash {
+		return nil
+	}
+
+	cmd.PrintErrln("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
+	cmd.PrintErrln("to apply only the rest, revert that change in git first")
+	if s.yes || !s.terminal(cmd.InOrStdin()) {
+		return nil
+	}
+	return prompt.Continue(cmd)
 }
 
 // checkReleased fails if the add-on waited for a dependency before the approval, and still does.

@@ -101,6 +101,8 @@ type AddonDetails struct {
 	Warning string `json:"warning"`
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk"`
+	// Rejected names the fields of the pending plan that a followed cluster has rejected, and its reason.
+	Rejected string `json:"rejected,omitempty"`
 	// Releases lists the add-on's releases that a rollback can restore, the newest last.
 	Releases []AddonRelease `json:"releases"`
 	// Rollback is set when a rollback starts. It is cleared when the add-on's source changes or the add-on is

@@ -1949,6 +1949,7 @@ components:
             history: {type: array, items: {$ref: "#/components/schemas/AddonSync"}, description: "The last 10 syncs, oldest first."}
             conditions: {type: array, items: {type: object}}
             risk: {type: string, description: Why the pending plan needs approval even without manualSync.}
+            rejected: {type: string, description: "The fields of the pending plan that a followed cluster has rejected, and its reason."}
             releases: {type: array, items: {type: object}, description: "The revisions that a rollback can restore, oldest first."}
             rollback: {type: object, description: The rollback that makes the add-on differ from its source.}
             rollbackRequest: {type: integer, description: The revision of a requested rollback that has not finished.}

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/temporal/wire"
 )
@@ -47,6 +47,10 @@ type settingsRun struct {
 	tally            *tally
 	// asked has the contents that a person was asked about, and whether they were approved.
 	asked map[string]bool
+	// commits has the last commit that was pushed to each repository.
+	commits map[*gittest.Repo]string
+	// undone has the contents that a person has rolled back in staging.
+	undone []string
 }
 
 // newSettingsRun returns a sequence whose first content runs in both clusters.
@@ -55,7 +59,8 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 	s := &settingsRun{
 		stagedRun:   &stagedRun{T: t, site: site{name: "app"}, soak: simulatedSoak, layout: oneBranch, random: random},
 		remediation: random.IntN(2) == 0, approveUntested: random.IntN(4) > 0, tally: sum, asked: map[string]bool{},
-		values: valuesFiles{"common": {}, "staging": {"host": "staging.example"}, "production": {"host": "production.example"}},
+		commits: map[*gittest.Repo]string{},
+		values:  valuesFiles{"common": {}, "staging": {"host": "staging.example"}, "production": {"host": "production.example"}},
 	}
 
 	// With a line of each cluster's own, no text or list is ever the same in both.
@@ -81,9 +86,17 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 	g.Spec.ApproveUntested = s.approveUntested
 	s.pair.production.must(s.pair.production.Client.Update(t.Context(), g))
 	s.pair.production.approves = s.answer
+	s.pair.staging.idle = func() bool { return s.pair.staging.gitSync().Status.Commit == s.commits[s.main] }
+	s.pair.production.idle = s.productionIsIdle
 	s.note("remediation: %t, approveUntested: %t", s.remediation, s.approveUntested)
 
 	return s
+}
+
+func (s *settingsRun) productionIsIdle() bool {
+	c := s.pair.production
+	atTip := c.gitSync().Status.Commit == s.commits[s.release] && c.app().Annotations[addons.AnnotationNewerWaits] == ""
+	return atTip && c.status.Phase == wire.AddonSynced
 }
 
 // step makes one random change, and lets the next fall into the same poll, into the soak, or after it.
@@ -108,7 +121,11 @@ func (s *settingsRun) step() {
 		s.edit(clusterName(s.random.IntN(2) == 0), "own", s.draw("own", false))
 	default:
 		s.note("staging is rolled back")
+		running := tip(s.pair.staging.ran).tag
 		s.rollBackStaging()
+		if tip(s.pair.staging.ran).tag != running {
+			s.undone = append(s.undone, running)
+		}
 	}
 
 	if s.random.IntN(4) > 0 {
@@ -189,7 +206,7 @@ func (s *settingsRun) push(next valuesFiles) {
 
 	s.note("%s: commit %v", s.now().Format(time.TimeOnly), next)
 	s.values = next
-	s.main.Push("Change", next.files(s.remediation))
+	s.commits[s.main] = s.main.Push("Change", next.files(s.remediation))
 	if s.layout == oneBranch {
 		s.promoted = next
 	}
@@ -199,7 +216,7 @@ func (s *settingsRun) copyToProduction() {
 	if !maps.EqualFunc(s.promoted, s.values, maps.Equal) {
 		s.note("production's repository gets it")
 		s.promoted = s.values
-		s.release.Push("Copy the changes", s.values.files(s.remediation))
+		s.commits[s.release] = s.release.Push("Copy the changes", s.values.files(s.remediation))
 	}
 }
 
@@ -281,8 +298,36 @@ func (s *settingsRun) notArrived() string {
 
 	// After a rollback, staging runs something other than its newest commit.
 	current := maps.Equal(parseSettings(tip(staged).tag), s.promoted.effective("staging"))
-	if soaked && current && s.stagingRuns(want) && !maps.Equal(want, parseSettings(tip(ran).tag)) {
-		return "a soaked change has not arrived: " + strings.TrimSpace(s.pair.production.status.Hold.Message)
+	if !soaked || !current || !s.stagingRuns(want) || maps.Equal(want, parseSettings(tip(ran).tag)) {
+		return ""
+	}
+
+	hold := s.pair.production.status.Hold.Message
+	if !s.mayBeFixedOnlyInStaging(want) {
+		return "a soaked change has not arrived: " + hold
+	}
+
+	// Waiting for a person is right on what Fairlead knows, but the oracle knows that the change works.
+	if _, repeated := s.asked[want.String()]; !repeated {
+		s.asked[want.String()] = false
+		s.tally.questions++
+		s.tally.needless++
+		s.Logf("needless hold at %s: %s", s.now().Format(time.TimeOnly), hold)
 	}
 	return ""
+}
+
+// mayBeFixedOnlyInStaging reports whether a changed value was part of a release that staging rejected, and staging now
+// runs it with an override.
+func (s *settingsRun) mayBeFixedOnlyInStaging(want knobs) bool {
+	staged, ran := s.runs()
+	running := parseSettings(tip(ran).tag)
+
+	rejectedWithIt := func(r tagRun) bool {
+		hasChange := func(name string) bool { return want[name] != running[name] && want[name] == parseSettings(r.tag)[name] }
+		return (!r.healthy || slices.Contains(s.undone, r.tag)) && slices.ContainsFunc(sharedSettings, hasChange)
+	}
+	overrides := slices.ContainsFunc(slices.Collect(maps.Keys(s.values["staging"])), func(name string) bool { return isOverride(name, "") })
+
+	return overrides && slices.ContainsFunc(staged, rejectedWithIt)
 }

@@ -164,6 +164,8 @@ type simulated struct {
 	sourcesOnly bool
 	// autoscales makes the workload's status change in each step, so that the status is written again. It remains healthy.
 	autoscales bool
+	// idle, if it is set, reports whether a poll of git would find nothing to do. Skipping those only saves time.
+	idle func() bool
 	// describe returns the tag of a render, and whether it is healthy.
 	describe func(manifest.Set) (tag string, healthy bool)
 	// approves, if it is set, is asked whether to override a hold of the render with the given tag.
@@ -219,7 +221,7 @@ func (c *simulated) step(poll bool) {
 	if len(c.ran) > 0 {
 		c.ran[len(c.ran)-1].to = c.Now()
 	}
-	if poll {
+	if poll && (c.idle == nil || !c.idle()) {
 		_, err := c.syncer.Sync(c.Context(), wire.GitSyncRef{Name: "app"})
 		c.must(err)
 	}

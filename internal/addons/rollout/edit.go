@@ -31,6 +31,7 @@ func (e edit) returns() bool { return e.ranHere && !e.removes }
 // editsOf lists a change's edits by kind and name. Replacing a value is one edit, not also the removal of the old value.
 func editsOf(change Rendering) (edits []edit) {
 	removed := onlyIn(change.Running, change.Proposed)
+	common := digestsOf(change.Running).Intersection(digestsOf(change.Proposed))
 	set := sets.New[uint32]()
 
 	for _, f := range onlyIn(change.Proposed, change.Running) {
@@ -42,14 +43,14 @@ func editsOf(change Rendering) (edits []edit) {
 			old = removed[i]
 		}
 
-		edits = append(edits, edit{Field: f, replaces: old, explained: explains(old.Entries, f.Entries)})
+		edits = append(edits, edit{Field: f, replaces: old, explained: explains(old.Entries, f.Entries, common)})
 		set.Insert(f.Digest.name())
 	}
 
 	for _, f := range removed {
 		if !set.Has(f.Digest.name()) {
 			f.Name = strings.TrimSuffix("a removal of "+f.Name, " of ")
-			edits = append(edits, edit{Field: f, removes: true, explained: explains(f.Entries, nil)})
+			edits = append(edits, edit{Field: f, removes: true, explained: explains(f.Entries, nil, common)})
 		}
 	}
 
@@ -61,11 +62,16 @@ func editsOf(change Rendering) (edits []edit) {
 
 // onlyIn returns the fields that others lacks.
 func onlyIn(fields, others []Field) []Field {
-	seen := Content{}
-	for _, f := range others {
-		seen.Insert(f.Digest)
-	}
+	seen := digestsOf(others)
 	return slices.DeleteFunc(slices.Clone(fields), func(f Field) bool { return f.Kind == NameField || seen.Has(f.Digest) })
+}
+
+func digestsOf(fields []Field) Content {
+	content := Content{}
+	for _, f := range fields {
+		content.Insert(f.Digest)
+	}
+	return content
 }
 
 // imageOf returns the Name of a TagField without the tag or digest.
@@ -76,13 +82,13 @@ func imageOf(f Field) string {
 
 // explains reports whether two texts or lists differ only in entries that their names identify. Each of those is an
 // edit of its own. A repeated name, such as that of "enabled = true", does not say which entry changed, and a moved
-// entry is not an edit at all.
-func explains(before, after []Digest) bool {
-	return !slices.Equal(before, after) && slices.Equal(outline(before, after), outline(after, before))
+// entry is not an edit at all. common has the digests that both renders have.
+func explains(before, after []Digest, common Content) bool {
+	return !slices.Equal(before, after) && slices.Equal(outline(before, after, common), outline(after, before, common))
 }
 
 // outline returns entries without the differences from others that a name identifies.
-func outline(entries, others []Digest) (out []Digest) {
+func outline(entries, others []Digest, common Content) (out []Digest) {
 	count := map[uint32]int{}
 	for _, d := range entries {
 		count[d.name()]++
@@ -92,7 +98,7 @@ func outline(entries, others []Digest) (out []Digest) {
 
 	for _, d := range entries {
 		switch {
-		case unchanged.Has(d), count[d.name()] > 1:
+		case unchanged.Has(d), common.Has(d), count[d.name()] > 1:
 			out = append(out, d)
 		case otherNames.Has(d.name()): // a new value must remain in the place of the old one
 			out = append(out, Digest(d.name()))

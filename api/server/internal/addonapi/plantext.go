@@ -36,6 +36,8 @@ func nextStep(a *addons.Addon, plan string) string {
 		return "the sync failed; retry it now with: fairlead addon sync " + a.Name
 	case waitingFor == addons.WaitingForApproval:
 		return "approve it with: " + approve
+	case rejectionOf(a) != "":
+		return "this plan includes a rejected change: " + rejectionOf(a) + "\nfix or revert that change in git; approving the plan would apply it too"
 	case waitingFor == string(addons.HoldFollow):
 		return "the plan waits for a followed cluster; apply it without waiting with: " + approve
 	case waitingFor != "":

@@ -93,6 +93,8 @@ type addonDetails struct {
 
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk,omitempty"`
+	// Rejected names the fields of the pending plan that a followed cluster has rejected, and its reason.
+	Rejected string `json:"rejected,omitempty"`
 	// Releases lists the revisions of the add-on's release, newest last.
 	Releases []addons.ReleaseRecord `json:"releases"`
 	Rollback *addons.RollbackStatus `json:"rollback,omitempty"`
@@ -205,7 +207,16 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 	if p := a.Status.Plan; p != nil {
 		d.Risk = p.Risk
 	}
+	d.Rejected = rejectionOf(a)
 	return d
+}
+
+// rejectionOf returns the message of the add-on's hold if a followed cluster has rejected a part of the plan, or "".
+func rejectionOf(a *addons.Addon) string {
+	if hold := a.Status.Hold; hold != nil && hold.Cause == addons.HoldRejected {
+		return hold.Message
+	}
+	return ""
 }
 
 // warningOf joins the add-on's warnings. A possible loss of data comes last, because it ends with a command.
