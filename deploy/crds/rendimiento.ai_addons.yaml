@@ -1224,7 +1224,7 @@ spec:
                   format:
                     description: |-
                       format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
-                      removes those from a history without it.
+                      removes those from a history without it. It is 2 once the last record also has a digest for each whole text and list.
                     format: int32
                     type: integer
                   observedGeneration:
@@ -1406,6 +1406,8 @@ spec:
                     enum:
                     - Untested
                     - Behind
+                    - Stalled
+                    - Rejected
                     type: string
                   message:
                     description: message gives the details.
@@ -1896,7 +1898,7 @@ spec:
                   format:
                     description: |-
                       format is 1 in a status.rendered that has no digest of a Secret's data from a render with secret inputs. The worker
-                      removes those from a history without it.
+                      removes those from a history without it. It is 2 once the last record also has a digest for each whole text and list.
                     format: int32
                     type: integer
                   observedGeneration:
