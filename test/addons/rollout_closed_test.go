@@ -14,7 +14,7 @@ import (
 )
 
 // TestPromotionFailsClosed runs two random sequences that 0.6.0 fails. TestSoakPromotionFailsClosed runs 300.
-func TestPromotionFailsClosed(t *testing.T) { playSettings(t, 0, 2) }
+func TestPromotionFailsClosed(t *testing.T) { playSettings(t, 16, 18) }
 
 // tally counts the commits that changed what production should run, and the questions to a person.
 type tally struct{ changes, questions, needless int }

@@ -83,12 +83,13 @@ func (d sourceEvidence) judgeInputs(c Change) (findings []finding) {
 	return findings
 }
 
-// workedAround reports whether an edit failed in an earlier version, and version i has a new setting that this cluster
-// lacks. That setting may be why it works there.
+// workedAround reports whether version i has a setting that this cluster lacks, and that is new since an edit last failed.
+// That setting may be why the edit works there.
 func (d sourceEvidence) workedAround(has presence, i int) bool {
-	for failed := has.since(i); failed < i && d.hasOverrideRules(); failed++ {
-		if d.outcome(failed) == rejected && !namesOf(d.versions[failed].Content).IsSuperset(namesOf(d.versions[i].Content.Difference(d.proposed))) {
-			return true
+	for failed := i - 1; has(failed) && d.hasOverrideRules(); failed-- {
+		if d.outcome(failed) == rejected {
+			theirsOnly := d.versions[i].Content.Difference(d.proposed)
+			return !namesOf(d.versions[failed].Content).IsSuperset(namesOf(theirsOnly))
 		}
 	}
 	return false
