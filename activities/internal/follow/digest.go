@@ -236,9 +236,11 @@ func (d *digester) tree(root string, document any) {
 	leaves(root, document, func(name string, value any) {
 		text, _ := json.Marshal(value) // the value was decoded from JSON
 		d.add(name, string(text))
+
 		if strings.HasPrefix(name, rollout.ValuesInput) {
 			values[name] = string(text)
 		}
+
 		templated := strings.HasPrefix(name, rollout.ValuesInput) || strings.HasPrefix(name, "spec.substitute.")
 		if templated && looksLikeCredential(name, string(text)) && value != "" {
 			d.Credentials = append(d.Credentials, fmt.Sprint(value))

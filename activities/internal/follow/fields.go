@@ -118,6 +118,7 @@ func (r *fieldReader) walk(p part, at string, node any) {
 		if len(node) == 0 && !strings.Contains(at, "metadata") {
 			r.leaf(p, at, "", "{}")
 		}
+
 		for _, key := range slices.Sorted(maps.Keys(node)) {
 			if below := at + "." + key; below != "metadata.name" && !echoed.MatchString(below) {
 				r.walk(p, below, node[key])
@@ -140,6 +141,7 @@ func (r *fieldReader) element(p part, at string, element any) {
 		p.name += "/" + name
 		p.shown += " container " + name
 		r.name(p)
+
 		for _, key := range slices.Sorted(maps.Keys(object)) {
 			if key != "name" {
 				r.walk(p, key, object[key])
@@ -160,6 +162,7 @@ func (r *fieldReader) scalar(p part, at string, value any) {
 		r.fields = append(r.fields, p.field(rollout.SecretField, at, "secret", fmt.Sprintf("%#v", value)))
 	}
 	lines := strings.Split(text, "\n")
+
 	start := len(r.fields)
 	switch {
 	case p.kind == "Secret", len(lines) > maxSplitLines, len(lines) == 1 && at != "args" && at != "command" && path.Ext("."+at) != ".image":
@@ -173,6 +176,7 @@ func (r *fieldReader) scalar(p part, at string, value any) {
 	}
 
 	added := r.fields[start:]
+
 	splitText := len(lines) > 1 && len(added) > 1
 	if splitText || isQuoted(value) && added[0].Kind == rollout.PlainField {
 		r.whole(p, at, [][]rollout.Field{added})

@@ -141,6 +141,7 @@ func (r Reader) appendRender(ctx context.Context, a *addons.Addon, h *addons.Con
 	}
 
 	rollout.AppendFields(h, fields, change.Running, at)
+
 	if !NeedsScrub(h) {
 		h.Format = rollout.WholeFormat
 	}

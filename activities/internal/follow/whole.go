@@ -104,5 +104,6 @@ func (p part) join(kind rollout.FieldKind, at string, entries [][]rollout.Field)
 
 	f := p.field(kind, at, key, text.String())
 	f.Entries = digests
+
 	return f
 }

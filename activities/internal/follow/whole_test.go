@@ -42,6 +42,7 @@ func randomValue(r *rand.Rand, depth int) any {
 			list = append(list, randomValue(r, depth-1))
 		}
 	}
+
 	return list
 }
 
@@ -59,6 +60,7 @@ func mutate(r *rand.Rand, value any) any {
 		list := slices.Clone(value)
 		i := r.IntN(len(list))
 		list[i] = mutate(r, list[i])
+
 		return list
 	case map[string]any:
 		if name, named := value["name"]; named {
@@ -66,6 +68,7 @@ func mutate(r *rand.Rand, value any) any {
 		}
 		return map[string]any{"verbs": mutate(r, value["verbs"]), "to": value["to"]}
 	}
+
 	return randomValue(r, 0)
 }
 
@@ -84,6 +87,7 @@ func rearrange[T any](r *rand.Rand, list []T) []T {
 	default:
 		list[i], list[j] = list[j], list[i]
 	}
+
 	return list
 }
 
@@ -103,15 +107,18 @@ func judgeAfter(t *testing.T, running, soaked, failed, proposed []rollout.Field)
 		rollout.AppendFields(theirs.Rendered, fields, nil, noon)
 		theirs.Rendered.Records[len(theirs.Rendered.Records)-1].HealthySeconds = 1
 	}
+
 	if failed != nil {
 		rollout.AppendFields(theirs.Rendered, failed, nil, noon)
 	}
 
 	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: running, Proposed: proposed}}
+
 	v, err := rollout.Judge{Cluster: "staging", Report: rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}}.Verdict(t.Context(), change)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return v
 }
 
@@ -120,10 +127,12 @@ func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 	for seed := range uint64(1500) {
 		r := rand.New(rand.NewPCG(77, seed))
 		before := randomValue(r, 3)
+
 		after := mutate(r, before)
 		if r.IntN(2) == 0 {
 			after = mutate(r, after)
 		}
+
 		if reflect.DeepEqual(before, after) {
 			continue
 		}
@@ -136,9 +145,11 @@ func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 		if v := judgeAfter(t, running, soaked, nil, proposed); v.Waits == "" && v.Note == "" {
 			t.Errorf("seed %d: %s counts as tested, although staging never had it", seed, change)
 		}
+
 		if v := judgeAfter(t, running, soaked, proposed, proposed); v.Waits == "" {
 			t.Errorf("seed %d: %s goes ahead, although staging has not accepted it", seed, change)
 		}
+
 		if v := judgeAfter(t, running, proposed, nil, proposed); v != (rollout.Verdict{}) {
 			t.Errorf("seed %d: the verdict on %s is %+v, although it has soaked", seed, change, v)
 		}

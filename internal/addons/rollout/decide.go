@@ -20,12 +20,14 @@ type decision struct {
 // decide judges a change by its content. It is a pure function.
 func (j Judge) decide(c Change, theirs *Addon) decision {
 	sources := newSourceEvidence(j, theirs, c)
+
 	findings := sources.judgeInputs(c)
 	if c.Rendered != nil && theirs.HasRendered() {
 		findings = judgeFields(c, newEvidence(j, theirs, theirs.Rendered, *c.Rendered), sources, findings)
 	}
 
 	out := decision{Verdict: j.verdictOn(c, theirs, findings)}
+
 	out.final = !slices.ContainsFunc(findings, func(f finding) bool { return !f.exact })
 	if out.Waits != "" && out.Cause != addons.HoldRejected && sources.outpaced() {
 		out.Cause = addons.HoldBehind
@@ -67,6 +69,7 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 			f.exact = false
 			inputsObject = true
 		}
+
 		if e.explained && !f.standing.objects() {
 			f.standing = implied
 		}
@@ -78,6 +81,7 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 			findings = append(findings, f)
 		}
 	}
+
 	return findings
 }
 
@@ -96,10 +100,12 @@ func (c Change) takenBack() (e edit, found bool) {
 	for _, e := range editsOf(*c.Newest) {
 		edited.Insert(e.Digest.name())
 	}
+
 	for _, e := range editsOf(*c.Rendered) {
 		if !edited.Has(e.Digest.name()) {
 			return e, true
 		}
 	}
+
 	return edit{}, false
 }

@@ -36,6 +36,7 @@ func editsOf(change Rendering) (edits []edit) {
 
 	for _, f := range onlyIn(change.Proposed, change.Running) {
 		var old Field
+
 		replaced := func(old Field) bool {
 			return old.Digest.name() == f.Digest.name() && (f.Kind != TagField || imageOf(old) == imageOf(f))
 		}
@@ -57,6 +58,7 @@ func editsOf(change Rendering) (edits []edit) {
 	slices.SortFunc(edits, func(a, b edit) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name), cmp.Compare(a.Digest, b.Digest))
 	})
+
 	return edits
 }
 
@@ -71,6 +73,7 @@ func digestsOf(fields []Field) Content {
 	for _, f := range fields {
 		content.Insert(f.Digest)
 	}
+
 	return content
 }
 
@@ -104,5 +107,6 @@ func outline(entries, others []Digest, common Content) (out []Digest) {
 			out = append(out, Digest(d.name()))
 		}
 	}
+
 	return out
 }

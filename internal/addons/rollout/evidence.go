@@ -50,6 +50,7 @@ func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change 
 	counted := namesOf(varying)
 	for _, f := range change.Proposed {
 		d.proposed.Insert(translate(f))
+
 		if f.Kind == WholeField {
 			counted.Delete(translate(f).name())
 		}
@@ -95,12 +96,14 @@ func (d *evidence) translation(fields []Field) func(Field) Digest {
 func (d *evidence) judge(e edit) (f finding, matched bool) {
 	// That the followed cluster never had a field says nothing about removing it.
 	comparable := e.Kind != SecretField && (!e.removes || d.known.Has(e.Digest))
+
 	f, matched = d.judgeBy(e, func(i int) bool { return comparable && e.in(d.versions[i].Content) })
 	if matched {
 		return f, true
 	}
 
 	f.standing = d.standingOfUnknown(e)
+
 	return f, f.standing > untested || f.standing == implied && e.Kind == VersionField
 }
 
@@ -117,10 +120,12 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 
 		// A superseded or reverted version proves nothing either way, so it counts only if there is no other.
 		candidate := d.findingOf(e, has, i)
+
 		rank := []int{1, d.distances[i], int(candidate.standing)}
 		if candidate.standing.hasVerdict() {
 			rank[0] = 0
 		}
+
 		if bestRank == nil || slices.Compare(rank, bestRank) <= 0 {
 			f = candidate
 			bestRank = rank
@@ -130,6 +135,7 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 	if e.ranHere && !f.standing.hasVerdict() {
 		f.standing = implied
 	}
+
 	return f, bestRank != nil
 }
 
@@ -152,10 +158,12 @@ func (d *evidence) findingOf(e edit, has presence, i int) finding {
 			f.undone = d.sourceOf(later)
 			return f
 		}
+
 		if f.undone.At.IsZero() {
 			f.undone = d.sourceOf(later)
 		}
 	}
+
 	return f
 }
 
@@ -206,6 +214,7 @@ func (d *evidence) standingOfUnknown(e edit) standing {
 	case runs:
 		return notRun
 	}
+
 	return untested
 }
 
@@ -215,6 +224,7 @@ func (d *evidence) runsImage(version edit) (runs, tried bool) {
 	if version.Kind != VersionField {
 		return false, false
 	}
+
 	if namesOf(d.known).Has(version.Digest.name()) {
 		return true, false
 	}
@@ -225,6 +235,7 @@ func (d *evidence) runsImage(version edit) (runs, tried bool) {
 			tried = tried || d.known.Has(e.Digest)
 		}
 	}
+
 	return runs, tried
 }
 
@@ -235,6 +246,7 @@ func (d *evidence) sourceIndex(i int) int {
 			return k
 		}
 	}
+
 	return -1
 }
 

@@ -139,10 +139,12 @@ func pairParts(fields []Field, known Content) map[uint32]uint32 {
 		namesByValue[d.value()] = append(namesByValue[d.value()], d.name())
 	}
 	common := map[pair]int{}
+
 	parts := map[Digest]uint32{}
 	for _, f := range fields {
 		parts[f.Digest] = f.Part
 	}
+
 	for digest, part := range parts {
 		for _, name := range namesByValue[digest.value()] {
 			common[pair{part, name ^ digest.name() ^ part}]++

@@ -33,6 +33,7 @@ func newSourceEvidence(j Judge, theirs *Addon, c Change) sourceEvidence {
 		d.edits[i].isInput = true
 		d.has = append(d.has, d.effective(d.edits[i], withNames(layered, namesOf(Content{d.edits[i].Digest: {}}))))
 	}
+
 	return d
 }
 
@@ -80,6 +81,7 @@ func (d sourceEvidence) judgeInputs(c Change) (findings []finding) {
 			findings[i].standing = d.standingOfOwn(c, f.edit, allUntested)
 		}
 	}
+
 	return findings
 }
 
@@ -92,6 +94,7 @@ func (d sourceEvidence) workedAround(has presence, i int) bool {
 			return !namesOf(d.versions[failed].Content).IsSuperset(namesOf(theirsOnly))
 		}
 	}
+
 	return false
 }
 
@@ -108,5 +111,6 @@ func (d sourceEvidence) standingOfOwn(c Change, e edit, allUntested bool) standi
 	if d.history.Partial && len(c.Running) > 0 && c.age(e.in) > recorded {
 		return forgotten
 	}
+
 	return untested
 }

@@ -197,6 +197,7 @@ func (j Judge) confirmStall(ctx context.Context, c Change, theirs *Addon, v Verd
 	}
 
 	v.Waits = "waiting for approval: " + v.Waits
+
 	return v, nil
 }
 

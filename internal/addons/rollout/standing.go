@@ -101,6 +101,7 @@ func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict
 	fields := fieldNames(slices.DeleteFunc(slices.Clone(findings), func(f finding) bool {
 		return f.standing != worst.standing || f.set.Commit != worst.set.Commit || f.isInput != worst.isInput
 	}))
+
 	wait, holds := waits[worst.standing]
 	if !holds {
 		if worst.standing == untested {
@@ -115,6 +116,7 @@ func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict
 	}
 
 	change := c.blame(worst)
+
 	what := change
 	if change != c.Chart {
 		what += " (" + fields + ")"
@@ -127,6 +129,7 @@ func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict
 	if worst.standing == pending || worst.standing == failing {
 		return j.withCause(v, theirs)
 	}
+
 	return v
 }
 
@@ -137,6 +140,7 @@ func (c Change) blame(f finding) string {
 	if f.standing != soaking && !followsBranch && !strings.HasPrefix(c.FirstCommit, f.set.Commit) {
 		c.ChangedBy = f.set.Commit
 	}
+
 	return c.describe(f.edit)
 }
 
@@ -145,6 +149,7 @@ func describeRecord(r addons.ContentRecord) string {
 	if r.Commit == "" {
 		return at
 	}
+
 	return fmt.Sprintf("with commit %.7s %s", r.Commit, at)
 }
 
@@ -158,8 +163,10 @@ func fieldNames(findings []finding) string {
 			names = append(names, f.Name)
 		}
 	}
+
 	if len(names) > shown {
 		names = append(names[:shown], fmt.Sprintf("and %d more", len(names)-shown))
 	}
+
 	return strings.Join(names, ", ")
 }

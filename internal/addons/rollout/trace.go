@@ -40,6 +40,7 @@ func newTrace(fields *evidence, sources sourceEvidence, inputs []finding) trace 
 		hadEffect := slices.ContainsFunc(t.steps, func(s step) bool { return s.brings(sources.has[k]) })
 		t.complete = t.complete && hadEffect && f.standing != untested
 	}
+
 	return t
 }
 
@@ -57,6 +58,7 @@ func (t trace) judge(unmatched finding) finding {
 	if !found || f.standing < untested && !t.complete {
 		return unmatched
 	}
+
 	return f
 }
 
@@ -75,6 +77,7 @@ func (t trace) counterparts(name uint32) (values []Digest) {
 
 	for i := range t.steps {
 		first := i
+
 		hasAll := len(causes) > 0
 		for _, has := range causes {
 			hasAll = hasAll && has(i)
@@ -85,6 +88,7 @@ func (t trace) counterparts(name uint32) (values []Digest) {
 			values = append(values, t.fields.values[i][name])
 		}
 	}
+
 	return values
 }
 
@@ -104,6 +108,7 @@ func (t trace) diverges(name uint32, first, last int) bool {
 			return true
 		}
 	}
+
 	return false
 }
 
