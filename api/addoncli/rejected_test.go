@@ -49,6 +49,7 @@ func TestSyncOfARejectedChangeAsksOnlyATerminal(t *testing.T) {
 
 func TestDiffDoesNotRecommendApplyingARejectedChange(t *testing.T) {
 	s := newShell(t, addon("demo", withPendingPlan, heldBecause(addons.HoldRejected)))
+	s.plan.Hash = planHash
 
 	if got := s.mustRun("diff", "demo"); !strings.Contains(got, "rejected change: "+rejection) || strings.Contains(got, "addon sync") {
 		t.Errorf("stdout = %q, want the rejection and no command", got)

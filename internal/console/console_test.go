@@ -17,6 +17,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -49,7 +50,8 @@ func (site) Plan(context.Context, *addons.Addon) (server.Plan, error) {
 	}}}, nil
 }
 
-func newSite(t *testing.T) site {
+// newSite returns a site with one object of each kind, and any others.
+func newSite(t *testing.T, others ...client.Object) site {
 	file, text, log := filepath.Join(t.TempDir(), "tokens.yaml"), "tokens:\n", slog.New(slog.DiscardHandler)
 	for _, scope := range []string{"operator", "read", "crawler"} {
 		text += fmt.Sprintf("- {name: %s, sha256: '%x', scopes: [%[1]s]}\n", scope, sha256.Sum256([]byte(scope)))
@@ -68,7 +70,7 @@ func newSite(t *testing.T) site {
 		}},
 		&crawl.ProxyPool{ObjectMeta: web, Spec: crawl.ProxyPoolSpec{List: &crawl.PoolListSource{URL: "https://vendor.example/c4nary?key=c4nary"}}},
 		&crawl.ProviderHealth{ObjectMeta: web, Status: crawl.ProviderHealthStatus{Targets: []crawl.TargetHealth{{Message: markup}}}},
-	).Build()
+	).WithObjects(others...).Build()
 	api, apiErr := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
 		Tokens: tokens, Installation: observing(cluster), Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
@@ -137,6 +139,18 @@ func TestLoginSetsASecureCookieAndRedirectsLocally(t *testing.T) {
 		h := s.do("", "POST /login token=read&next="+url.QueryEscape(next), "Origin", "https://example.com").Header()
 		if h.Get("Location") != want || h.Get("Set-Cookie") != "fairlead_session=read; Path=/; Max-Age=43200; HttpOnly; Secure; SameSite=Lax" {
 			t.Errorf("next=%s: %v", next, h)
+		}
+	}
+}
+
+func TestApprovingARejectedChangeNeedsAConfirmation(t *testing.T) {
+	hold := &addons.Hold{Reason: addons.HoldFollow, Cause: addons.HoldRejected, Message: "data.backend failed in staging"}
+	status := addons.AddonStatus{Phase: addons.PhasePending, Plan: &addons.Plan{Hash: planHash}, Hold: hold}
+	s := newSite(t, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "shop"}, Status: status})
+
+	for _, want := range []string{"rejected change: " + hold.Message, "required> Apply the rejected change too"} {
+		if body := s.do("operator", "GET /addons/shop").Body.String(); !strings.Contains(body, want) {
+			t.Errorf("want %q in:\n%.6000s", want, body)
 		}
 	}
 }
