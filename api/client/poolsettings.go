@@ -17,7 +17,10 @@ type PoolSettings struct {
 	Min       *int32  `json:"min,omitempty"`
 	Max       *int32  `json:"max,omitempty"`
 	IdleAfter *string `json:"idleAfter,omitempty"`
-	MaxLeases *int32  `json:"maxLeases,omitempty"`
+	// WakeTo is the smallest size while the pool is in use, and lets it grow while requests wait for a rate of each
+	// address. When autoscaling starts, it defaults to the current size. 0 removes it.
+	WakeTo    *int32 `json:"wakeTo,omitempty"`
+	MaxLeases *int32 `json:"maxLeases,omitempty"`
 	// ReplaceAfterBans replaces a proxy after this many bans within BanWindow. 0 removes both.
 	ReplaceAfterBans *int32  `json:"replaceAfterBans,omitempty"`
 	BanWindow        *string `json:"banWindow,omitempty"`

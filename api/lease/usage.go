@@ -1,6 +1,9 @@
 package lease
 
 import (
+	"maps"
+	"math"
+
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/proxies/selector"
 )
@@ -15,6 +18,8 @@ type Usage struct {
 	Used int
 	// Waiting is the number of leases that waiting requests want from the group.
 	Waiting int
+	// RateLimited is true if a request waits for a target's limit per proxy, which more proxies would raise.
+	RateLimited bool
 }
 
 // UsageBy groups the proxies by the value of an attribute. If a waiting request's selector sets that attribute,
@@ -43,7 +48,46 @@ func (e *Engine) UsageIn(namespace, attribute string) map[string]Usage {
 			groups[name] = u
 		}
 	}
+
+	for name := range e.rateLimitedGroups(namespace, attribute) {
+		u := groups[name]
+		u.RateLimited = true
+		groups[name] = u
+	}
+
 	return groups
+}
+
+func (e *Engine) rateLimitedGroups(namespace, attribute string) map[string]bool {
+	names := map[string]bool{}
+	classes := map[*class]bool{}
+
+	for _, s := range e.sites {
+		for w := range s.requests {
+			switch {
+			case !w.awaitsRatePerProxy():
+			case w.tunnel == nil:
+				classes[w.class] = true
+			case namespace == "" || team.NamespaceOf(w.tunnel.proxy.Key) == namespace:
+				names[w.tunnel.proxy.Attributes[attribute]] = true
+			}
+		}
+	}
+
+	for c := range classes {
+		maps.Copy(names, e.fleet.groupsOf(c.selector, namespace, attribute))
+	}
+
+	return names
+}
+
+// awaitsRatePerProxy is false for the request of a session, which waits for its own proxy.
+func (w *waiter) awaitsRatePerProxy() bool {
+	inSession := w.req.Session != "" || w.tunnel != nil && w.tunnel.session != ""
+	// Otherwise the request waits for capacity, or for a proxy to start.
+	hasProxy := w.tunnel != nil || w.class.free.Len() > 0
+
+	return !inSession && !math.IsInf(w.site.limits.perProxy, 1) && !w.throttled() && hasProxy
 }
 
 func (u Usage) plus(p *proxy) Usage {

@@ -22,6 +22,9 @@ import (
 const (
 	autoscaleInterval = 500 * time.Millisecond
 	defaultIdleAfter  = 10 * time.Minute
+	// rateChecks is how many checks in a row must find requests that wait for a rate. A rate that suffices also makes
+	// a burst of requests wait for a moment.
+	rateChecks = 4
 )
 
 // Autoscale sets spec.replicas of the pools that have spec.autoscale, until ctx is canceled. Only the leading API
@@ -29,9 +32,14 @@ const (
 // workflow, because Temporal Cloud would bill every poll.
 func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstructor) {
 	s, history, warning := a.server, map[types.UID]sizeHistory{}, rate.Sometimes{Interval: time.Minute}
+	limitedChecks := map[types.UID]int{}
+
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		before, autoscaled := history, s.fleet.pools.takeAutoscaled()
 		history = map[types.UID]sizeHistory{}
+		limitedBefore := limitedChecks
+		limitedChecks = map[types.UID]int{}
+
 		e, err := s.Desk.Engine()
 		if err != nil || len(autoscaled) == 0 {
 			return
@@ -46,7 +54,15 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 			if usage[pool.Namespace] == nil {
 				usage[pool.Namespace] = e.UsageIn(pool.Namespace, poolAttribute)
 			}
-			size := desiredSize(pool, usage[pool.Namespace][pool.Name], len(known.requested) > 0, s.coolingMembers(known, cooldowns))
+
+			demand := usage[pool.Namespace][pool.Name]
+			if demand.RateLimited || s.pace.LimitsAddresses(pool.Namespace, pool.Name) {
+				limitedChecks[pool.UID] = limitedBefore[pool.UID] + 1
+			}
+
+			demand.RateLimited = limitedChecks[pool.UID] >= rateChecks
+
+			size := desiredSize(pool, demand, len(known.requested) > 0, s.coolingMembers(known, cooldowns))
 			history[pool.UID], size = before[pool.UID].observe(pool, size, now)
 			if r := pool.Spec.Replicas; r != nil && *r == size {
 				continue
@@ -71,7 +87,21 @@ func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool, cooling i
 	if requested {
 		leases = max(leases, 1)
 	}
-	return int32(min((leases+perMember-1)/perMember+cooling, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
+
+	limits := pool.Spec.Autoscale
+	size := (leases+perMember-1)/perMember + cooling
+
+	if size > 0 {
+		size = max(size, int(limits.WakeTo))
+	}
+
+	// A crawler sends its next request only after a response, so the queue does not show the rate that it wants.
+	// Only Ready members are doubled, so that the pool does not grow further while the new ones boot.
+	if limits.WakeTo > 0 && u.RateLimited {
+		size = max(size, 2*int(pool.Status.ReadyReplicas))
+	}
+
+	return int32(min(size, int(limits.Max))) // #nosec G115 -- at most Max
 }
 
 // coolingMembers returns the most members of a pool that cool down for any one of the requested targets.

@@ -148,18 +148,34 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 //   - No proxy matches the request, and neither does an empty pool, whose proxies may still appear.
 func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
 	none, ok := errors.AsType[*lease.NoMatchError](err)
-	if !ok || none.Considered > 0 {
+	if !ok || none.Considered > none.Unhealthy+none.Draining {
 		s.fail(w, r, err)
 		return
 	}
-	message := none.Error() + "; use another session name for these options"
-	if none.SessionProxy == "" {
-		if message = s.explainSelector(order.Terms, httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)); message == "" {
-			httpapi.RespondError(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
-			return
-		}
+
+	namespaces := httpapi.CallerOf(r).Namespaces(team.ScopeCrawler)
+
+	var final string
+
+	switch {
+	case none.SessionProxy != "":
+		final = none.Error() + "; use another session name for these options"
+	case none.Considered == 0:
+		final = s.explainSelector(order.Terms, namespaces)
 	}
-	httpapi.Respond(w, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: message, Final: true})
+
+	switch {
+	case final != "":
+		httpapi.Respond(w, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: final, Final: true})
+	case order.Only == "" && s.fleet.isStarting(order.Terms, namespaces):
+		httpapi.Respond(w, http.StatusConflict, reservation.Refusal{
+			Error: "no_match", Message: "the matching pool is still starting its proxies", Starting: true, Unhealthy: none.Unhealthy, Draining: none.Draining,
+		})
+	case none.Considered == 0:
+		httpapi.RespondError(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
+	default:
+		s.fail(w, r, err)
+	}
 }
 
 func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {

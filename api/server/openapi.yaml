@@ -1405,6 +1405,7 @@ components:
         min: {type: integer, description: "Starts autoscaling, like max and idleAfter. Defaults to 0."}
         max: {type: integer, description: Defaults to the current size.}
         idleAfter: {type: string, description: A duration such as 10m.}
+        wakeTo: {type: integer, description: "The smallest size while the pool is in use. With it, requests that wait for a rate of each address count as demand. When autoscaling starts, it defaults to the current size. 0 removes it."}
         maxLeases: {type: integer}
         replaceAfterBans: {type: integer, description: 0 removes it and banWindow.}
         banWindow: {type: string}

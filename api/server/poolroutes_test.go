@@ -139,3 +139,39 @@ func TestSettingRetainsAConcurrentEdit(t *testing.T) {
 		t.Errorf("got %d %s, want only b:2 excluded", r.code, r.text)
 	}
 }
+
+func TestAPoolThatScalesToZeroWakesToTheSizeThatItHad(t *testing.T) {
+	w, _, as := withTokens(t, "operator")
+	w.options.Pools = &server.Pools{Client: w.cluster, ImportNamespace: "crawl"}
+	w.build()
+
+	old := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "old"}}
+	old.Spec.Autoscale = &crawl.PoolAutoscale{Min: 2, Max: 9}
+
+	if err := w.cluster.Create(t.Context(), old); err != nil {
+		t.Fatal(err)
+	}
+
+	for _, step := range []struct{ pool, body, want string }{
+		{"", `{"name":"own","provider":"p","replicas":5}`, `"replicas":5,"maxLeases"`},
+		{"own", `{"min":0,"max":8}`, `"min":0,"max":8,"wakeTo":5,`},
+		{"own", `{"max":4}`, `"max":4,"wakeTo":4,`},
+		{"own", `{"wakeTo":5}`, "its largest size is 4"},
+		{"own", `{"wakeTo":0}`, `"max":4,"maxLeases"`},
+		{"own", `{"replicas":2,"wakeTo":0}`, `"replicas":2,"maxLeases"`},
+		{"own", `{"wakeTo":3}`, `"min":0,"max":3,"wakeTo":3,`},
+		{"", `{"name":"burst","provider":"p","min":3,"max":20}`, `"min":3,"max":20,"wakeTo":1,`},
+		{"burst", `{"min":0}`, `"min":0,"max":20,"wakeTo":3,`},
+		{"old", `{"min":0,"idleAfter":"1m"}`, `{"min":0,"max":9,"idleAfter":"1m0s"}`},
+		{"old", `{"wakeTo":2}`, `"wakeTo":2}`},
+	} {
+		method, path := http.MethodPatch, "/v1/pools/crawl/"+step.pool
+		if step.pool == "" {
+			method, path = http.MethodPost, "/v1/pools"
+		}
+
+		if r := w.do(method, path, step.body, as["operator"]); !strings.Contains(r.text, step.want) {
+			t.Errorf("%s %s = %d %s, want %s", path, step.body, r.code, r.text, step.want)
+		}
+	}
+}

@@ -172,6 +172,27 @@ func (f *fleet) noteRequest(sel map[string]string, target string) {
 	}
 }
 
+// isStarting reports whether terms select a pool that runs its own proxies, and can be expected to have one soon.
+func (f *fleet) isStarting(terms selector.Terms, namespaces team.Namespaces) bool {
+	return slices.ContainsFunc(f.pools.in(namespaces), func(pool *crawl.ProxyPool) bool {
+		wantsMembers := pool.Spec.Autoscale != nil || pool.Size() > 0
+		if !wantsMembers || !selector.MatchesIn(pool.Namespace, terms.Selector(), pool.MemberAttributes(), nil) {
+			return false
+		}
+
+		members := slices.DeleteFunc(f.All(), func(p *crawl.Proxy) bool {
+			return p.Namespace != pool.Namespace || p.Spec.Attributes[poolAttribute] != pool.Name || p.Retired() || !p.DeletionTimestamp.IsZero()
+		})
+
+		return len(members) == 0 || slices.ContainsFunc(members, mayServeSoon)
+	})
+}
+
+// mayServeSoon is also true for a Ready proxy, which may have become so just after a request was refused.
+func mayServeSoon(p *crawl.Proxy) bool {
+	return !p.Stalled() && !slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase)
+}
+
 // setVerdicts handles a change to the Secret that holds a pool's probe results, and updates the members whose
 // result has changed. It ignores other Secrets.
 func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {

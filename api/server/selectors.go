@@ -65,7 +65,11 @@ func (s *server) explainSelector(terms selector.Terms, namespaces team.Namespace
 	proxies := inNamespaces(namespaces, s.fleet.All())
 	populated := map[string]bool{}
 	for _, p := range proxies {
-		populated[p.Namespace+"/"+p.Spec.Attributes[poolAttribute]] = true
+		// The engine has already dropped a member that is being deleted.
+		if p.DeletionTimestamp.IsZero() {
+			populated[poolKeyOf(p)] = true
+		}
+
 		existing.add(p.Spec.Attributes, s.candidate(p).Placeholders)
 	}
 	for _, pool := range s.fleet.pools.in(namespaces) {

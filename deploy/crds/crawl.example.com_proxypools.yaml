@@ -93,6 +93,14 @@ spec:
                     format: int32
                     minimum: 0
                     type: integer
+                  wakeTo:
+                    description: |-
+                      wakeTo is the smallest size of the pool while it has any demand, up to max. If it is set, the pool also doubles
+                      while requests wait for a site's limit on each address.
+                    format: int32
+                    maximum: 20000
+                    minimum: 0
+                    type: integer
                 required:
                 - max
                 type: object

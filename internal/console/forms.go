@@ -20,8 +20,9 @@ var (
 		{Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"},
 	}
 	sizeFields = []field{
-		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next three fields", Kind: asNumber},
+		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber},
 		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber},
+		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. By default, the size that the pool has now", Kind: asCount},
 		{Name: "max", Label: "Most proxies", Hint: "By default, the current size", Kind: asNumber},
 		{Name: "idleAfter", Label: "Idle after", Hint: "Such as 10m, or 55m for hourly billing"},
 		{Name: "replaceAfterBans", Label: "Replace a proxy after this many bans", Kind: asCount},

@@ -24,6 +24,7 @@ func (s *stack) checkPoolCommands() {
 	s.checkPoolDeletion()
 
 	s.prints("max: 2", "pool set own --idle-after 1s")
+	s.prints("wakes it to a size of 2", "pool set own --min 0")
 	s.awaitPool("own", "Ready ready=0 updated=0 draining=0")
 	s.prints("is deleted", "pool delete own --yes")
 	s.awaitActivity("own", "operator: created with the provider process", "operator: changed spec.autoscale", "operator: deleted", "Kubernetes API: changed spec.maxSurge")

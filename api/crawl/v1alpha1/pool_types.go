@@ -105,6 +105,12 @@ type PoolAutoscale struct {
 	// +kubebuilder:validation:Maximum=20000
 	// +required
 	Max int32 `json:"max"`
+	// wakeTo is the smallest size of the pool while it has any demand, up to max. If it is set, the pool also doubles
+	// while requests wait for a site's limit on each address.
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=20000
+	// +optional
+	WakeTo int32 `json:"wakeTo,omitempty"`
 	// idleAfter is how long capacity must be unneeded before it is removed. Defaults to 10m.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64

@@ -132,6 +132,8 @@ type Refusal struct {
 	// Final means that waiting cannot help. Either the selector matches no proxy and no pool, or the session is
 	// bound to a proxy that does not match.
 	Final bool `json:"final,omitempty"`
+	// Starting means that a matching pool is about to have its first proxy.
+	Starting bool `json:"starting,omitempty"`
 	// These count the matching proxies by why they cannot be leased.
 	AtCapacity int `json:"atCapacity,omitempty"`
 	InCooldown int `json:"inCooldown,omitempty"`
@@ -141,6 +143,10 @@ type Refusal struct {
 
 // Cause names the main reason why none of the matching proxies could be leased, or is empty.
 func (r *Refusal) Cause() string {
+	if r.Starting {
+		return CauseStarting
+	}
+
 	switch most := max(r.AtCapacity, r.InCooldown, r.Unhealthy+r.Draining); most {
 	case 0:
 		return ""
@@ -157,6 +163,7 @@ const (
 	CauseAtCapacity = "at_capacity"
 	CauseCooldown   = "cooldown"
 	CauseUnhealthy  = "unhealthy"
+	CauseStarting   = "starting"
 )
 
 // Sync renews and releases reservations. An empty one only checks the token.

@@ -57,6 +57,7 @@ type testEnv struct {
 	gateway     *Gateway
 	address     string
 	api         *client.Client
+	server      *server.API
 	desk        *desk.Desk
 	secrets     kubeclient.Client
 	proxies     informer
@@ -106,6 +107,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 		Desk:    w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log,
 		Tokens: must(server.OpenTokens(tokens, log, clock.RealClock{})),
 	}))
+	w.server = api
 	check(api.Watch(t.Context(), &w.proxies))
 	desktest.Run(t, w.desk)
 	apiURL := w.serve(func(rw http.ResponseWriter, r *http.Request) {

@@ -85,6 +85,8 @@ func addSettingFlags(f *pflag.FlagSet, s *client.PoolSettings) {
 	f.Func("min", "`number` of proxies while the pool is idle; starts autoscaling (default 0)", setNumber(&s.Min))
 	f.Func("max", "largest `number` of proxies; starts autoscaling (default: the current size)", setNumber(&s.Max))
 	f.Func("idle-after", "`time` after which unneeded proxies are removed; starts autoscaling (default 10m)", setText(&s.IdleAfter))
+	f.Func("wake-to", "smallest `number` of proxies while the pool is in use; also adds proxies while requests wait for a rate of each address "+
+		"(default: the size when autoscaling starts)", setNumber(&s.WakeTo))
 	f.Func("max-leases", "`number` of concurrent leases per proxy (default 100)", setNumber(&s.MaxLeases))
 	f.Func("replace-after-bans", "replace a proxy after this `number` of bans", setNumber(&s.ReplaceAfterBans))
 	f.Func("ban-window", "`time` within which those bans count (default 10m)", setText(&s.BanWindow))
@@ -128,6 +130,18 @@ func printSettings(cmd *cobra.Command, pool client.Pool, state, footer string) e
 		return err
 	}
 	indented := strings.ReplaceAll(strings.TrimSpace(string(settings)), "\n", "\n  ")
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "ProxyPool %s/%s %s:\n  %s\n%s", pool.Namespace, pool.Name, state, indented, footer)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "ProxyPool %s/%s %s:\n  %s\n%s%s", pool.Namespace, pool.Name, state, indented, describeWaking(pool.Settings), footer)
 	return err
+}
+
+// describeWaking returns a line about a pool that scales to zero, or "".
+func describeWaking(s *client.PoolSettings) string {
+	switch {
+	case s == nil || s.Min == nil || *s.Min > 0:
+		return ""
+	case s.WakeTo == nil:
+		return "after an idle time, a request wakes it with one proxy, and a site's rate adds none; --wake-to changes that\n"
+	}
+
+	return fmt.Sprintf("after an idle time, a request wakes it to a size of %d; --wake-to changes that\n", *s.WakeTo)
 }

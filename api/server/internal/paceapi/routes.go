@@ -43,6 +43,8 @@ type Routes struct {
 	mu       sync.Mutex
 	turns    map[string]openTurn
 	findings recent.Map[string, []finding]
+	// limitedAt holds when a site last limited each address of a pool, by namespace/name.
+	limitedAt recent.Map[string, time.Time]
 }
 
 type openTurn struct {
@@ -59,7 +61,10 @@ type finding struct {
 
 // New returns the routes.
 func New(c clock.PassiveClock) *Routes {
-	return &Routes{clock: c, pacer: wait.NewPacer(true), turns: map[string]openTurn{}, findings: recent.Map[string, []finding]{Limit: maxHosts}}
+	return &Routes{
+		clock: c, pacer: wait.NewPacer(true), turns: map[string]openTurn{},
+		findings: recent.Map[string, []finding]{Limit: maxHosts}, limitedAt: recent.Map[string, time.Time]{Limit: maxHosts},
+	}
 }
 
 // Wait serves reservation.PathPaceWait.
@@ -192,6 +197,10 @@ func (s *Routes) record(f wait.Finding) (stored bool) {
 	now := s.clock.Now()
 	all, _ := s.findings.Get(f.Host)
 
+	if f.Scope == classify.ScopeAddress {
+		s.limitedAt.Set(f.Namespace+"/"+f.Name, now)
+	}
+
 	i := slices.IndexFunc(all, func(other finding) bool { return other.Pool == f.Pool })
 
 	switch {
@@ -229,6 +238,16 @@ func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []ap
 	}
 
 	return visible
+}
+
+// LimitsAddresses reports whether requests through a pool wait for a limit that a site sets on each address.
+func (s *Routes) LimitsAddresses(namespace, pool string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	at, _ := s.limitedAt.Get(namespace + "/" + pool)
+
+	return s.clock.Since(at) < currentFor
 }
 
 // Forget drops what has been learned about a host.

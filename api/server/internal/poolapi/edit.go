@@ -102,7 +102,7 @@ func (s Routes) getUnmanaged(ctx context.Context, key client.ObjectKey) (*crawl.
 
 // apply changes the spec of pool. Kubernetes validates the values when the pool is written.
 func (s Routes) apply(ctx context.Context, pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
-	if pool.Spec.List != nil && (cmp.Or(set.Replicas, set.Min, set.Max, set.ReplaceAfterBans) != nil || cmp.Or(set.Provider, set.IdleAfter, set.BanWindow) != nil) {
+	if pool.Spec.List != nil && (cmp.Or(set.Replicas, set.Min, set.Max, set.WakeTo, set.ReplaceAfterBans) != nil || cmp.Or(set.Provider, set.IdleAfter, set.BanWindow) != nil) {
 		return refuse("the pool has a member for each entry of its list, so provider, size and replacement do not apply")
 	}
 	if set.Provider != nil && s.CheckProvider != nil {

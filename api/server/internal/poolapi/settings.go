@@ -6,6 +6,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -22,6 +23,7 @@ func settingsOf(spec *crawl.ProxyPoolSpec) *apiclient.PoolSettings {
 		s.Min = &a.Min
 		s.Max = &a.Max
 		s.IdleAfter = durationText(a.IdleAfter)
+		s.WakeTo = orNil(a.WakeTo)
 	}
 	if t.Replacement != nil && t.Replacement.Bans != nil {
 		s.ReplaceAfterBans = &t.Replacement.Bans.Count
@@ -49,20 +51,41 @@ func settingsOf(spec *crawl.ProxyPoolSpec) *apiclient.PoolSettings {
 
 func setSize(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 	spec := &pool.Spec
-	autoscales := set.Min != nil || set.Max != nil || isSet(set.IdleAfter)
+	autoscales := set.Min != nil || set.Max != nil || isSet(set.IdleAfter) || ptr.Deref(set.WakeTo, 0) != 0
 	switch {
 	case set.Replicas != nil && autoscales:
-		return refuse("replicas is a fixed size, and min, max and the idle time let demand set it; give only one of the two")
+		return refuse("replicas is a fixed size, and min, max, the size on waking and the idle time let demand set it; give only one of the two")
 	case set.Replicas != nil:
 		spec.Replicas = set.Replicas
 		spec.Autoscale = nil
 	case autoscales, spec.Autoscale != nil:
-		spec.Autoscale = cmp.Or(spec.Autoscale, &crawl.PoolAutoscale{Max: max(1, pool.Size())})
-		assign(&spec.Autoscale.Min, set.Min)
-		assign(&spec.Autoscale.Max, set.Max)
-		return assignDuration(&spec.Autoscale.IdleAfter, set.IdleAfter)
+		return setAutoscale(pool, set)
 	}
 	return nil
+}
+
+// setAutoscale starts or changes autoscaling. A pool exists for its addresses, so it wakes to the size that it had. One
+// that already autoscales without wakeTo gets it only on request, because it may then start more instances.
+func setAutoscale(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
+	size := max(1, pool.Size())
+	a := cmp.Or(pool.Spec.Autoscale, &crawl.PoolAutoscale{Max: max(size, ptr.Deref(set.WakeTo, 0)), WakeTo: size})
+	pool.Spec.Autoscale = a
+	formerMin := a.Min
+
+	assign(&a.Min, set.Min)
+	assign(&a.Max, set.Max)
+
+	if a.WakeTo > 0 {
+		a.WakeTo = min(max(a.WakeTo, formerMin), a.Max)
+	}
+
+	assign(&a.WakeTo, set.WakeTo)
+
+	if set.WakeTo != nil && a.WakeTo > a.Max {
+		return refuse("the pool cannot wake to %d proxies, because its largest size is %d", a.WakeTo, a.Max)
+	}
+
+	return assignDuration(&a.IdleAfter, set.IdleAfter)
 }
 
 func setTemplate(t *crawl.ProxyTemplateSpec, set apiclient.PoolSettings) error {

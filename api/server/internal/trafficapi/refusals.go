@@ -25,6 +25,7 @@ var remedies = map[string]string{
 	reservation.CauseAtCapacity: "add proxies, raise their maxLeases, or lower the crawler's concurrency; `fairlead lease ls` shows who holds the leases",
 	reservation.CauseCooldown:   "wait for the cooldowns to end, crawl the site more slowly, or add a fallback pool; `fairlead status --cooling-down` lists them",
 	reservation.CauseUnhealthy:  "repair or replace the proxies; `fairlead status` shows why they are not Ready",
+	reservation.CauseStarting:   "retry once the pool has a proxy, or retain one with `fairlead pool set NAME --min 1`",
 	"no_match":                  "correct the options in the crawler's user name, or add proxies that match them",
 	"quota_exceeded":            "lower the crawler's concurrency, or raise its quota in the tokens file",
 	"budget_exceeded":           "crawl the site more slowly, or raise its limits in the targets file; `fairlead sites HOST` shows them",

@@ -247,8 +247,9 @@ func (b *Broker) mayBeServed(w *waiter, within time.Duration) bool {
 
 	// An order is in flight most of the time.
 	inFlight := r == errUnavailable && w.order == ordered
+	passes := r.Cause == reservation.CauseAtCapacity || r.Cause == reservation.CauseCooldown || r.Cause == reservation.CauseStarting
 
-	return inFlight || r.Code == codeBudget || r.Code == codeQuota || r.Cause == reservation.CauseAtCapacity || r.Cause == reservation.CauseCooldown
+	return inFlight || passes || r.Code == codeBudget || r.Code == codeQuota
 }
 
 func (b *Broker) timedOut(w *waiter) *Refusal {
