@@ -89,6 +89,8 @@ type TokenList struct {
 
 // SiteSettings are the settings of an entry of the targets file, and are named as there. Nil and "" mean not set.
 type SiteSettings struct {
+	// Inherit takes the settings that the entry lacks from the next less specific one. A new entry has it by default.
+	Inherit            *bool    `json:"inherit,omitempty"`
 	IncludeSubdomains  *bool    `json:"includeSubdomains,omitempty"`
 	PerMinute          *float64 `json:"perMinute,omitempty"`
 	PerProxyPerMinute  *float64 `json:"perProxyPerMinute,omitempty"`

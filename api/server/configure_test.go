@@ -151,14 +151,14 @@ func TestSettingASiteChangesOnlyWhatIsGiven(t *testing.T) {
 	if r := c.change("PATCH /v1/targets/shop.example", `{"includeSubdomains":true,"unset":["maxConcurrent"]}`, 200, ""); strings.Contains(r.text, "warnings") {
 		t.Errorf("www. is covered, but the response is %s", r.text)
 	}
-	c.change("PATCH /v1/targets/*.news.example", `{"banHeader":"cf-mitigated: challenge"}`, 200, "a copy of its settings (perMinute: 600)")
+	c.change("PATCH /v1/targets/*.news.example", `{"banHeader":"cf-mitigated: challenge"}`, 200, "inherits the rest from *")
 	want := general + `- target: Shop.Example
   perMinute: 1 # their terms
   bans:
     - {status: [200], body: "a: \"b\" # c\n"}
   includeSubdomains: true
 - target: '*.news.example'
-  perMinute: 600
+  inherit: true
   bans:
     - {header: 'cf-mitigated: challenge'}
 `
@@ -178,7 +178,7 @@ func TestTheChartsFilesAreNotChanged(t *testing.T) {
 	c.options.Installation.OwnTokenFile = ""
 	before := c.content(c.tokens) + c.content(c.targets)
 	c.change("PATCH /v1/targets/b.example", `{"perMinute":5}`, 409,
-		`"values":"api:\n  targets:\n    - {target: a.example, block: true}\n    - target: b.example\n      perMinute: 5\n"`)
+		`"values":"api:\n  targets:\n    - {target: a.example, block: true}\n    - target: b.example\n      inherit: true\n      perMinute: 5\n"`)
 	c.change("DELETE /v1/tokens/crawler", "", 409, "still works")
 	var owned api.ChartOwned
 	c.change("POST /v1/tokens", `{"name":"new"}`, 409, "chart_owned").into(t, &owned)

@@ -314,6 +314,7 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		// to the rules: they come from the targets file, and each reload of that file triggers a snapshot through
 		// Engine.SetBudgets.
 		update.Bans, update.Rules = s.Targets.gatewayRules()
+		update.Budgeted = append(update.Budgeted, s.Targets.spendParents()...)
 	}
 	s.confineUpdate(&update, httpapi.CallerOf(r).Namespaces(team.ScopeCrawler))
 	httpapi.Respond(w, http.StatusOK, update)

@@ -1103,6 +1103,7 @@ components:
     SiteChange:
       type: object
       properties:
+        inherit: {type: boolean, description: Take the settings that the entry lacks from the next less specific one. A new entry has it by default.}
         includeSubdomains: {type: boolean}
         perMinute: {type: number}
         perProxyPerMinute: {type: number}

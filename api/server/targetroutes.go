@@ -5,10 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"os"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -18,9 +16,6 @@ import (
 	"example.com/fairlead/internal/pkg/entryfile"
 	"example.com/fairlead/internal/proxies/hostname"
 )
-
-// excludedBy maps a setting to the one that cannot be in the same entry.
-var excludedBy = map[string]string{"block": "pool", "pool": "block", "intercept": "requireIntercept", "requireIntercept": "intercept"}
 
 // banRule is a new item of bans.
 type banRule struct {
@@ -64,13 +59,14 @@ func (s *server) setTarget(r *http.Request, c api.SiteChange) (api.Change, error
 			return e.unknown()
 		}
 		if e.index < 0 {
-			e.create(settings)
+			e.create()
 		}
 		if err := e.unset(c.Unset, c.DryRun); err != nil {
 			return err
 		}
 		e.set(settings, rule)
-		if !adds && len(settingsOf(e.entry(), "target", "includeSubdomains")) == 0 {
+		s.warnOfUnknownPools(e, c.Pool)
+		if !adds && len(settingsOf(e.entry(), "target", "includeSubdomains", "inherit")) == 0 {
 			e.Message += ", and with that its entry"
 			e.remove()
 		}
@@ -157,35 +153,21 @@ func (e *targetEdit) unknown() error {
 	return entryfile.Unknown("the targets file has no entry for %s; `fairlead sites ls` lists the entries", e.target)
 }
 
-func (e *targetEdit) warn(format string, args ...any) {
-	e.Warnings = append(e.Warnings, fmt.Sprintf(format, args...))
-}
-
-// applying returns the entry that applies to a host or pattern after the changes so far, or nil.
-func (e *targetEdit) applying(host string) *api.SiteEntry {
+// tree returns the entries after the changes so far.
+func (e *targetEdit) tree() targetTree {
 	policies, err := parseTargets(e.list.Text())
 	if err != nil {
 		return nil // the edit fails when it validates the result
 	}
-	entry, _ := hostname.Match(policies.entries, host)
-	return entry
+	return policies.tree
 }
 
-// create adds the entry. Only the most specific entry applies to a host, so it starts with the settings that apply
-// now. Otherwise a ban rule would lift the limits of "*".
-func (e *targetEdit) create(given *yaml.Node) {
-	entry, _ := entryfile.Node(map[string]string{"target": e.target}) // a normalized pattern is ASCII
-	if general := e.applying(e.target); general != nil {
-		omit := []string{"target", "includeSubdomains"}
-		for key := range slices.Chunk(given.Content, 2) {
-			omit = append(omit, key[0].Value, excludedBy[key[0].Value])
-		}
-		inherited := settingsOf(e.list.Entries()[indexOfTarget(e.list, general.Target)], omit...)
-		entry.Content = append(entry.Content, inherited...)
-		if len(inherited) > 0 {
-			e.warn("the entry of %s no longer applies to %s, which starts with a copy of its settings (%s)", general.Target, e.target, entryfile.Line(inherited...))
-		}
-	}
+// create adds the entry. It inherits, so that a ban rule does not lift the limits of "*", whenever those are set.
+func (e *targetEdit) create() {
+	entry, _ := entryfile.Node(struct { // a normalized pattern is ASCII
+		Target  string `json:"target"`
+		Inherit bool   `json:"inherit,omitempty"`
+	}{e.target, e.target != hostname.Any})
 	e.index = len(e.list.Entries())
 	e.list.Add(entry)
 }
@@ -195,7 +177,8 @@ func (e *targetEdit) unset(keys []string, dryRun bool) error {
 	for _, key := range keys {
 		value := entryfile.Field(e.entry(), key)
 		if value == nil || key == "target" {
-			return entryfile.Invalid("%s has no setting %q; it has %s", e.target, key, entryfile.Line(settingsOf(e.entry(), "target")...))
+			return entryfile.Invalid("%s has no setting %q of its own; it has %s; `fairlead sites set --inherit=false` lifts what an entry inherits",
+				e.target, key, entryfile.Line(settingsOf(e.entry(), "target")...))
 		}
 		removed = append(removed, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, value)
 		e.list.Unset(e.index, key)
@@ -214,16 +197,8 @@ func (e *targetEdit) set(settings, rule *yaml.Node) {
 	if len(rule.Content) > 0 && !e.hasRule(rule) {
 		e.list.Push(e.index, "bans", rule)
 	}
-	e.Message = e.target + " now has " + entryfile.Line(settingsOf(e.entry(), "target")...)
-
-	twin, isWWW := strings.CutPrefix(e.target, "www.")
-	if !isWWW {
-		twin = "www." + e.target
-	}
-	_, notAddress := netip.ParseAddr(e.target)
-	if other := e.applying(twin); notAddress != nil && !strings.Contains(e.target, "*") && (other == nil || other.Target == hostname.Any) {
-		e.warn("%s is not covered; to cover both, set includeSubdomains (--include-subdomains) for %s", twin, strings.TrimPrefix(e.target, "www."))
-	}
+	e.Message = e.target + " now has " + cmp.Or(entryfile.Line(settingsOf(e.entry(), "target", "inherit")...), "no settings of its own")
+	e.explain(settings)
 }
 
 func (e *targetEdit) hasRule(rule *yaml.Node) bool {
@@ -236,7 +211,7 @@ func (e *targetEdit) hasRule(rule *yaml.Node) bool {
 
 func (e *targetEdit) remove() {
 	e.list.Remove(e.index)
-	if general := e.applying(e.target); general != nil {
+	if general, _ := hostname.Match(e.tree(), e.target); general != nil {
 		e.warn("the entry of %s then applies to %s", general.Target, e.target)
 	}
 }

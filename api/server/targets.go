@@ -39,10 +39,14 @@ type targetsFile struct {
 
 type targetEntry struct {
 	// Target is a host, on any port. "*.cdn.example" covers all its subdomains together, but not cdn.example, and "*"
-	// covers every other host separately. Only the most specific entry applies to a host.
+	// covers every other host separately. Only the most specific entry applies to a host, unless it inherits.
 	Target string `yaml:"target"`
 	// IncludeSubdomains makes the host and all its subdomains share the entry.
 	IncludeSubdomains bool `yaml:"includeSubdomains"`
+	// Inherit takes the settings that the entry lacks from the entry that would apply without it, and adds that one's ban
+	// rules. Unless the entry has a limit of its own, its requests also spend that one's budget. `fairlead sites set`
+	// gives it to each entry that it adds.
+	Inherit bool `yaml:"inherit"`
 	// PerProxyPerMinute limits the requests through each proxy within any minute. Those through the gateway are evenly
 	// spaced; direct leases may come at once while no gateway request waits. A rotating proxy counts as one proxy, and
 	// a session waits for its own.
@@ -91,7 +95,7 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	e.line = n.Line
 	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent",
 		"slowDown", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains",
-		"pool", "block", "requestsPerTunnel")
+		"pool", "block", "requestsPerTunnel", "inherit")
 	if err != nil {
 		return err
 	}
@@ -111,10 +115,10 @@ func checkValue(key, value *yaml.Node) error {
 		if value.Decode(&limit) != nil || limit == nil {
 			return fmt.Errorf("line %d: %s must be a number above 0, without quotes", key.Line, key.Value)
 		}
-	case "block":
+	case "block", "inherit":
 		var block *bool
 		if value.Decode(&block) != nil || block == nil {
-			return fmt.Errorf("line %d: block must be true or false, without quotes", key.Line)
+			return fmt.Errorf("line %d: %s must be true or false, without quotes", key.Line, key.Value)
 		}
 	case "pool":
 		var pool string
@@ -164,6 +168,9 @@ type targetPolicies struct {
 	rules   map[string]reservation.Rules
 	entries map[string]*apiclient.SiteEntry
 	listing []apiclient.ConfiguredSite
+	tree    targetTree
+	// spendParents lists the patterns whose requests spend the budget of a less specific one.
+	spendParents []string
 }
 
 var errEmptyTargets = errors.New("it is empty; to remove all entries, write targets: []")
@@ -214,6 +221,14 @@ func (t *Targets) gatewayRules() (map[string][]reservation.BanRule, map[string]r
 	return policies.bans, policies.rules
 }
 
+// spendParents returns the patterns that are limited, but have no budget of their own. t may be nil.
+func (t *Targets) spendParents() []string {
+	if t == nil {
+		return nil
+	}
+	return t.file.Current().spendParents
+}
+
 func parseTargets(data []byte) (*targetPolicies, error) {
 	var f targetsFile
 	if err := yaml.Unmarshal(data, &f); err != nil {
@@ -226,32 +241,71 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 	if err := yamldoc.Single(data); err != nil {
 		return nil, err
 	}
-	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}, entries: map[string]*apiclient.SiteEntry{}}
-	seen := map[string]int{}
-	for _, t := range f.Targets {
-		target, err := t.validate()
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", t.line, err)
+
+	tree, err := treeOf(f.Targets)
+	if err != nil {
+		return nil, err
+	}
+
+	policies := &targetPolicies{
+		bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}, entries: map[string]*apiclient.SiteEntry{},
+		listing: listingOf(data), tree: tree,
+	}
+
+	for i := range f.Targets {
+		policies.add(&f.Targets[i])
+	}
+
+	return policies, nil
+}
+
+// treeOf validates the entries, and normalizes their targets in place.
+func treeOf(entries []targetEntry) (tree targetTree, err error) {
+	tree = targetTree{}
+
+	for i := range entries {
+		e := &entries[i]
+		if e.Target, err = e.validate(); err != nil {
+			return nil, fmt.Errorf("line %d: %w", e.line, err)
 		}
-		policies.budgets = append(policies.budgets, t.budget(target))
-		patterns := []string{target}
-		if t.IncludeSubdomains {
-			patterns = append(patterns, "*."+target)
-		}
-		for _, pattern := range patterns {
-			if before, twice := seen[pattern]; twice {
-				return nil, fmt.Errorf("line %d: target %s already has an entry on line %d: remove one", t.line, pattern, before)
+
+		for _, pattern := range e.patterns() {
+			if before := tree[pattern]; before != nil {
+				return nil, fmt.Errorf("line %d: target %s already has an entry on line %d: remove one", e.line, pattern, before.line)
 			}
-			seen[pattern] = t.line
-			policies.rules[pattern] = t.rules()
-			policies.entries[pattern] = t.describe(target)
-			for _, rule := range t.Bans {
-				policies.bans[pattern] = append(policies.bans[pattern], reservation.BanRule(rule))
-			}
+
+			tree[pattern] = e
 		}
 	}
-	policies.listing = listingOf(data)
-	return policies, nil
+
+	return tree, nil
+}
+
+func (p *targetPolicies) add(written *targetEntry) {
+	e := p.tree.resolve(written)
+
+	if p.tree.budgetOwner(written) == written {
+		p.budgets = append(p.budgets, e.budget(e.Target))
+	} else if e.hasLimits() {
+		p.spendParents = append(p.spendParents, e.patterns()...)
+	}
+
+	for _, pattern := range e.patterns() {
+		p.rules[pattern] = e.rules()
+		p.entries[pattern] = e.describe(e.Target)
+
+		for _, rule := range e.Bans {
+			p.bans[pattern] = append(p.bans[pattern], reservation.BanRule(rule))
+		}
+	}
+}
+
+func (e targetEntry) patterns() []string {
+	if e.IncludeSubdomains {
+		return []string{e.Target, "*." + e.Target}
+	}
+
+	return []string{e.Target}
 }
 
 // validate returns the normalized target.

@@ -33,7 +33,8 @@ func setSiteCommand() *cobra.Command {
 		Use:   "set HOST",
 		Short: "Limit a site, or teach Fairlead its ban page",
 		Long: `Changes the settings that you give, and retains the others. HOST may be a pattern: '*.cdn.example' for all
-subdomains, or '*' for every host without an entry. The --ban flags add one rule, which matches if all of them do.`,
+subdomains, or '*' for all hosts. A new entry inherits what it does not set from the next less specific one.
+The --ban flags add one rule, which matches if all of them do.`,
 		Example: `  fairlead sites set shop.example --per-minute 120 --max-concurrent 4 --include-subdomains
   fairlead sites set shop.example --ban-status 200 --ban-body 'unusual traffic'
   fairlead sites set tracker.example --block`,
@@ -51,6 +52,7 @@ subdomains, or '*' for every host without an entry. The --ban flags add one rule
 		optional(f, f.Int, &c.MaxConcurrent, "max-concurrent", "`number` of requests at one time"),
 		optional(f, f.Int, &c.RequestsPerTunnel, "requests-per-tunnel", "`number` of requests after which an opaque tunnel ends"),
 		optional(f, f.Bool, &c.IncludeSubdomains, "include-subdomains", "share the entry with www. and all other subdomains"),
+		optional(f, f.Bool, &c.Inherit, "inherit", "take the other settings from the next less specific entry, as a new entry does; =false ends that"),
 		optional(f, f.Bool, &c.Block, "block", "refuse all requests at the gateway"),
 		optional(f, f.Bool, &c.RequireIntercept, "require-intercept", "refuse opaque tunnels"),
 		optional(f, f.Bool, &c.Intercept, "intercept", "with =false, never intercept HTTPS"),

@@ -1,0 +1,119 @@
+package server
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"k8s.io/utils/ptr"
+
+	"example.com/fairlead/internal/proxies/hostname"
+)
+
+// targetTree holds the entries of a targets file as they are written, by pattern. Their targets are normalized. The
+// parent of an entry is the one that would apply to its target without it.
+type targetTree map[string]*targetEntry
+
+// parentOf returns nil if e has no parent.
+func (t targetTree) parentOf(e *targetEntry) *targetEntry {
+	if e.Target == hostname.Any {
+		return nil
+	}
+
+	_, domain, _ := strings.Cut(strings.TrimPrefix(e.Target, "*."), ".")
+	parent, _ := hostname.Match(t, "*."+domain)
+
+	return parent
+}
+
+// lineOf returns e, and then each entry from which it inherits.
+func (t targetTree) lineOf(e *targetEntry) (line []*targetEntry) {
+	for ; e != nil; e = t.parentOf(e) {
+		line = append(line, e)
+
+		if !e.Inherit {
+			break
+		}
+	}
+
+	return line
+}
+
+// resolve returns e with the settings that it inherits.
+func (t targetTree) resolve(e *targetEntry) targetEntry {
+	var resolved targetEntry
+
+	for _, next := range slices.Backward(t.lineOf(e)) {
+		resolved = next.over(resolved)
+	}
+
+	return resolved
+}
+
+// budgetOwner returns the entry whose budget the requests of e spend, or nil. It is e unless e inherits all its limits.
+func (t targetTree) budgetOwner(e *targetEntry) *targetEntry {
+	for _, next := range t.lineOf(e) {
+		if !next.Inherit || next.hasLimits() {
+			return next
+		}
+	}
+
+	return nil
+}
+
+// below returns, in order, the entries of which e is the parent or an earlier ancestor.
+func (t targetTree) below(e *targetEntry) (entries []*targetEntry) {
+	for _, pattern := range slices.Sorted(maps.Keys(t)) {
+		for parent := t.parentOf(t[pattern]); parent != nil; parent = t.parentOf(parent) {
+			if parent == e && pattern == t[pattern].Target {
+				entries = append(entries, t[pattern])
+			}
+		}
+	}
+
+	return entries
+}
+
+// over returns e with the settings of parent that it neither sets nor contradicts, and the ban rules of both.
+func (e targetEntry) over(parent targetEntry) targetEntry {
+	if e.Pool != "" {
+		parent.Block = nil
+	}
+
+	if ptr.Deref(e.Block, false) {
+		parent.Pool = ""
+	}
+
+	if !ptr.Deref(e.Intercept, true) {
+		parent.RequireIntercept = nil
+	}
+
+	if ptr.Deref(e.RequireIntercept, false) {
+		parent.Intercept = nil
+	}
+
+	e.PerProxyPerMinute = cmp.Or(e.PerProxyPerMinute, parent.PerProxyPerMinute)
+	e.PerMinute = cmp.Or(e.PerMinute, parent.PerMinute)
+	e.MaxConcurrent = cmp.Or(e.MaxConcurrent, parent.MaxConcurrent)
+	e.SlowDown = cmp.Or(e.SlowDown, parent.SlowDown)
+	e.RetryAfter = cmp.Or(e.RetryAfter, parent.RetryAfter)
+	e.Intercept = cmp.Or(e.Intercept, parent.Intercept)
+	e.RequireIntercept = cmp.Or(e.RequireIntercept, parent.RequireIntercept)
+	e.SkipVerify = cmp.Or(e.SkipVerify, parent.SkipVerify)
+	e.Pool = cmp.Or(e.Pool, parent.Pool)
+	e.Block = cmp.Or(e.Block, parent.Block)
+	e.RequestsPerTunnel = cmp.Or(e.RequestsPerTunnel, parent.RequestsPerTunnel)
+	e.Bans = slices.Concat(e.Bans, parent.Bans)
+
+	return e
+}
+
+func (e targetEntry) hasLimits() bool {
+	return cmp.Or(e.PerMinute, e.PerProxyPerMinute, e.MaxConcurrent) != nil
+}
+
+// limit returns the limit with this name in the file, or nil.
+func (e targetEntry) limit(name string) *float64 {
+	return map[string]*float64{"perMinute": e.PerMinute, "perProxyPerMinute": e.PerProxyPerMinute, "maxConcurrent": e.MaxConcurrent}[name]
+}

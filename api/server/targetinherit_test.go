@@ -1,0 +1,132 @@
+package server_test
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+// siteCommands are bodies for PATCH /v1/targets/TARGET. No two set the same thing.
+var siteCommands = [][2]string{
+	{"*", `{"perMinute":60}`},
+	{"*", `{"banBody":"blocked"}`},
+	{"*", `{"requireIntercept":true}`},
+	{"shop.example", `{"banBody":"captcha"}`},
+	{"shop.example", `{"includeSubdomains":true}`},
+	{"shop.example", `{"perProxyPerMinute":10}`},
+	{"shop.example", `{"pool":"eu"}`},
+	{"www.shop.example", `{"banStatus":[418]}`},
+	{"www.shop.example", `{"intercept":false}`},
+	{"*.img.shop.example", `{"maxConcurrent":2}`},
+	{"ads.img.shop.example", `{"block":true}`},
+	{"*.example", `{"perMinute":30}`},
+}
+
+// settingsAfter runs commands on an empty file, and returns what then applies to some hosts.
+func settingsAfter(t *testing.T, commands [][2]string) (sites []api.SiteDetails) {
+	c := newConfigurable(t, "targets: []\n")
+	c.skipOpenAPI = true
+
+	for _, command := range commands {
+		c.change("PATCH /v1/targets/"+command[0], command[1], 200, "")
+	}
+
+	for _, host := range []string{"other.test", "news.example", "shop.example", "www.shop.example", "a.img.shop.example", "ads.img.shop.example"} {
+		sites = append(sites, c.site(host))
+	}
+
+	return sites
+}
+
+func (c *configurable) site(host string) api.SiteDetails {
+	var site api.SiteDetails
+
+	c.change("GET /v1/sites/"+host, "", 200, "").into(c.t, &site)
+
+	return api.SiteDetails{Limits: site.Limits, Entry: site.Entry}
+}
+
+func TestAnyOrderOfCommandsGivesTheSameSettings(t *testing.T) {
+	random := rand.New(rand.NewPCG(78, 1))
+	shuffled := func(commands [][2]string) [][2]string {
+		commands = slices.Clone(commands)
+		random.Shuffle(len(commands), func(i, j int) { commands[i], commands[j] = commands[j], commands[i] })
+
+		return commands
+	}
+	anyOrder := cmpopts.SortSlices(func(a, b api.SiteBanRule) bool { return a.Body < b.Body })
+
+	for range 12 {
+		first := shuffled(siteCommands)[:len(siteCommands)-random.IntN(6)]
+		second := shuffled(first)
+
+		if diff := cmp.Diff(settingsAfter(t, first), settingsAfter(t, second), anyOrder); diff != "" {
+			t.Fatalf("after %v (-), and after %v (+):\n%s", first, second, diff)
+		}
+	}
+}
+
+func TestAnAddedEntrySpendsItsParentsBudget(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+	c.change("PATCH /v1/targets/www.shop.example", `{"banBody":"captcha"}`, 200, "")
+	c.change("PATCH /v1/targets/shop.example", `{"perMinute":1,"includeSubdomains":true,"banStatus":[418]}`, 200, "")
+
+	c.change("POST /v1/leases", `{"target":"shop.example"}`, 201, "")
+	c.change("POST /v1/leases", `{"target":"www.shop.example"}`, 429, "perMinute")
+
+	// A gateway reads the rules of only the most specific pattern.
+	var update reservation.Update
+
+	c.skipOpenAPI = true
+	c.do(http.MethodPost, reservation.PathFeed, `{"reader":"gateway"}`, c.as["operator"]).into(t, &update)
+
+	want := reservation.Rules{Budgeted: true, Bans: []reservation.BanRule{{Body: "captcha"}, {Status: []int{418}}}}
+	if diff := cmp.Diff(want, update.AllRules()["www.shop.example"]); diff != "" {
+		t.Error(diff)
+	}
+
+	c.change("PATCH /v1/targets/www.shop.example", `{"maxConcurrent":2}`, 200, "www.shop.example has a limit of its own, so it does not spend the budget of shop.example")
+	c.change("PATCH /v1/targets/shop.example", `{"perMinute":2}`, 200, "does not spend the budget of shop.example")
+}
+
+func TestANewLimitNamesTheEntriesThatItDoesNotReach(t *testing.T) {
+	c := newConfigurable(t, "targets:\n- {target: old.example, includeSubdomains: true, bans: [{body: captcha}]}\n")
+	c.change("PATCH /v1/targets/www.old.example", `{"slowDown":false}`, 200, "")
+	c.change("PATCH /v1/targets/fast.example", `{"perMinute":600}`, 200, "")
+	c.change("PATCH /v1/targets/new.example", `{"banBody":"captcha"}`, 200, "")
+	c.change("PATCH /v1/targets/*", `{"perMinute":60}`, 200, "perMinute does not reach fast.example, old.example, www.old.example,")
+
+	if limits := c.site("old.example").Limits; limits != nil {
+		t.Errorf("an entry without inherit got the limits %+v", limits)
+	}
+
+	c.change("PATCH /v1/targets/old.example", `{"inherit":true}`, 200, "inherits the rest from *")
+
+	for _, host := range []string{"new.example", "www.old.example"} {
+		if diff := cmp.Diff(&api.SiteLimits{Target: "*", PerMinute: 60}, c.site(host).Limits); diff != "" {
+			t.Errorf("%s: %s", host, diff)
+		}
+	}
+
+	c.change("PATCH /v1/targets/new.example", `{"unset":["perMinute"]}`, 422, "--inherit=false")
+}
+
+func TestASettingThatNamesAnUnknownPoolGetsAWarning(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+	member := proxy("member")
+	member.Spec.Attributes["pool"] = "own"
+	c.events.handler.OnAdd(member, false)
+
+	r := c.change("PATCH /v1/targets/shop.example", `{"pool":"own>vendr"}`, 200, "there is no pool vendr")
+	if strings.Contains(r.text, "no pool own") {
+		t.Errorf("the response warns of a pool that exists: %s", r.text)
+	}
+}

@@ -1,0 +1,93 @@
+package server
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/selector"
+)
+
+func (e *targetEdit) warn(format string, args ...any) {
+	e.Warnings = append(e.Warnings, fmt.Sprintf(format, args...))
+}
+
+// explain says where the given settings apply, and where they do not.
+func (e *targetEdit) explain(settings *yaml.Node) {
+	tree := e.tree()
+
+	entry := tree[e.target]
+	if entry == nil {
+		return
+	}
+
+	if parent := tree.parentOf(entry); parent != nil && entry.Inherit {
+		e.Message += ", and inherits the rest from " + parent.Target
+	}
+
+	e.warnOfTwin(tree)
+
+	for pair := range slices.Chunk(settings.Content, 2) {
+		e.warnOfUnreached(tree, pair[0].Value)
+	}
+
+	e.warnOfOwnBudgets(tree)
+}
+
+func (e *targetEdit) warnOfTwin(tree targetTree) {
+	twin, isWWW := strings.CutPrefix(e.target, "www.")
+	if !isWWW {
+		twin = "www." + e.target
+	}
+
+	_, notAddress := netip.ParseAddr(e.target)
+	isName := notAddress != nil && !strings.Contains(e.target, "*")
+
+	if other, _ := hostname.Match(tree, twin); isName && (other == nil || other.Target == hostname.Any) {
+		e.warn("%s is not covered; to cover both, set includeSubdomains (--include-subdomains) for %s", twin, strings.TrimPrefix(e.target, "www."))
+	}
+}
+
+// warnOfUnreached names the more specific entries to which a setting does not apply, if it is a limit.
+func (e *targetEdit) warnOfUnreached(tree targetTree, setting string) {
+	var unreached []string
+
+	limit := tree[e.target].limit(setting)
+
+	for _, other := range tree.below(tree[e.target]) {
+		// An inherited limit is the same pointer.
+		if limit != nil && tree.resolve(other).limit(setting) != limit {
+			unreached = append(unreached, other.Target)
+		}
+	}
+
+	if len(unreached) > 0 {
+		e.warn("%s does not reach %s, whose entries have their own or do not inherit; `fairlead sites set HOST --inherit` makes an entry inherit",
+			setting, strings.Join(unreached, ", "))
+	}
+}
+
+// warnOfOwnBudgets names the entries that inherit a shared limit, but are counted apart. A host has only one budget.
+func (e *targetEdit) warnOfOwnBudgets(tree targetTree) {
+	for _, entry := range append(tree.below(tree[e.target]), tree[e.target]) {
+		shared := tree.budgetOwner(tree.parentOf(entry))
+		isShared := shared != nil && shared.Target != hostname.Any && shared.hasLimits()
+
+		if isShared && entry.Inherit && entry.hasLimits() {
+			e.warn("%s has a limit of its own, so it does not spend the budget of %s, and their requests add up", entry.Target, shared.Target)
+		}
+	}
+}
+
+// warnOfUnknownPools only warns, because a pool may be created later.
+func (s *server) warnOfUnknownPools(e *targetEdit, pools string) {
+	for pool := range strings.FieldsFuncSeq(pools, func(c rune) bool { return c == '>' || c == '|' }) {
+		if len(s.fleet.PoolsMatching(selector.Terms{Exact: map[string]string{poolAttribute: pool}}, nil)) == 0 {
+			e.warn("there is no pool %s, so it serves no request to %s; `fairlead pool ls` lists the pools", pool, e.target)
+		}
+	}
+}
