@@ -174,6 +174,8 @@ type Provider struct {
 	Instances int    `json:"instances"`
 	// Pools lists the pools that name the provider, as namespace/name.
 	Pools []string `json:"pools,omitempty"`
+	// Settings is empty if the API does not own the providers file.
+	Settings ProviderSettings `json:"settings,omitzero"`
 }
 
 // ReceiverSpec describes a new receiver of notifications.

@@ -24,6 +24,7 @@ var errNotManaged = entryfile.Conflict("not_managed", "this API does not manage 
 func (s *server) configurationRoutes(r chi.Router) {
 	r.Get("/v1/tokens", s.serveOnLeader(s.listTokens))
 	r.Post("/v1/tokens", s.changing(http.StatusCreated, withBody(s.createToken)))
+	r.Patch("/v1/tokens/{name}", s.changing(http.StatusOK, withBody(s.setToken)))
 	r.Delete("/v1/tokens/{name}", s.changing(http.StatusOK, removing(s.revokeToken)))
 
 	r.Get("/v1/targets", listing(s, "targets", s.listTargets))
@@ -36,7 +37,30 @@ func (s *server) configurationRoutes(r chi.Router) {
 		}
 		return spec.Name, "added" + describeDestinations(spec.AllowDestinations)
 	})
+	r.Patch("/v1/providers/{name}", s.changing(http.StatusOK, withBody(s.setProvider)))
+
 	collectionRoutes(s, r, "receivers", attention.KindReceiver, s.Installation.Receivers, func(spec api.ReceiverSpec) (name, action string) { return spec.Name, "added" })
+}
+
+// providerSetter is an Installation.Providers that can also change a provider.
+type providerSetter interface {
+	Set(ctx context.Context, name string, s api.ProviderSettings) (api.Change, error)
+}
+
+func (s *server) setProvider(r *http.Request, settings api.ProviderSettings) (api.Change, error) {
+	providers, ok := s.Installation.Providers.(providerSetter)
+	if !ok {
+		return api.Change{}, errNotManaged
+	}
+
+	name := httpapi.PathParam(r, "name")
+
+	change, err := providers.Set(r.Context(), name, settings)
+	if err == nil {
+		s.recordChange(r, api.ActionEdit, "Provider", name, change.Message)
+	}
+
+	return change, err
 }
 
 // collectionRoutes adds the routes of c, which may be nil.

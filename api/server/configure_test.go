@@ -194,3 +194,43 @@ func TestTheChartsFilesAreNotChanged(t *testing.T) {
 		t.Errorf("the token with the values %q = %d", owned.Values, r.code)
 	}
 }
+
+func TestATokenIsChangedInPlace(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+
+	var created api.CreatedToken
+
+	c.change("POST /v1/tokens", `{"name":"shop","maxLeases":1,"maxWaiting":5,"monthlyBytes":"5GB","resetDay":3}`, 201, "").into(t, &created)
+	lease := func() int { return c.do(http.MethodPost, "/v1/leases", "{}", withBearer(created.Secret)).code }
+	before := []int{lease(), lease()}
+
+	c.change("PATCH /v1/tokens/shop", `{"maxLeases":2,"dailyBytes":"1GB","monthlyBytes":""}`, 200, "token shop now has")
+	c.change("GET /v1/tokens", "", 200, `{"name":"shop","scopes":["crawler"],"maxLeases":2,"maxWaiting":5,"dailyBytes":"1GB","lastUsed"`)
+
+	if diff := cmp.Diff([]int{201, 429, 201}, append(before, lease())); diff != "" {
+		t.Errorf("leases with the same secret: %s", diff)
+	}
+
+	file := c.content(c.tokens)
+	c.change("PATCH /v1/tokens/shop", `{}`, 422, "at least one setting")
+	c.change("PATCH /v1/tokens/shop", `{"dailyBytes":"5"}`, 422, "byteLimit")
+	c.change("PATCH /v1/tokens/shop", `{"scopes":[]}`, 422, "scope")
+	c.change("PATCH /v1/tokens/nobody", `{"maxLeases":2}`, 404, "unknown_entry")
+	c.change("PATCH /v1/tokens/operator", `{"scopes":["read"]}`, 409, "last operator token")
+
+	if after := c.content(c.tokens); after != file {
+		t.Errorf("refused changes left the file as:\n%s", after)
+	}
+
+	c.change("PATCH /v1/tokens/shop", `{"namespaces":["elsewhere"],"scopes":["crawler","read"]}`, 200, "")
+
+	if c.active() != 0 {
+		t.Errorf("%d leases remain outside the token's namespaces", c.active())
+	}
+
+	c.change("PATCH /v1/tokens/shop", `{"namespaces":[],"maxLeases":0,"maxWaiting":0,"dailyBytes":""}`, 200, `token shop now has scopes: [crawler, read]"`)
+
+	if len(c.timeline) != 4 || strings.Contains(strings.Join(c.timeline, "\n"), "tokens file") {
+		t.Errorf("timeline = %q, want the operator's four changes", c.timeline)
+	}
+}

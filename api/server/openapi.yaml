@@ -885,6 +885,14 @@ paths:
   /v1/tokens/{name}:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
+    patch:
+      operationId: setToken
+      summary: Change a token's settings, and retain its secret. Requires the operator scope.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/TokenSettings"}}}}
+      responses:
+        "200": {description: The change is in force., content: {application/json: {schema: {$ref: "#/components/schemas/Change"}}}}
+        "409": {$ref: "#/components/responses/NotChanged"}
+        default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: revokeToken
       summary: Revoke a token, and end its leases. Requires the operator scope.
@@ -939,6 +947,14 @@ paths:
   /v1/providers/{name}:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
+    patch:
+      operationId: setProvider
+      summary: Check a provider with new settings, and change it. Requires the operator scope.
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ProviderSettings"}}}}
+      responses:
+        "200": {description: The change is in force., content: {application/json: {schema: {$ref: "#/components/schemas/Change"}}}}
+        "409": {$ref: "#/components/responses/NotChanged"}
+        default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: removeProvider
       summary: Remove a provider that has no instances, and its stored credential. Requires the operator scope.
@@ -1071,6 +1087,27 @@ components:
       properties:
         message: {type: string}
         warnings: {type: array, items: {type: string}}
+    TokenSettings:
+      type: object
+      description: The fields of TokenSpec. An omitted one is retained, and 0, an empty string or an empty list removes it.
+      properties:
+        scopes: {type: array, items: {type: string}}
+        namespaces: {type: array, items: {type: string}}
+        maxLeases: {type: integer}
+        maxWaiting: {type: integer}
+        dailyBytes: {type: string}
+        monthlyBytes: {type: string}
+        resetDay: {type: integer}
+    ProviderSettings:
+      type: object
+      description: The fields of ProviderSpec that can change. In a request, an omitted list is retained, and any other is replaced.
+      properties:
+        locations: {type: array, items: {type: string}}
+        sshKeys: {type: array, items: {type: string}}
+        subnets: {type: array, items: {type: string}}
+        allowedClients: {type: array, items: {type: string}}
+        addresses: {type: array, items: {type: string}}
+        allowDestinations: {type: array, items: {type: string}}
     TokenSpec:
       type: object
       required: [name]
@@ -1150,6 +1187,7 @@ components:
         message: {type: string}
         instances: {type: integer}
         pools: {type: array, items: {type: string}}
+        settings: {$ref: "#/components/schemas/ProviderSettings"}
     ReceiverSpec:
       type: object
       required: [name, url]

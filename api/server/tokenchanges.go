@@ -10,7 +10,7 @@ import (
 // tokenChange identifies a change by the token's name and the message of its timeline entry.
 type tokenChange struct{ name, message string }
 
-const tokenAdded, tokenRevoked = "added", "revoked"
+const tokenAdded, tokenChanged, tokenRevoked = "added", "changed", "revoked"
 
 // recordTokenChanges adds to the timeline how access differs between two versions of the tokens file.
 func (s *server) recordTokenChanges(before, after *tokenSet) {
@@ -31,7 +31,7 @@ func (s *server) recordTokenChanges(before, after *tokenSet) {
 	for i := range after.entries {
 		e := &after.entries[i]
 		message := e.changeFrom(previous[e.Name])
-		if message != "" {
+		if _, byRoute := s.Tokens.recorded.Load(tokenChange{e.Name, tokenChanged}); message != "" && !byRoute {
 			record(e.Name, message)
 		}
 	}

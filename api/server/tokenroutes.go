@@ -18,6 +18,8 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 )
 
+var errUnknownToken = entryfile.Unknown("the tokens file has no token of that name; `fairlead token ls` lists them")
+
 // listTokens runs on the leader, which sees every use of a token for crawling.
 func (s *server) listTokens(w http.ResponseWriter, r *http.Request, _ *lease.Engine) error {
 	if err := mayViewConfiguration(r); err != nil {
@@ -46,9 +48,9 @@ func (s *server) createToken(r *http.Request, spec api.TokenSpec) (api.CreatedTo
 		owned.Secret = secret
 		return api.CreatedToken{}, owned
 	}
-	err = s.editTokens(r, tokenChange{e.Name, tokenAdded}, false, func(l *entryfile.List) error {
+	err = s.editTokens(r, tokenChange{e.Name, tokenAdded}, "", false, func(l *entryfile.List) error {
 		if l.Index(func(name string) bool { return name == e.Name }) >= 0 {
-			return entryfile.Conflict("entry_exists", "token %s exists: revoke it first, or choose another name", e.Name)
+			return entryfile.Conflict("entry_exists", "token %s exists: change it with `fairlead token set`, revoke it first, or choose another name", e.Name)
 		}
 		l.Add(node)
 		return nil
@@ -58,12 +60,8 @@ func (s *server) createToken(r *http.Request, spec api.TokenSpec) (api.CreatedTo
 }
 
 func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Change, error) {
-	unknown := entryfile.Unknown("the tokens file has no token of that name; `fairlead token ls` lists them")
 	if !s.ownsTokens() {
-		if s.Tokens == nil || s.Tokens.current().byName[name] == nil {
-			return api.Change{}, unknown
-		}
-		return api.Change{}, entryfile.ChartOwned("token "+name+" still works; remove its entry from auth.tokens, or from the tokens file", "")
+		return api.Change{}, s.tokenOwnedByChart(name, "still works; remove its entry from")
 	}
 	change := api.Change{Message: entryfile.Removed(dryRun) + " token " + name + ", and with it its sessions, tunnels and leases"}
 	if e, err := s.Desk.Engine(); err == nil {
@@ -74,15 +72,22 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	if httpapi.CallerOf(r).Client == name {
 		change.Warnings = []string{"that is the token of this request"}
 	}
-	return change, s.editTokens(r, tokenChange{name, tokenRevoked}, dryRun, func(l *entryfile.List) error {
+	return change, s.editTokens(r, tokenChange{name, tokenRevoked}, "", dryRun, func(l *entryfile.List) error {
 		f, _ := parseTokens(l.Text()) // the edit has validated it
 		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })
 		if i < 0 {
-			return unknown
+			return errUnknownToken
 		}
 		l.Remove(i)
 		return s.checkRevocable(f.Tokens[i], f.Tokens)
 	})
+}
+
+func (s *server) tokenOwnedByChart(name, remedy string) error {
+	if s.Tokens == nil || s.Tokens.current().byName[name] == nil {
+		return errUnknownToken
+	}
+	return entryfile.ChartOwned("token "+name+" "+remedy+" auth.tokens, or the tokens file", "")
 }
 
 func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
@@ -105,8 +110,9 @@ func (s *server) ownsTokens() bool {
 	return s.Installation.OwnTokenFile != "" && s.Tokens != nil && s.Tokens.file.Path != ""
 }
 
-// editTokens changes the tokens file, puts it into effect, and records the change in the caller's name.
-func (s *server) editTokens(r *http.Request, change tokenChange, dryRun bool, edit func(*entryfile.List) error) error {
+// editTokens changes the tokens file, puts it into effect, and records the change in the caller's name. The timeline's
+// entry ends with details.
+func (s *server) editTokens(r *http.Request, change tokenChange, details string, dryRun bool, edit func(*entryfile.List) error) error {
 	t := s.Tokens
 	file := entryfile.File{Path: t.file.Path, List: "tokens", Key: "name", Validate: func(data []byte) error {
 		_, err := t.parse(data)
@@ -128,12 +134,13 @@ func (s *server) editTokens(r *http.Request, change tokenChange, dryRun bool, ed
 	if err != nil || dryRun {
 		return err
 	}
-	s.recordChange(r, api.ActionEdit, "Token", change.name, change.message)
+	s.recordChange(r, api.ActionEdit, "Token", change.name, change.message+details)
 	t.file.Check()
 	// Without an engine there are no leases to end now, and the next engine ends them.
 	if e, err := s.Desk.Engine(); err == nil {
 		s.revoke(r.Context(), e)
 	}
+	t.recorded.Delete(tokenChange{change.name, tokenChanged})
 	return nil
 }
 

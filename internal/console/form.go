@@ -84,12 +84,25 @@ func showForm(r *request) error {
 			return err
 		}
 		for name, value := range values {
-			r.Form.Set(name, strings.Trim(string(value), `"`))
+			r.Form.Set(name, asTyped(value))
 			r.Form.Set("was."+name, r.Form.Get(name))
 		}
 	}
 	return r.show("form", page.Title, page, err)
 }
+
+// asTyped returns a string, a number or a list of strings as a user would type it.
+func asTyped(value json.RawMessage) string {
+	var items []string
+	if json.Unmarshal(value, &items) == nil {
+		return strings.Join(items, ", ")
+	}
+
+	return strings.Trim(string(value), `"`)
+}
+
+// Edits reports whether the form changes an object that exists.
+func (f form) Edits() bool { return f.current != nil }
 
 func submitForm(r *request) error {
 	page, err := r.formPage()

@@ -13,16 +13,19 @@ var (
 	nameField   = field{Name: "name", Label: "Name", Required: true}
 	hiddenName  = field{Name: "name", Kind: asHidden, Required: true}
 	poolKey     = []field{{Name: "namespace", Kind: asHidden, Required: true}, hiddenName}
-	targetField = field{Name: "target", Label: "Site", Hint: "A host such as shop.example, *.shop.example, or * for all others", Required: true}
+	targetField = field{Name: "target", Label: "Site", Hint: "A host such as shop.example, *.shop.example, or * for all", Required: true}
 	subdomains  = field{Name: "includeSubdomains", Label: "Include its subdomains, such as www", Kind: asCheckbox}
-	cloudFields = []field{
-		{Name: "allowedClients", Label: "Allowed clients", Hint: "The public addresses or CIDRs of this server, separated by commas", Kind: asList},
-		{Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"},
+
+	allowedClients = field{Name: "allowedClients", Label: "Allowed clients", Hint: "The public addresses or CIDRs of this server, separated by commas", Kind: asList}
+	cloudFields    = []field{allowedClients, {Name: "endpoint", Label: "API endpoint", Hint: "Only to replace the cloud's own"}}
+	ownFields      = []field{
+		{Name: "addresses", Label: "Addresses", Hint: "Addresses, ranges or CIDRs, separated by commas", Kind: asList, Required: true},
+		{Name: "allowDestinations", Label: "Private networks that they may reach", Hint: "By default, none", Kind: asList},
 	}
 	sizeFields = []field{
 		{Name: "replicas", Label: "Fixed number of proxies", Hint: "Or let demand set the size with the next four fields", Kind: asNumber},
 		{Name: "min", Label: "Proxies when idle", Hint: "0 scales to zero", Kind: asNumber},
-		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. By default, the size that the pool has now", Kind: asCount},
+		{Name: "wakeTo", Label: "Proxies when in use", Hint: "At least this many. When autoscaling starts, it defaults to the current size", Kind: asCount},
 		{Name: "max", Label: "Most proxies", Hint: "By default, the current size", Kind: asNumber},
 		{Name: "idleAfter", Label: "Idle after", Hint: "Such as 10m, or 55m for hourly billing"},
 		{Name: "replaceAfterBans", Label: "Replace a proxy after this many bans", Kind: asCount},
@@ -64,6 +67,14 @@ var forms = map[string]form{
 		{Name: "monthlyBytes", Label: "Monthly limit"},
 		{Name: "namespaces", Label: "Namespaces", Hint: "By default, all", Kind: asList},
 	}},
+	"change-token": {Title: "Change the token", Back: "/clients", route: "PATCH /v1/tokens/{name}", current: tokenSettings, Help: "The secret stays the same. Clear a limit to remove it.", Fields: []field{
+		hiddenName,
+		{Name: "scopes", Label: "Scopes", Hint: "crawler, read or operator, separated by commas", Kind: asList, Required: true},
+		{Name: "maxLeases", Label: "Most concurrent requests", Kind: asCount},
+		{Name: "dailyBytes", Label: "Daily limit", Hint: "Such as 5GB"},
+		{Name: "monthlyBytes", Label: "Monthly limit"},
+		{Name: "namespaces", Label: "Namespaces", Hint: "Empty for all", Kind: asList},
+	}},
 	"revoke-token": {Title: "Revoke the token", Back: "/clients", route: "DELETE /v1/tokens/{name}", Fields: []field{hiddenName}},
 
 	"limit-site": {Title: "Limit a site", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "The limits apply to all crawlers together. An empty field retains its setting.", Fields: []field{
@@ -92,9 +103,12 @@ var forms = map[string]form{
 	"add-gcp": providerForm("Add Compute Engine", cloudFields,
 		field{Name: "credential", Label: "Key of a service account", Hint: "Paste the JSON file", Kind: asSecret, Required: true},
 		field{Name: "project", Label: "Project", Hint: "By default, that of the key"}),
-	"add-own": providerForm("Add this machine's addresses", nil,
-		field{Name: "addresses", Label: "Addresses", Hint: "Addresses, ranges or CIDRs, separated by commas", Kind: asList, Required: true},
-		field{Name: "allowDestinations", Label: "Private networks that they may reach", Hint: "By default, none", Kind: asList}),
+	"add-own": providerForm("Add this machine's addresses", nil, ownFields...),
+	// These are named after the types of the providers file.
+	"change-hetzner":  changeProviderForm(field{Name: "locations", Label: "Locations", Hint: "In order of preference. Proxies in one that you remove are replaced", Kind: asList, Required: true}, allowedClients),
+	"change-ec2":      changeProviderForm(field{Name: "subnets", Label: "Subnets", Hint: "By default, those of the default VPC. Proxies in a zone that you remove are replaced", Kind: asList}, allowedClients),
+	"change-gcp":      changeProviderForm(allowedClients),
+	"change-process":  changeProviderForm(ownFields...),
 	"remove-provider": {Title: "Remove the provider", Back: "/providers", route: "DELETE /v1/providers/{name}", Fields: []field{hiddenName}},
 
 	"add-alert": {Title: "Add an alert", Back: "/alerts", route: "POST /v1/receivers", Help: "Fairlead sends a message when something needs attention.", Fields: []field{
@@ -113,6 +127,13 @@ func providerForm(title string, shared []field, own ...field) form {
 	}
 }
 
+func changeProviderForm(fields ...field) form {
+	return form{
+		Title: "Change the provider", Back: "/providers", route: "PATCH /v1/providers/{name}", current: providerSettings,
+		Help: "Fairlead checks the provider before it stores anything. Running proxies retain their settings.", Fields: append([]field{hiddenName}, fields...),
+	}
+}
+
 func choices(options ...string) func(*request) []string {
 	return func(*request) []string { return options }
 }
@@ -127,18 +148,45 @@ func providerNames(r *request) (names []string) {
 }
 
 func poolSettings(r *request) (map[string]json.RawMessage, error) {
-	var list struct {
-		Pools []struct {
-			Namespace, Name string
-			Settings        map[string]json.RawMessage
-		}
+	var list struct{ Pools []configured }
+	err := r.get("/v1/pools", &list)
+
+	return r.settingsAmong(list.Pools, err)
+}
+
+func providerSettings(r *request) (map[string]json.RawMessage, error) {
+	var list struct{ Providers []configured }
+	err := r.get("/v1/providers", &list)
+
+	return r.settingsAmong(list.Providers, err)
+}
+
+func tokenSettings(r *request) (map[string]json.RawMessage, error) {
+	var list struct{ Tokens []map[string]json.RawMessage }
+	err := r.get("/v1/tokens", &list)
+
+	var tokens []configured
+	for _, t := range list.Tokens {
+		tokens = append(tokens, configured{Name: asTyped(t["name"]), Settings: t})
 	}
-	if err := r.get("/v1/pools", &list); err != nil {
+
+	return r.settingsAmong(tokens, err)
+}
+
+// configured is an item of one of the API's lists.
+type configured struct {
+	Namespace, Name string
+	Settings        map[string]json.RawMessage
+}
+
+// settingsAmong returns the settings of the item that the form names. err is the error of the list.
+func (r *request) settingsAmong(items []configured, err error) (map[string]json.RawMessage, error) {
+	if err != nil {
 		return nil, err
 	}
-	for _, p := range list.Pools {
-		if p.Namespace == r.Form.Get("namespace") && p.Name == r.Form.Get("name") {
-			return p.Settings, nil
+	for _, item := range items {
+		if item.Namespace == r.Form.Get("namespace") && item.Name == r.Form.Get("name") {
+			return item.Settings, nil
 		}
 	}
 	return nil, errNotFound

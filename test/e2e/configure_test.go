@@ -66,11 +66,14 @@ func TestCommandsConfigureARunningStack(t *testing.T) {
 	instances := s.members("cloud", "{.status.instances[*].name}")
 	s.configure("wrong", "provider add hetzner --replace-credential", false, "nothing was changed")
 	s.configure(hetzner.Token, "provider add hetzner --replace-credential", true, "replaced the credential")
+	s.configure("", "provider set hetzner --locations nbg1 --locations fsn1", true, "now has locations: [nbg1, fsn1]")
 	s.configure("", "provider rm hetzner --yes", false, "has instances (1)")
 
 	s.configure("", "token create shop --namespace=", false, "--namespace is empty")
 	gateway := s.gatewayURL("")
 	gateway.User = url.UserPassword("pool=cloud", s.configure("", "token create shop --max-leases 5", true, "only this once"))
+	s.configure("", "token set shop --max-leases=", false, "--max-leases is empty")
+	s.configure("", "token set shop --max-leases none --daily-bytes 1GB", true, "now has scopes: [crawler], byteLimit: {daily: 1GB}")
 	awaitPage := func(part string) {
 		t.Helper()
 		eventually.Sees(t, "the gateway responds with "+part, time.Minute, func() (bool, string) {
@@ -100,6 +103,6 @@ func TestCommandsConfigureARunningStack(t *testing.T) {
 	s.configure("", "notify test", false, "no receiver")
 	eventually.Sees(t, "the timeline has each change", time.Minute, func() (bool, string) {
 		timeline := s.fairlead("activity", "--who", "operator")
-		return strings.Count(timeline, "operator") == 9 && !strings.Contains(timeline, "secret-path"), timeline
+		return strings.Count(timeline, "operator") == 11 && !strings.Contains(timeline, "secret-path"), timeline
 	})
 }

@@ -61,7 +61,7 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 	switch {
 	case spec.MachineCredentials:
 	case kind == api.ProviderOwn:
-		kind = "process"
+		kind = typeProcess
 		s.StateDir = stateDir
 	case kind == api.ProviderHetzner:
 		s.TokenFile = credentialFile
@@ -99,8 +99,7 @@ func checkFields(spec api.ProviderSpec) error {
 	case fields[spec.Type] == nil:
 		return entryfile.Invalid("the type must be hetzner, ec2, gcp or own; add other types to the providers file")
 	case spec.Type == api.ProviderOwn && len(spec.Addresses) == 0:
-		// Without them, the proxies would reach the services on this machine's loopback interface.
-		return entryfile.Invalid("addresses is required, such as 203.0.113.10-203.0.113.14")
+		return errNoAddresses
 	}
 	var given map[string]json.RawMessage
 	text, _ := json.Marshal(spec) // #nosec G117 -- only the keys are used

@@ -1,4 +1,4 @@
-// Package providerfile lists, adds and removes the providers of the providers file for the API.
+// Package providerfile lists, adds, changes and removes the providers of the providers file for the API.
 package providerfile
 
 import (
@@ -30,7 +30,12 @@ const (
 	checkTimeout           = 30 * time.Second
 )
 
-var errDisabled = entryfile.Conflict("not_managed", "this installation manages no proxies; see --only")
+var (
+	errDisabled = entryfile.Conflict("not_managed", "this installation manages no proxies; see --only")
+	errUnknown  = entryfile.Unknown("the providers file has no provider of that name; `fairlead provider ls` lists them")
+	// Without addresses, the proxies would reach the services on this machine's loopback interface.
+	errNoAddresses = entryfile.Invalid("addresses is required, such as 203.0.113.10-203.0.113.14")
+)
 
 // Manager changes the providers file. Its methods are safe for concurrent use.
 type Manager struct {
@@ -68,7 +73,7 @@ func (m *Manager) Add(ctx context.Context, spec api.ProviderSpec) (change api.Ch
 	var candidate []byte
 	add := func(l *entryfile.List) error {
 		if l.Index(func(name string) bool { return name == spec.Name }) >= 0 {
-			return entryfile.Conflict("entry_exists", "provider %s exists: choose another name, or replace its credential (--replace-credential)", spec.Name)
+			return entryfile.Conflict("entry_exists", "provider %s exists: choose another name, change it with `fairlead provider set`, or replace its credential (--replace-credential)", spec.Name)
 		}
 		l.Add(entry)
 		candidate = l.Text()
@@ -152,7 +157,7 @@ func (m *Manager) Remove(ctx context.Context, name string, dryRun bool) (change 
 	err = m.file().Edit(dryRun, func(l *entryfile.List) error {
 		i := l.Index(func(other string) bool { return other == name })
 		if i < 0 {
-			return entryfile.Unknown("the providers file has no provider of that name; `fairlead provider ls` lists them")
+			return errUnknown
 		}
 		credentialFile = credentialFileOf(l.Entries()[i])
 		l.Remove(i)

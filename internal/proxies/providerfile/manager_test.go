@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -204,5 +205,35 @@ func TestARevokedCredentialIsReplaced(t *testing.T) {
 	check(t, m.Live.(client.Client).Create(t.Context(), proxy))
 	if _, err = m.Add(t.Context(), replacement); err == nil || !strings.Contains(err.Error(), "same account") || !slices.Equal(credentials(m), stored) {
 		t.Errorf("error = %v, and the credentials are %v; want a refusal and %v", err, credentials(m), stored)
+	}
+}
+
+func TestAProviderIsChangedInPlace(t *testing.T) {
+	m := newManager(t)
+	_, err := m.Add(t.Context(), hetznerSpec(t, hetzner.Token))
+	check(t, err)
+
+	before := read(t, m.Path)
+
+	for want, settings := range map[string]api.ProviderSettings{
+		"at least one setting":   {},
+		"failed its check":       {Locations: []string{"zzz9"}},
+		"has no setting subnets": {Subnets: []string{"subnet-1"}},
+		"addresses is required":  {Addresses: []string{}},
+	} {
+		if _, err := m.Set(t.Context(), "cloud", settings); err == nil || !strings.Contains(err.Error(), want) || read(t, m.Path) != before {
+			t.Errorf("%+v: error = %v, want %q and an unchanged file", settings, err, want)
+		}
+	}
+
+	_, err = m.Set(t.Context(), "cloud", api.ProviderSettings{Locations: []string{"nbg1"}, AllowedClients: []string{"127.0.0.2"}})
+	check(t, err)
+
+	all, err := m.List(t.Context())
+	check(t, err)
+
+	want := api.ProviderSettings{Locations: []string{"nbg1"}, AllowedClients: []string{"127.0.0.2/32"}}
+	if !reflect.DeepEqual(all[0].Settings, want) || len(credentials(m)) != 1 || !strings.Contains(read(t, m.Path), credentials(m)[0]) {
+		t.Errorf("settings = %+v, want %+v and the same credential in:\n%s", all[0].Settings, want, read(t, m.Path))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -32,8 +33,11 @@ func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
 		names = append(names, check.Name)
 		states[check.Name] = check.Status
 	}
+	var settings map[string]api.ProviderSettings
 	if m.Registry != nil {
 		names = m.Registry.Names()
+		text, _ := os.ReadFile(m.Path) // the providers of an unreadable file are still in force
+		settings = settingsIn(text)
 	}
 	for _, name := range names {
 		state := states[provider.ObjectName(name)]
@@ -42,7 +46,7 @@ func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
 		}
 		all = append(all, api.Provider{
 			Name: name, Type: state.Type, Ready: string(cmp.Or(state.Ready, metav1.ConditionUnknown)), Message: state.Summary,
-			Instances: use.instances[name], Pools: use.pools[name],
+			Instances: use.instances[name], Pools: use.pools[name], Settings: settings[name],
 		})
 	}
 	return all, nil

@@ -1,0 +1,111 @@
+package server
+
+import (
+	"cmp"
+	"net/http"
+	"reflect"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+	"k8s.io/utils/ptr"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/team"
+)
+
+// setToken changes a token's settings, and retains its secret.
+func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change api.Change, err error) {
+	name := httpapi.PathParam(r, "name")
+
+	given, err := entryfile.Node(settings)
+	if err != nil || len(given.Content) == 0 {
+		return change, cmp.Or(err, entryfile.Invalid("give at least one setting to change"))
+	}
+
+	if !s.ownsTokens() {
+		return change, s.tokenOwnedByChart(name, "is unchanged; change its entry in")
+	}
+
+	err = s.editTokens(r, tokenChange{name, tokenChanged}, " "+entryfile.Line(given.Content...), false, func(l *entryfile.List) error {
+		f, _ := parseTokens(l.Text()) // the edit has validated it
+
+		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })
+		if i < 0 {
+			return errUnknownToken
+		}
+
+		old := f.Tokens[i]
+
+		e := old.with(settings)
+		if err := e.validate(); err != nil {
+			return entryfile.Invalid("%v", err)
+		}
+
+		if slices.Contains(old.Scopes, team.ScopeOperator) && !slices.Contains(e.Scopes, team.ScopeOperator) {
+			if err := s.checkRevocable(old, f.Tokens); err != nil {
+				return err
+			}
+		}
+
+		node, err := entryfile.Node(e)
+		if err != nil {
+			return err
+		}
+
+		replaceTokenFields(l, i, node)
+		change.Message = "token " + name + " now has " + entryfile.Line(settingsOf(node, "name", "sha256")...)
+
+		return nil
+	})
+
+	return change, err
+}
+
+// with returns e with the given settings.
+func (e tokenEntry) with(s api.TokenSettings) tokenEntry {
+	spec := e.spec()
+	spec.MaxLeases = ptr.Deref(s.MaxLeases, spec.MaxLeases)
+	spec.MaxWaiting = ptr.Deref(s.MaxWaiting, spec.MaxWaiting)
+	spec.DailyBytes = ptr.Deref(s.DailyBytes, spec.DailyBytes)
+	spec.MonthlyBytes = ptr.Deref(s.MonthlyBytes, spec.MonthlyBytes)
+
+	if spec.MonthlyBytes == "" {
+		spec.ResetDay = 0
+	}
+
+	spec.ResetDay = ptr.Deref(s.ResetDay, spec.ResetDay)
+
+	if s.Scopes != nil {
+		spec.Scopes = s.Scopes
+	}
+
+	if s.Namespaces != nil {
+		spec.Namespaces = append([]string(nil), s.Namespaces...) // nil stands for all
+	}
+
+	return entryOf(spec, e.SHA256)
+}
+
+// replaceTokenFields gives entry i the fields of wanted. It leaves those alone that are equal, with their comments.
+func replaceTokenFields(l *entryfile.List, i int, wanted *yaml.Node) {
+	var before, after map[string]any
+
+	_ = cmp.Or(l.Entries()[i].Decode(&before), wanted.Decode(&after)) // both are valid entries
+
+	for _, key := range []string{"scopes", "namespaces", "quota", "byteLimit"} {
+		if reflect.DeepEqual(before[key], after[key]) {
+			continue
+		}
+
+		// Set cannot replace a value on several lines.
+		if entryfile.Field(l.Entries()[i], key) != nil {
+			l.Unset(i, key)
+		}
+
+		if value := entryfile.Field(wanted, key); value != nil {
+			l.Set(i, key, value)
+		}
+	}
+}
