@@ -49,15 +49,20 @@ type guard struct {
 	heldSince time.Time
 }
 
-func (a *Activities) download(ctx context.Context, spec *crawl.PoolListSource) (*download, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, spec.URL, http.NoBody)
+func (a *Activities) download(ctx context.Context, from link, spec *crawl.PoolListSource) (*download, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, from.url, http.NoBody)
 	if err != nil {
 		return nil, errors.New("invalid URL")
 	}
-	if err := a.allow(req, nil); err != nil {
+	allow := func(next *http.Request, via []*http.Request) error {
+		// Vendors redirect to their storage. HTTPS rules out a cloud's metadata service and most local ones.
+		approved := from.approved && (next.URL.Host == req.URL.Host || next.URL.Scheme == "https")
+		return a.allow(next, via, approved)
+	}
+	if err := allow(req, nil); err != nil {
 		return nil, err
 	}
-	resp, err := (&http.Client{Timeout: downloadTimeout, CheckRedirect: a.allow}).Do(req)
+	resp, err := (&http.Client{Timeout: downloadTimeout, CheckRedirect: allow}).Do(req)
 	if err != nil {
 		return nil, fetch.Bare(err)
 	}
@@ -148,12 +153,15 @@ func hosts(members []crawl.Proxy) (hosts []string) {
 	return hosts
 }
 
-// allow checks the host of the first request, and of each redirect, against ListHosts.
-func (a *Activities) allow(req *http.Request, via []*http.Request) error {
+// allow checks the host of the first request, and of each redirect, against ListHosts, unless it is approved.
+func (a *Activities) allow(req *http.Request, via []*http.Request, approved bool) error {
 	if len(via) > maxRedirects {
 		return fetch.Permanent("too many redirects")
 	}
 	req.Header.Del("Referer") // The header would reveal an API key in the previous URL.
+	if approved {
+		return nil
+	}
 	host := strings.ToLower(req.URL.Hostname())
 	for _, pattern := range a.ListHosts {
 		pattern = strings.ToLower(strings.TrimSpace(pattern))
@@ -161,5 +169,5 @@ func (a *Activities) allow(req *http.Request, via []*http.Request) error {
 			return nil
 		}
 	}
-	return fetch.Permanent("host %s is not allowed; add it to the worker's --pool-list-hosts", req.URL.Host)
+	return fetch.Permanent("host %s is not allowed; add it to the worker's --pool-list-hosts, or on fairlead server give its link to `fairlead pool import`", req.URL.Host)
 }

@@ -43,7 +43,9 @@ type Options struct {
 	// ListHosts are the hosts from which a pool may download its proxy list (spec.list.url). "*.example.com"
 	// matches subdomains.
 	ListHosts []string
-	Clock     clock.PassiveClock
+	// LinkKeyFile holds the key with which the API approves a link whose host need not be in ListHosts. It may be "".
+	LinkKeyFile string
+	Clock       clock.PassiveClock
 	// ProviderType returns the type of a provider, which determines its billing period. It may be nil.
 	ProviderType func(name string) string
 }

@@ -56,13 +56,19 @@ type source struct {
 }
 
 // load returns the pool's list. It reads a Secret on every call, but caches a download until it expires or the
-// pool's spec changes. The result has the error errSuperseded if another worker has applied a newer download.
+// pool's spec or link changes. The result has the error errSuperseded if another worker has applied a newer download.
 func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []crawl.Proxy) source {
-	if pool.Spec.List.SecretRef != nil {
+	if !pool.DownloadsList() {
 		return a.loadSecret(ctx, pool)
 	}
+
+	from, failed := a.linkOf(ctx, pool)
+	if failed.err != nil {
+		return failed
+	}
+
 	s, now := a.cached(pool), a.Clock.Now()
-	if s.generation == pool.Generation && now.Before(s.expires) {
+	if s.generation == pool.Generation && s.secretVersion == from.secretVersion && now.Before(s.expires) {
 		if s.usableWith(appliedList(pool)) {
 			return s
 		}
@@ -74,7 +80,7 @@ func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []
 			return source{err: errSuperseded}
 		}
 	}
-	s = a.refresh(ctx, pool, members, s.guard)
+	s = a.refresh(ctx, pool, from, members, s.guard)
 	a.sources.Store(string(pool.UID), s)
 	return s
 }
@@ -85,7 +91,7 @@ func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []
 // ignores the revision.
 func (a *Activities) reload(ctx context.Context, pool *crawl.ProxyPool, revision string) source {
 	switch s := a.cached(pool); {
-	case pool.Spec.List.SecretRef != nil:
+	case !pool.DownloadsList():
 		return a.loadSecret(ctx, pool)
 	case revision == "", pool.Generation != pool.Status.ObservedGeneration, revision != appliedList(pool).Revision:
 		return source{err: errors.New("the list is not loaded")}
@@ -112,34 +118,45 @@ func (s *source) usableWith(applied crawl.PoolListStatus) bool {
 	return s.revision == applied.Revision && s.err == nil || s.sequence == applied.Sequence
 }
 
-func (a *Activities) refresh(ctx context.Context, pool *crawl.ProxyPool, members []crawl.Proxy, g guard) source {
+func (a *Activities) refresh(ctx context.Context, pool *crawl.ProxyPool, from link, members []crawl.Proxy, g guard) source {
 	spec, now := pool.Spec.List, a.Clock.Now()
-	if g.url != spec.URL {
-		g = guard{url: spec.URL}
+	if g.url != from.url {
+		g = guard{url: from.url}
 	}
-	d, err := a.download(ctx, spec)
+	d, err := a.download(ctx, from, spec)
 	if err == nil {
 		err = g.admit(d, members, now)
 	}
 	interval := crawl.DurationOr(spec.RefreshInterval, defaultRefresh)
-	s := source{generation: pool.Generation, sequence: appliedList(pool).Sequence, guard: g}
+	s := source{generation: pool.Generation, sequence: appliedList(pool).Sequence, guard: g, secretVersion: from.secretVersion}
 	if err != nil {
-		s.err, s.expires = fmt.Errorf("download list.url: %w", err), now.Add(min(interval, retryInterval))
+		s.err, s.expires = fmt.Errorf("download the list: %w", err), now.Add(min(interval, retryInterval))
 		return s
 	}
 	s.list, s.wanted, s.revision, s.expires = d.list, listMembers(pool, d.list.Entries), revision(d.list.Entries), now.Add(interval)
 	return s
 }
 
+// readSecret returns the Secret that holds a pool's list or link. If it cannot be used, failed has the error.
+func (a *Activities) readSecret(ctx context.Context, pool *crawl.ProxyPool) (secret corev1.Secret, failed source) {
+	name := pool.ListSecretName()
+
+	switch err := a.Client.Get(ctx, client.ObjectKey{Namespace: pool.Namespace, Name: name}, &secret); {
+	case client.IgnoreNotFound(err) != nil:
+		failed = source{err: fmt.Errorf("read Secret %s: %w", name, err), expires: a.Clock.Now().Add(retryInterval)}
+	case err != nil || !secrets.Usable(secret.Labels):
+		failed = source{err: fmt.Errorf("the Secret %s does not exist or lacks the label %s=true", name, crawl.LabelCloudInit)}
+	}
+
+	return secret, failed
+}
+
 func (a *Activities) loadSecret(ctx context.Context, pool *crawl.ProxyPool) source {
 	spec, ref := pool.Spec.List, pool.Spec.List.SecretRef
-	var secret corev1.Secret
-	err := a.Client.Get(ctx, client.ObjectKey{Namespace: pool.Namespace, Name: ref.Name}, &secret)
+	secret, failed := a.readSecret(ctx, pool)
 	switch last := a.cached(pool); {
-	case client.IgnoreNotFound(err) != nil:
-		return source{err: fmt.Errorf("read Secret %s: %w", ref.Name, err), expires: a.Clock.Now().Add(retryInterval)}
-	case err != nil || !secrets.Usable(secret.Labels):
-		return source{err: fmt.Errorf("the Secret %s does not exist or lacks the label %s=true", ref.Name, crawl.LabelCloudInit)}
+	case failed.err != nil:
+		return failed
 	case last.generation == pool.Generation && last.secretVersion == secret.ResourceVersion:
 		return last
 	}

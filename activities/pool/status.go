@@ -133,10 +133,11 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 	}
 	if applied.Revision != s.source.revision {
 		applied.Sequence++
+		applied.Change = s.describeChange()
 	}
 	return &crawl.PoolListStatus{
 		Revision: s.source.revision, Sequence: applied.Sequence, Duplicates: int32(l.Duplicates), InvalidLines: int32(l.Invalid), Errors: l.Errors,
-		ReadAt: applied.ReadAt,
+		ReadAt: applied.ReadAt, Change: applied.Change,
 	}
 }
 
@@ -146,7 +147,7 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 // the status.
 func (s *snapshot) readAt(applied crawl.PoolListStatus) metav1.Time {
 	switch spec := s.pool.Spec.List; {
-	case spec.SecretRef == nil:
+	case s.pool.DownloadsList():
 		return metav1.NewTime(s.source.expires.Add(-crawl.DurationOr(spec.RefreshInterval, defaultRefresh))).Rfc3339Copy()
 	case applied.ReadAt != nil && applied.Revision == s.source.revision:
 		return *applied.ReadAt

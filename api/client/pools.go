@@ -43,6 +43,8 @@ type PoolList struct {
 	// Secret names the Secret that holds the list. For a downloaded list, Host names the server instead.
 	Secret string `json:"secret,omitempty"`
 	Host   string `json:"host,omitempty"`
+	// Link means that Secret holds a link from which the list is downloaded.
+	Link bool `json:"link,omitempty"`
 	// ReadAt is when the list was last read successfully, or zero.
 	ReadAt time.Time `json:"readAt,omitzero"`
 	// Problem explains why the latest attempt to read the list failed.
@@ -57,6 +59,12 @@ type PoolImport struct {
 	// UTF-16 or gzip-compressed. The request is limited to 2 MiB.
 	List string `json:"list,omitempty"`
 	File []byte `json:"file,omitempty"`
+	// Link, in place of a list, is a URL from which the pool downloads its list every RefreshInterval, such as 1h. It is
+	// stored in a Secret. The import does not download it, so its result has no entries.
+	Link            string `json:"link,omitempty"`
+	RefreshInterval string `json:"refreshInterval,omitempty"`
+	// Add retains the entries of the pool's current list.
+	Add bool `json:"add,omitempty"`
 	// Scheme applies to the entries that do not specify one.
 	Scheme string `json:"scheme,omitempty"`
 	// Format names the fields of a list entry, such as host and port, in the order in which they appear. By

@@ -1423,6 +1423,7 @@ components:
           properties:
             secret: {type: string}
             host: {type: string, description: The host of list.url.}
+            link: {type: boolean, description: The Secret holds a link from which the list is downloaded.}
             readAt: {type: string, format: date-time, description: When the list was last read successfully.}
             problem: {type: string, description: Why the latest attempt to read the list failed.}
             invalidLines: {type: integer}
@@ -1467,10 +1468,13 @@ components:
     PoolImport:
       type: object
       additionalProperties: false
-      description: Set list or file. Omitted settings retain the pool's values, except for format.
+      description: Set list, file or link. Omitted settings retain the pool's values, except for format.
       properties:
         list: {type: string, description: The text of the list.}
         file: {type: string, description: "A file in base64, which may be UTF-16 or gzip-compressed."}
+        link: {type: string, writeOnly: true, description: "A URL from which the pool downloads its list. It is stored in a Secret, and not downloaded by this request, so the result has no entries, and counts all those of a stored list as removed."}
+        refreshInterval: {type: string, description: "The time between the downloads of link, such as 1h. Defaults to 10m."}
+        add: {type: boolean, description: Retain the entries of the current list.}
         scheme: {type: string, description: "http, https or socks5, for entries that do not specify a scheme."}
         format: {type: string, description: "The fields of an entry in order, such as user:password:host:port."}
         attributes: {type: object, additionalProperties: {type: string}}

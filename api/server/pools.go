@@ -33,13 +33,16 @@ type Pools struct {
 	ImportNamespace string
 	// CheckProvider returns an error that names the known providers, unless name is one of them. It may be nil.
 	CheckProvider func(ctx context.Context, name string) error
+	// LinkKeyFile holds the key with which an import approves a download link for the workers. It is created if it is
+	// missing. If it is "", only the workers' list of hosts allows a download.
+	LinkKeyFile string
 }
 
 // poolRoutes gives the pool routes their dependencies.
 func (s *server) poolRoutes() poolapi.Routes {
 	p := cmp.Or(s.Pools, &Pools{})
 	return poolapi.Routes{
-		Client: p.Client, Namespaces: p.Namespaces, ImportNamespace: p.ImportNamespace, CheckProvider: p.CheckProvider,
+		Client: p.Client, Namespaces: p.Namespaces, ImportNamespace: p.ImportNamespace, CheckProvider: p.CheckProvider, LinkKeyFile: p.LinkKeyFile,
 		Fleet: s.fleet, Log: s.Log, Record: s.record,
 	}
 }

@@ -183,7 +183,7 @@ spec:
                     type: string
                   refreshInterval:
                     description: refreshInterval is the time between downloads of
-                      url. Defaults to 10m.
+                      url, or of the link in secretRef. Defaults to 10m.
                     type: string
                     x-kubernetes-validations:
                     - message: list.refreshInterval must be at least 1s
@@ -205,6 +205,11 @@ spec:
                         maxLength: 253
                         minLength: 1
                         type: string
+                      link:
+                        description: |-
+                          link means that the key holds a URL from which the list is downloaded. The worker's --pool-list-hosts must allow
+                          its host, unless an operator has imported the link into fairlead server.
+                        type: boolean
                       name:
                         description: 'name is the name of the Secret, which must have
                           the label crawl.example.com/cloud-init: "true".'
@@ -1023,6 +1028,10 @@ spec:
               list:
                 description: list describes the last list that loaded successfully.
                 properties:
+                  change:
+                    description: change names the addresses that this revision added
+                      and removed, up to 20 of each. It is meant for people.
+                    type: string
                   duplicates:
                     description: duplicates is the number of repeated entries that
                       were skipped.

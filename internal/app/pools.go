@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -36,6 +37,7 @@ func (r *runner) managePools(work *worker.Options) error {
 		return err
 	}
 	o := pool.Options{Client: r.live, Cache: r.mgr.GetClient(), ListHosts: r.poolListHosts, Clock: clock.RealClock{}, ProviderType: providers.Type}
+	o.LinkKeyFile = r.linkKeyFile()
 	if r.leaseAPI.URL != "" {
 		if o.API, err = apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1}); err != nil {
 			return cmp.Or(r.leaseAPI.Check(), err) // prefer the error from Check, which names the flag
@@ -60,7 +62,16 @@ func (r *runner) servedPools(importNamespace string) *server.Pools {
 		return nil
 	}
 	proposed := cmp.Or(importNamespace, cmp.Or(r.manager.namespaces...), metav1.NamespaceDefault)
-	return &server.Pools{Client: r.live, Namespaces: r.manager.namespaces, ImportNamespace: proposed, CheckProvider: r.checkProvider}
+	return &server.Pools{Client: r.live, Namespaces: r.manager.namespaces, ImportNamespace: proposed, CheckProvider: r.checkProvider, LinkKeyFile: r.linkKeyFile()}
+}
+
+// linkKeyFile returns "" unless the API and the worker share a state directory.
+func (r *runner) linkKeyFile() string {
+	if r.stateDir == "" {
+		return ""
+	}
+
+	return filepath.Join(r.stateDir, "list-links.key")
 }
 
 // checkProvider returns an error unless a provider has this name. An API without a worker in its process has no

@@ -27,7 +27,9 @@ const (
 type importPage struct {
 	// Loaded is the list in base64. The form carries it from one submission to the next without displaying the
 	// credentials in it.
-	Loaded  string
+	Loaded string
+	// IsLink means that Loaded holds a download link instead.
+	IsLink  bool
 	Preview *client.PoolImportResult
 	// Previewed is a hash of the form input that produced Preview. An import proceeds only if its input has
 	// this hash.
@@ -48,7 +50,8 @@ func importForm(r *request) error {
 func importPool(r *request) error {
 	var page importPage
 	i, err := r.readImport()
-	page.Loaded = base64.StdEncoding.EncodeToString(i.File)
+	page.Loaded = base64.StdEncoding.EncodeToString(append(i.File, i.Link...))
+	page.IsLink = i.Link != ""
 	if err != nil {
 		return r.show("import", "Import a list", page, &httpError{status: http.StatusBadRequest, Message: err.Error()})
 	}
@@ -74,11 +77,13 @@ func (r *request) readImport() (i client.PoolImport, err error) {
 	if err := r.ParseMultipartForm(maxImportForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // #nosec G120 -- the body is limited
 		return i, fmt.Errorf("the form cannot be read; a list is limited to 8 MiB: %w", err)
 	}
-	if i.File, err = r.readList(); err != nil {
+	if i, err = r.readSource(); err != nil {
 		return client.PoolImport{}, err
 	}
 	field := func(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
 	i.Scheme, i.Format, i.ProbeURL, i.Attributes = field("scheme"), field("format"), field("probeURL"), map[string]string{}
+	i.Add = field("add") != ""
+	i.RefreshInterval = field("refreshInterval")
 	if field("name") == "" || field("namespace") == "" {
 		return i, errors.New("enter the pool's name and namespace")
 	}
@@ -105,26 +110,38 @@ func parseAttributes(text string, into map[string]string) error {
 	return nil
 }
 
-// readList returns the uploaded file, or the pasted text, or else the list of the previous submission. The list
-// will be stored in a Secret, so readList compresses it if it would not fit.
-func (r *request) readList() (list []byte, err error) {
+// readSource returns the uploaded file, the pasted text or the link, or else that of the previous submission. A list
+// will be stored in a Secret, so readSource compresses it if it would not fit.
+func (r *request) readSource() (i client.PoolImport, err error) {
+	var list []byte
+
 	pasted := r.Form.Get("list")
+	link := strings.TrimSpace(r.Form.Get("link"))
 	file, _, fileErr := r.FormFile("file")
+
 	switch hasText := strings.TrimSpace(pasted) != ""; {
 	case fileErr == nil && hasText:
 		err = errors.New("either paste a list or choose a file, not both")
+	case link != "" && (fileErr == nil || hasText):
+		err = errors.New("give either a list or a link, not both")
+	case link != "":
+		return client.PoolImport{Link: link}, nil
 	case fileErr == nil:
 		list, err = proxylist.Read(file) // it is in memory, and needs no Close
 	case hasText:
 		list = []byte(pasted)
 	default:
 		list, err = base64.StdEncoding.DecodeString(r.Form.Get("loaded"))
+		if r.Form.Has("loadedLink") {
+			return client.PoolImport{Link: string(list)}, err
+		}
 	}
 	if err != nil {
-		return nil, err
+		return i, err
 	}
 	if len(list) == 0 {
-		return nil, errors.New("paste a list, or choose a file that is not empty")
+		return i, errors.New("paste a list, or choose a file that is not empty, or give a link")
 	}
-	return poolimport.Fit(list)
+	i.File, err = poolimport.Fit(list)
+	return i, err
 }

@@ -44,6 +44,7 @@ func TestFormsManageAServer(t *testing.T) {
 	s.addListInConsole(b)
 	gateway := s.crawlFromConsole(b)
 	s.teachSiteInConsole(b, gateway)
+	s.addLinkInConsole(b)
 
 	b.click(`nav [href="/alerts"]`, "No notification is sent")
 	b.click("#add-alert", "Webhook URL")
@@ -56,6 +57,9 @@ func TestFormsManageAServer(t *testing.T) {
 
 	b.click(`nav [href="/clients"]`, "shop", "5GB a day")
 	b.checkLayout("tokens")
+	b.click(`[href$="change-token?name=shop"]`, "The secret stays the same")
+	b.submit(map[string]string{"dailyBytes": "", "maxLeases": "7"}, "token shop now has scopes: [crawler], quota: {leases: 7}")
+	b.click("#back", "7 at once")
 	b.click(`[href$="revoke-token?name=shop"]`, "removes token shop")
 	b.submit(nil, "removed token shop")
 	s.awaitPageThrough(gateway, "/", "token")
@@ -75,6 +79,7 @@ func TestFormsManageAServer(t *testing.T) {
 	b.click("#size-pool", "Idle after")
 	b.submit(map[string]string{"min": "0", "idleAfter": "1s"}, "The pool is saved", "0 to 2")
 	s.awaitPool("hetzner", "Ready ready=0 updated=0 draining=0")
+	s.prints(`"wakeTo": 2`, "pool ls -o json")
 	s.awaitActivity("vendor", "operator: created from a list", "operator: changed spec.list.exclude", "operator: deleted")
 }
 
@@ -127,6 +132,8 @@ func (s *stack) addCloudInConsole(b *browser, endpoint string) {
 	}
 	b.click(`nav [href="/providers"]`, "Remove")
 	b.checkLayout("providers")
+	b.click(`[href$="change-hetzner?name=hetzner"]`, "In order of preference")
+	b.submit(map[string]string{"locations": strings.TrimSuffix(b.value("locations"), ", hel1")}, "now has locations: [fsn1, nbg1];", "are replaced")
 }
 
 // addListInConsole imports the cloud's proxies as if a vendor ran them.
@@ -153,6 +160,37 @@ func (s *stack) addListInConsole(b *browser) {
 	b.submit(map[string]string{"exclude": addresses[0]}, "Excluded proxies", "1 of 1 proxies are Ready; 1 excluded")
 	s.awaitPool("vendor", "Ready ready=1 updated=1 draining=0")
 	b.checkLayout("pool-excluded")
+}
+
+// addLinkInConsole imports a download link, whose host the server was not started with.
+func (s *stack) addLinkInConsole(b *browser) {
+	addresses := s.members("hetzner", "{.status.ip}:{.status.port}")
+	vendor := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/c4nary" {
+			w.WriteHeader(http.StatusForbidden)
+		}
+
+		_, _ = io.WriteString(w, addresses[0])
+	}))
+	s.t.Cleanup(vendor.Close)
+
+	b.open(s.http+"/pools/import", "Or a download link")
+	b.fill("name", "linked")
+	b.fill("link", vendor.URL+"/c4nary")
+	b.fill("refreshInterval", "1h")
+	b.click("#preview", "Your link is loaded", "Creates the pool")
+	b.checkLayout("import-link")
+	b.click("#import", "Link in Secret linked-list", "1 of 1 proxies are Ready")
+	b.hides("c4nary")
+
+	s.refuses("HTTP 403", "pool import linked "+vendor.URL+"/wrong")
+	s.prints("1 of 1 proxies are Ready", "pool import linked "+vendor.URL+"/c4nary --refresh 2h")
+
+	if out := s.kubectl("get", "proxypools,events", "-o", "yaml") + s.fairlead("activity"); strings.Contains(out, "c4nary") {
+		s.t.Errorf("the link is not only in its Secret:\n%s", out)
+	}
+
+	s.prints("in Secret linked-list, are deleted too", "pool delete linked --yes")
 }
 
 // crawlFromConsole creates a token, and crawls with the command that the console shows. It returns the proxy URL.

@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"net/http"
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +24,7 @@ func (s *stack) checkPoolCommands() {
 	s.checkPoolSettings()
 	s.checkPoolExclusions(s.members("own", "{.status.ip}:{.status.port}"))
 	s.checkPoolDeletion()
+	s.checkImportsThatRemove(s.members("own", "{.status.ip}:{.status.port}"))
 
 	s.prints("max: 2", "pool set own --idle-after 1s")
 	s.prints("wakes it to a size of 2", "pool set own --min 0")
@@ -101,6 +104,46 @@ func (s *stack) checkPoolExclusions(addresses []string) {
 	s.refuses("the pool excludes "+addresses[0], "pool set shop --include 192.0.2.1")
 	s.prints("has these settings", "pool set shop --include "+addresses[0]+" --include "+shared)
 	s.awaitPool("shop", "Ready ready=3 updated=3 draining=0")
+}
+
+// checkImportsThatRemove imports a second file through Kubernetes and through the API.
+func (s *stack) checkImportsThatRemove(addresses []string) {
+	dir := s.t.TempDir()
+	write(s.t, dir, map[string]string{"first": addresses[0] + ":ann:x", "second": addresses[1] + ":bob:x"})
+
+	through := []string{" --kubeconfig " + s.kubeconfig, " --api-url " + s.http}
+	first := "pool import two " + filepath.Join(dir, "first")
+	second := "pool import two " + filepath.Join(dir, "second")
+
+	s.prints("1 of 1 proxies are Ready", first+" --add"+through[0])
+
+	for _, route := range through {
+		if err := s.answering("n", second+route); err == nil {
+			s.t.Errorf("fairlead %s went ahead after the answer no", second+route)
+		}
+
+		s.prints("added: 1, removed: 0,", second+" --add --dry-run"+route)
+	}
+
+	s.prints("2 of 2 proxies are Ready", second+" --add"+through[0])
+
+	if err := s.answering("y", second+through[1]); err != nil {
+		s.t.Errorf("after the answer yes: %v", err)
+	}
+
+	s.awaitActivity("two", "from 1 to 2 entries; added "+addresses[1], "operator: list replaced: from 2 to 1 entries; removed "+addresses[0])
+	s.prints("is deleted", "pool delete two --yes")
+}
+
+// answering runs a command line at a terminal.
+func (s *stack) answering(answer, line string) error {
+	terminal := terminalWith(s.t, answer+"\n")
+	cmd := exec.Command(program, strings.Fields(line)...) // #nosec G204 -- the program under test
+	cmd.Env = append(os.Environ(), "FAIRLEAD_TOKEN_FILE="+filepath.Join(s.dir, "operator.token"))
+	cmd.Stdin = terminal
+	cmd.Stdout = terminal
+
+	return cmd.Run()
 }
 
 func (s *stack) checkPoolDeletion() {

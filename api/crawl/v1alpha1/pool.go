@@ -61,6 +61,11 @@ func (p *ProxyPool) ListSecretName() string {
 	return p.Spec.List.SecretRef.Name
 }
 
+// DownloadsList reports whether p gets its list from a URL, which may be in a Secret.
+func (p *ProxyPool) DownloadsList() bool {
+	return p.Spec.List != nil && (p.Spec.List.SecretRef == nil || p.Spec.List.SecretRef.Link)
+}
+
 // Excludes reports whether spec.list.exclude covers the member with this name and endpoint.
 func (p *ProxyPool) Excludes(member, host string, port int32) bool {
 	if len(p.Spec.List.Exclusions()) == 0 {

@@ -131,7 +131,7 @@ type PoolListSource struct {
 	// +kubebuilder:validation:Pattern=`^https?://[^\s]+$`
 	// +optional
 	URL string `json:"url,omitempty"`
-	// refreshInterval is the time between downloads of url. Defaults to 10m.
+	// refreshInterval is the time between downloads of url, or of the link in secretRef. Defaults to 10m.
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="list.refreshInterval must be at least 1s"
 	// +optional
 	RefreshInterval *metav1.Duration `json:"refreshInterval,omitempty"`
@@ -180,6 +180,10 @@ type PoolListSecretRef struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Key string `json:"key,omitempty"`
+	// link means that the key holds a URL from which the list is downloaded. The worker's --pool-list-hosts must allow
+	// its host, unless an operator has imported the link into fairlead server.
+	// +optional
+	Link bool `json:"link,omitempty"`
 }
 
 // ProxyTemplate describes the members of a pool.
@@ -301,6 +305,9 @@ type PoolListStatus struct {
 	// readAt is the time of the last accepted download, or when this revision of the Secret was first read.
 	// +optional
 	ReadAt *metav1.Time `json:"readAt,omitempty"`
+	// change names the addresses that this revision added and removed, up to 20 of each. It is meant for people.
+	// +optional
+	Change string `json:"change,omitempty"`
 	// duplicates is the number of repeated entries that were skipped.
 	// +optional
 	Duplicates int32 `json:"duplicates,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -14,10 +15,17 @@ import (
 
 // Confirm is like Continue, but fails at once unless the input is a terminal. The command must have the flag --yes.
 func Confirm(cmd *cobra.Command) error {
-	if f, ok := cmd.InOrStdin().(*os.File); !ok || !term.IsTerminal(int(f.Fd())) { // #nosec G115 -- a file descriptor fits an int
+	if !isTerminal(cmd.InOrStdin()) {
 		return errors.New("cannot prompt for confirmation; pass --yes")
 	}
 	return Continue(cmd)
+}
+
+// Attended reports whether a person can see and answer a prompt. A script that redirects the input or output is not attended.
+func Attended(cmd *cobra.Command) bool {
+	out, _ := cmd.OutOrStdout().(io.Reader)
+
+	return isTerminal(cmd.InOrStdin()) && isTerminal(out)
 }
 
 // Continue prompts for confirmation, and returns an error unless the answer is yes.
@@ -39,4 +47,10 @@ func Continue(cmd *cobra.Command) error {
 		}
 		return nil
 	}
+}
+
+func isTerminal(stream io.Reader) bool {
+	f, ok := stream.(*os.File)
+
+	return ok && term.IsTerminal(int(f.Fd())) // #nosec G115 -- a file descriptor fits an int
 }

@@ -54,6 +54,9 @@ func poolChanges(old, p *crawl.ProxyPool, now time.Time) []api.Activity {
 	var who string
 	var credited bool
 	entries := fmt.Sprintf(": from %d to %d entries", old.Status.DesiredReplicas, p.Status.DesiredReplicas)
+	if l := p.Status.List; l != nil && l.Change != "" && old.Status.List != nil && l.Revision != old.Status.List.Revision {
+		entries += "; " + l.Change
+	}
 	switch from := listRevision(old); {
 	case p.Spec.Autoscale == nil && p.Size() != old.Size():
 		e.Action, e.Message = api.ActionScale, fmt.Sprintf("scaled from %d to %d", old.Size(), p.Size())
@@ -123,7 +126,7 @@ func changedFields(path string, from, to any) (changes []string) {
 // listRevision returns the revision of the proxy list that the pool last applied. It returns "" if the pool does
 // not read its list from a Secret, or has not applied one yet.
 func listRevision(p *crawl.ProxyPool) string {
-	if p.ListSecretName() == "" || p.Status.List == nil {
+	if p.ListSecretName() == "" || p.DownloadsList() || p.Status.List == nil {
 		return ""
 	}
 	return p.Status.List.Revision

@@ -76,6 +76,9 @@ func poolRow(p client.Pool) []string {
 		if source, read = "secret "+l.Secret, "never"; l.Secret == "" {
 			source = "url " + l.Host
 		}
+		if l.Link {
+			source = "link in " + source
+		}
 		if !l.ReadAt.IsZero() {
 			read = max(0, time.Since(l.ReadAt)).Round(time.Second).String() + " ago"
 		}

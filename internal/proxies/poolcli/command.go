@@ -20,6 +20,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/localserver"
+	"example.com/fairlead/internal/pkg/prompt"
 	"example.com/fairlead/internal/proxies/poolimport"
 	"example.com/fairlead/internal/proxies/probeplan"
 	"example.com/fairlead/internal/proxies/proxylist"
@@ -31,7 +32,12 @@ type importer struct {
 	kubeconfig string
 	dryRun     bool
 	timeout    time.Duration
+	add, yes   bool
+	// link is set if it takes the place of a file.
+	link, refresh string
 
+	// ask prompts for confirmation. It is nil if the import goes ahead without.
+	ask     func() error
 	cluster client.Client
 	out     io.Writer
 	warn    func(...any)
@@ -49,38 +55,44 @@ func importCommand() *cobra.Command {
 	connection := &cli.Connection{Patience: apiRetry}
 	var rotating bool
 	cmd := &cobra.Command{
-		Use:   "import NAME FILE",
+		Use:   "import NAME FILE|LINK",
 		Short: "Create or update a ProxyPool from a list of proxies",
 		Long: `Stores the list in a Secret, creates or updates the ProxyPool, and waits until every
 proxy has been probed. Importing again replaces the list: proxies that it no longer
-contains are drained and removed. The command first prints how many those are.
+contains are drained and removed. The command first prints how many those are, and at a
+terminal asks before it removes more than 30 % of the pool. --add retains them.
 
 FILE, or - for standard input, has one proxy per line (host:port,
 host:port:user:password, user:password@host:port or a URL), or is a CSV or JSON
 file. Invalid lines are reported and skipped.
 
-With --api-url or --token-file, or with $FAIRLEAD_API_URL and no kubeconfig, the
+LINK is a vendor's http or https download link. It is stored in the Secret, and the pool
+downloads its list from there every --refresh.
+
+With a link, --api-url or --token-file, or with $FAIRLEAD_API_URL and no kubeconfig, the
 command imports through the HTTP API.`,
 		Example: `  fairlead pool import vendor proxies.txt --dry-run
-  fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50`,
+  fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50
+  fairlead pool import vendor extra.txt --add
+  fairlead pool import vendor 'https://vendor.example/download/KEY' --refresh 1h`,
 		Args: cli.Needs(2, "missing pool name", "missing list file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			data, err := readList(args[1], cmd.InOrStdin())
-			if err != nil {
-				return err
-			}
 			if cmd.Flags().Changed("rotating") {
 				i.Rotating = &rotating
 			}
 			i.Name = args[0]
 			i.out = cmd.OutOrStdout()
 			i.warn = cmd.PrintErrln
-			list, err := i.parse(data)
+			if !i.yes && prompt.Attended(cmd) {
+				i.ask = func() error { return prompt.Continue(cmd) }
+			}
+
+			data, list, err := i.read(args[1], cmd.InOrStdin())
 			if err != nil {
 				return err
 			}
-			if !i.usesAPI(cmd) {
-				return i.importThroughKubernetes(cmd.Context(), data, list)
+			if i.link == "" && !i.usesAPI(cmd) {
+				return i.importThroughKubernetes(cmd.Context(), list)
 			}
 			return connection.Runs(func(ctx context.Context, api *apiclient.Client, _ *cobra.Command, _ []string) error {
 				return i.importThroughAPI(ctx, api, data)
@@ -97,6 +109,9 @@ command imports through the HTTP API.`,
 	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy; set it if the vendor limits connections (default 100)")
 	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country} (default: detected for a new pool)")
+	f.BoolVar(&i.add, "add", false, "add the entries to the pool's list, instead of replacing it")
+	f.StringVar(&i.refresh, "refresh", "", "`time` between the downloads of a link (default 10m)")
+	f.BoolVarP(&i.yes, "yes", "y", false, "skip the confirmation prompt")
 	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list, and compare it with the pool if the cluster is reachable")
 	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")
 	cmd.MarkFlagsMutuallyExclusive("kubeconfig", "api-url")
@@ -115,31 +130,55 @@ func readList(path string, stdin io.Reader) ([]byte, error) {
 	return proxylist.Read(f)
 }
 
-// parse checks the arguments, and reads and describes the list.
-func (i *importer) parse(data []byte) (*proxylist.List, error) {
-	if err := i.checkArguments(); err != nil {
-		return nil, err
+// read checks the arguments, and reads and describes the list. If source is a link, it sets i.link and returns no list.
+func (i *importer) read(source string, stdin io.Reader) (data []byte, list *proxylist.List, err error) {
+	switch err := i.checkArguments(); {
+	case err != nil:
+		return nil, nil, err
+	case poolimport.IsLink(source) && i.kubeconfig != "":
+		return nil, nil, errors.New("a link is imported through the API; omit --kubeconfig")
+	case poolimport.IsLink(source):
+		i.link = source
+		return nil, nil, nil
+	case i.refresh != "":
+		return nil, nil, errors.New("--refresh applies only to a link")
 	}
-	list, err := i.Read(data)
-	if err == nil {
+
+	if data, err = readList(source, stdin); err != nil {
+		return nil, nil, err
+	}
+
+	if list, err = i.Read(data); err == nil {
 		i.describe(list)
 	}
-	return list, err
+
+	return data, list, err
 }
 
-func (i *importer) importThroughKubernetes(ctx context.Context, data []byte, list *proxylist.List) error {
+func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.List) error {
 	err := i.connect()
 	if err != nil && !i.dryRun {
 		return fmt.Errorf("connect to Kubernetes (--kubeconfig), or pass --api-url: %w", err)
 	}
+
+	if err == nil && i.add {
+		if list, err = i.Join(ctx, i.cluster); err != nil {
+			return err
+		}
+	}
+
+	var change poolimport.Change
 	if err == nil {
-		err = i.describeChange(ctx, data)
+		change, err = i.describeChange(ctx)
 	}
 	if err != nil { // a dry run needs no cluster, and an import needs no right to list Proxies
 		i.warn("Warning: cannot compare the list with the pool:", err)
 	}
 	if i.dryRun {
 		return i.CheckRotating(i.Rotating != nil && *i.Rotating)
+	}
+	if err := i.confirm(change); err != nil {
+		return err
 	}
 	stored, err := i.Store(ctx, i.cluster, false)
 	if err != nil {
@@ -157,11 +196,11 @@ func (i *importer) importThroughKubernetes(ctx context.Context, data []byte, lis
 }
 
 // describeChange prints how many members the list adds and removes.
-func (i *importer) describeChange(ctx context.Context, data []byte) error {
+func (i *importer) describeChange(ctx context.Context) (change poolimport.Change, err error) {
 	pool := &crawl.ProxyPool{}
-	err := i.cluster.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, pool)
+	err = i.cluster.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, pool)
 	if client.IgnoreNotFound(err) != nil {
-		return err
+		return change, err
 	}
 	scheme := i.Scheme
 	if pool.Spec.List != nil {
@@ -170,26 +209,43 @@ func (i *importer) describeChange(ctx context.Context, data []byte) error {
 	if warning := poolimport.OwnerWarning(pool); warning != "" {
 		i.warn("Warning:", warning)
 	}
-	list, err := proxylist.ParseFormat(data, scheme, i.Format)
+	if pool.DownloadsList() && pool.ListSecretName() != "" {
+		i.warn("Warning:", poolimport.WarningEndsDownloads)
+	}
+	list, err := proxylist.ParseFormat(i.Data(), scheme, i.Format)
 	if err != nil {
-		return err
+		return change, err
 	}
 	var proxies metav1.PartialObjectMetadataList
 	proxies.SetGroupVersionKind(crawl.GroupVersion.WithKind("ProxyList"))
 	if err := i.cluster.List(ctx, &proxies, client.InNamespace(i.Namespace), client.MatchingLabels{crawl.LabelPool: i.Name}); err != nil {
-		return err
+		return change, err
 	}
 	var members []metav1.ObjectMeta
 	for _, p := range proxies.Items {
 		members = append(members, p.ObjectMeta)
 	}
-	change := i.Compare(pool, list, members)
-	i.printChange(change.Added, change.Removed, change.Excluded)
-	return nil
+	change = i.Compare(pool, list, members)
+	i.printChange(change)
+	return change, nil
 }
 
-func (i *importer) printChange(added, removed, excluded int) {
-	i.printf("members added: %d, removed: %d, excluded: %d", added, removed, excluded)
+func (i *importer) printChange(c poolimport.Change) {
+	i.printf("members added: %d, removed: %d, excluded: %d", c.Added, c.Removed, c.Excluded)
+}
+
+// confirm asks a person before much of a pool is removed.
+func (i *importer) confirm(c poolimport.Change) error {
+	switch {
+	case i.ask == nil || i.add || !c.RemovesMuch():
+		return nil
+	case i.link != "":
+		i.printf("The link replaces the pool's list of %d proxies, and their passwords are not retained.", c.Removed)
+	default:
+		i.printf("This removes %d of the pool's %d proxies, and their passwords are not retained. To add to the pool instead, pass --add.", c.Removed, c.Removed+c.Retained)
+	}
+
+	return i.ask()
 }
 
 func howToCrawl(namespace, name string) string {

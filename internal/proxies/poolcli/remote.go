@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,10 +14,14 @@ import (
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxies/poolimport"
 )
 
 // reasonReady is the reason of a pool whose Ready condition is true.
 const reasonReady = "Ready"
+
+// downloadTime is longer than a worker's timeout for a download.
+const downloadTime = 45 * time.Second
 
 // usesAPI reports whether to import through the HTTP API. The variable alone does not decide, because scripts set it
 // for other commands, and expect an import to use their kubeconfig.
@@ -32,17 +37,28 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 	i.Namespace = cmp.Or(i.Namespace, metav1.NamespaceDefault)
 	request := client.PoolImport{
 		File: data, Scheme: i.Scheme, Format: i.Format, Attributes: i.Attributes, MaxLeases: i.MaxLeases, Rotating: i.Rotating, ProbeURL: i.ProbeURL, DryRun: true,
+		Link: i.link, RefreshInterval: i.refresh, Add: i.add,
 	}
 	preview, err := api.ImportPool(ctx, i.Namespace, i.Name, request)
 	if err != nil {
 		return err
 	}
-	i.printChange(preview.Added, preview.Removed, preview.Excluded)
+
+	change := poolimport.Change{Added: preview.Added, Removed: preview.Removed, Excluded: preview.Excluded, Retained: preview.Proxies - preview.Excluded - preview.Added}
+	if i.link == "" {
+		i.printChange(change)
+	} else {
+		i.printf("the pool downloads its list from the link, which is stored as a secret")
+	}
+
 	if preview.Warning != "" {
 		i.warn("Warning:", preview.Warning)
 	}
 	if i.dryRun {
 		return nil
+	}
+	if err := i.confirm(change); err != nil {
+		return err
 	}
 	before, err := i.find(ctx, api)
 	if err != nil {
@@ -61,11 +77,30 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 	}
 	i.printf("%s", howToCrawl(i.Namespace, i.Name))
 
-	read := func(ctx context.Context) ([]metav1.Condition, error) {
+	unchanged := i.link == "" && preview.Added+preview.Removed == 0
+
+	return i.finish(ctx, preview.Created, i.readinessAfter(api, before.List, unchanged), store)
+}
+
+// readinessAfter reads the readiness from the API, once the pool has read its list again. before is from before the import.
+func (i *importer) readinessAfter(api *client.Client, before *client.PoolList, unchanged bool) readiness {
+	stored := time.Now()
+
+	return func(ctx context.Context) ([]metav1.Condition, error) {
 		pool, err := i.find(ctx, api)
-		applied := preview.Added+preview.Removed == 0 || !pool.List.ReadAt.Equal(before.List.ReadAt)
-		if err != nil || !applied || pool.Reason == "" {
+		if err != nil {
 			return nil, err
+		}
+
+		// A download can end exactly as the one before it.
+		downloaded := i.link != "" && (time.Since(stored) > downloadTime || pool.List.Problem != before.Problem)
+		applied := unchanged || downloaded || !pool.List.ReadAt.Equal(before.ReadAt)
+
+		switch {
+		case downloaded && pool.List.Problem != "":
+			return nil, fmt.Errorf("the link is stored, and the pool keeps trying it, but has not loaded its list: %s", pool.List.Problem)
+		case !applied || pool.Reason == "":
+			return nil, nil
 		}
 
 		ready := metav1.Condition{Type: crawl.ConditionReady, Reason: pool.Reason, Message: pool.Message}
@@ -79,8 +114,6 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 
 		return []metav1.Condition{ready}, nil
 	}
-
-	return i.finish(ctx, preview.Created, read, store)
 }
 
 // find returns the pool, which is empty if it does not exist. Its List is never nil.

@@ -8,8 +8,14 @@ import (
 	"example.com/fairlead/internal/proxies/proxylist"
 )
 
-// Change counts the members that a list adds and removes, and the entries that the pool excludes.
-type Change struct{ Added, Removed, Excluded int }
+// muchPercent is the part of a pool that an import may remove without a question. A download has the same limit.
+const muchPercent = 30
+
+// Change counts the members that a list adds, removes and retains, and the entries that the pool excludes.
+type Change struct{ Added, Removed, Retained, Excluded int }
+
+// RemovesMuch reports whether the user may have meant another pool or list.
+func (c Change) RemovesMuch() bool { return c.Removed*100 > (c.Removed+c.Retained)*muchPercent }
 
 // Compare returns the effect of a list on a pool and its members. A pool that does not exist is the zero value.
 func (i *Import) Compare(pool *crawl.ProxyPool, list *proxylist.List, members []metav1.ObjectMeta) (c Change) {
@@ -23,6 +29,7 @@ func (i *Import) Compare(pool *crawl.ProxyPool, list *proxylist.List, members []
 			c.Removed++
 		default:
 			c.Added--
+			c.Retained++
 		}
 	}
 	return c

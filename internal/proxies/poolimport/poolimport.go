@@ -58,8 +58,18 @@ type Import struct {
 	RotatingRemedy string
 	// Who is the API's caller, for the activity timeline. It may be empty.
 	Who string
+	// Refresh is the time between the downloads of a link.
+	Refresh *metav1.Duration
 
-	data []byte
+	// data is a list, or a link with its approval.
+	data     []byte
+	isLink   bool
+	approval string
+	// formerKey is the Secret's key that the pool no longer reads, if any.
+	formerKey string
+	// joined is set by Join, and base is the stored list that it has read.
+	joined bool
+	base   []byte
 	// placeholder is set if a login in the list has a placeholder such as {session}, which only a rotating pool
 	// fills in. It holds a description of that login, for CheckRotating's error message.
 	placeholder string
@@ -102,10 +112,8 @@ func Fit(data []byte) ([]byte, error) {
 
 // Read parses a list, and retains it for Store.
 func (i *Import) Read(data []byte) (list *proxylist.List, err error) {
-	if i.Scheme != "" {
-		if i.Scheme, err = proxylist.NormalizeScheme(i.Scheme); err != nil {
-			return nil, errors.New("the scheme must be http, https or socks5")
-		}
+	if err := i.normalizeScheme(); err != nil {
+		return nil, err
 	}
 	if list, err = proxylist.ParseFormat(data, i.Scheme, i.Format); err != nil {
 		return nil, err
@@ -117,6 +125,16 @@ func (i *Import) Read(data []byte) (list *proxylist.List, err error) {
 	i.placeholder = findPlaceholder(list)
 	i.data, err = Fit(data)
 	return list, err
+}
+
+func (i *Import) normalizeScheme() (err error) {
+	if i.Scheme == "" {
+		return nil
+	}
+	if i.Scheme, err = proxylist.NormalizeScheme(i.Scheme); err != nil {
+		return errors.New("the scheme must be http, https or socks5")
+	}
+	return nil
 }
 
 func findPlaceholder(list *proxylist.List) string {
@@ -161,8 +179,13 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		if secret.Data == nil {
 			secret.Data = map[string][]byte{}
 		}
-		annotated = i.Who != "" && pool.Status.List != nil && !bytes.Equal(secret.Data[ref.Key], i.data)
-		secret.Data[ref.Key] = i.data
+		stored := secret.Data[ref.Key]
+		changes := !bytes.Equal(stored, i.data)
+		if i.joined && changes && !bytes.Equal(stored, i.base) {
+			return RefusedError("it holds entries that the import has not read, so nothing was added; retry, or import without adding")
+		}
+		annotated = i.Who != "" && pool.Status.List != nil && changes && !i.isLink
+		i.fill(secret, ref.Key)
 		if annotated { // annotate before writing the Secret, so that the pool cannot load the new list first
 			return i.annotate(ctx, c, new(pool.Status.List.Revision+" "+i.Who))
 		}
@@ -194,13 +217,14 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}
 	result, err := controllerutil.CreateOrPatch(ctx, c, pool, func() error {
 		if pool.ResourceVersion == "" {
-			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: "list"}}
+			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: keyList}}
 			pool.Spec.Template.Spec.MaxLeases = DefaultMaxLeases
 		} else if !pool.DeletionTimestamp.IsZero() {
 			return errDeleting
 		} else if pool.ListSecretName() == "" {
 			return errNoListSecret
 		}
+		i.setSource(pool.Spec.List)
 		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.Scheme), pool.Spec.List.Scheme)
 		// Unlike the other settings, the format is overwritten even by an empty value. Read parsed the new list with
 		// i.Format, and the pool must parse the list in the same way.

@@ -46,12 +46,12 @@ func (s Routes) createPool(r *http.Request) (view apiclient.Pool, err error) {
 		return view, httpapi.NewError(http.StatusConflict, "pool_exists", "pool "+pool.Namespace+"/"+pool.Name+" already exists; change it with `fairlead pool set`")
 	}
 	if err == nil {
-		s.recordCreation(r, pool, "created with the provider "+*body.Provider)
+		s.recordEdit(r, pool, "created with the provider "+*body.Provider)
 	}
 	return poolViewOf(pool), err
 }
 
-func (s Routes) recordCreation(r *http.Request, pool *crawl.ProxyPool, message string) {
+func (s Routes) recordEdit(r *http.Request, pool *crawl.ProxyPool, message string) {
 	s.Record(apiclient.Activity{
 		Action: apiclient.ActionEdit, Kind: "ProxyPool", Namespace: pool.Namespace, Name: pool.Name, Who: httpapi.CallerOf(r).Name, Message: message,
 	})

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/go-chi/chi/v5"
 	autoscalingv1 "k8s.io/api/autoscaling/v1"
@@ -29,13 +28,11 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
 	"example.com/fairlead/internal/proxies/poolimport"
-	"example.com/fairlead/internal/proxies/proxylist"
 )
 
 const (
 	// maxReplicas is the limit in the ProxyPool CRD.
-	maxReplicas      = 20_000
-	previewedProxies = 100
+	maxReplicas = 20_000
 )
 
 type poolList struct {
@@ -55,6 +52,7 @@ type Routes struct {
 	Namespaces      []string
 	ImportNamespace string
 	CheckProvider   func(ctx context.Context, name string) error
+	LinkKeyFile     string
 	Fleet           Fleet
 	Log             *slog.Logger
 	// Record adds an entry to the timeline.
@@ -187,7 +185,7 @@ func poolViewOf(p *crawl.ProxyPool) apiclient.Pool {
 	if p.Spec.List == nil {
 		return v
 	}
-	v.Desired, v.List = p.Status.DesiredReplicas, &apiclient.PoolList{Secret: p.ListSecretName()}
+	v.Desired, v.List = p.Status.DesiredReplicas, &apiclient.PoolList{Secret: p.ListSecretName(), Link: p.ListSecretName() != "" && p.DownloadsList()}
 	if u, err := url.Parse(p.Spec.List.URL); err == nil {
 		v.List.Host = u.Host // the rest may hold an API key
 	}
@@ -252,58 +250,6 @@ func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size i
 	}
 	target.ResourceVersion = "" // update unconditionally, so that a concurrent status write causes no conflict
 	return Scale(ctx, c, target, size)
-}
-
-func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, err error) {
-	var body apiclient.PoolImport
-	if err := httpapi.Decode(r, &body); err != nil {
-		return result, err
-	}
-	if (body.List == "") == (len(body.File) == 0) {
-		return result, httpapi.BadRequest("invalid_body", "set exactly one of list and file")
-	}
-	i := poolimport.Import{
-		Namespace: httpapi.PathParam(r, "namespace"), Name: httpapi.PathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
-		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
-		RotatingRemedy: "import it as a rotating pool", Who: httpapi.CallerOf(r).Name,
-	}
-	// An existing pool keeps its scheme if the request names none. Parse the list with that scheme, so that the
-	// preview matches the result.
-	pool := &crawl.ProxyPool{}
-	if s.Client.Get(r.Context(), keyOf(r), pool) == nil && pool.Spec.List != nil {
-		i.Scheme = cmp.Or(i.Scheme, string(pool.Spec.List.Scheme))
-	}
-	list, err := i.Read(append(body.File, body.List...))
-	if err != nil {
-		return result, httpapi.NewError(http.StatusUnprocessableEntity, "invalid_list", err.Error())
-	}
-	result = s.previewImport(&i, pool, list)
-	stored, err := i.Store(r.Context(), s.Client, body.DryRun)
-	if result.Created = stored.Created; err == nil && !body.DryRun {
-		s.Log.InfoContext(r.Context(), "imported a list", "pool", i.Namespace+"/"+i.Name, "proxies", result.Proxies, "client", httpapi.CallerOf(r).Name)
-		if stored.Created {
-			s.recordCreation(r, stored.Pool, fmt.Sprintf("created from a list of %d entries", result.Proxies))
-		}
-	}
-	return result, err
-}
-
-func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list *proxylist.List) apiclient.PoolImportResult {
-	var members []metav1.ObjectMeta
-	for _, p := range s.members(client.ObjectKey{Namespace: i.Namespace, Name: i.Name}) {
-		members = append(members, p.ObjectMeta)
-	}
-	change := i.Compare(pool, list, members)
-	warnings := []string{list.Warning(), team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
-	result := apiclient.PoolImportResult{
-		Proxies: len(list.Entries), Duplicates: list.Duplicates, InvalidLines: list.Invalid, Errors: list.Errors,
-		Added: change.Added, Removed: change.Removed, Excluded: change.Excluded,
-		Warning: strings.Join(slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), "; "),
-	}
-	for _, e := range list.Entries[:min(len(list.Entries), previewedProxies)] {
-		result.Entries = append(result.Entries, apiclient.PoolEntry{Scheme: e.Scheme, Host: e.Host, Port: e.Port, HasLogin: e.Username != "", Attributes: e.Attributes})
-	}
-	return result
 }
 
 // members returns the cached members of a pool, including those that are draining.
