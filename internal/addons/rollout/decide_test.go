@@ -39,6 +39,12 @@ func stagingWith(versions ...string) Report {
 	}
 	r := reportOf("shared")
 	r.Addons[0].Content = content
+
+	if strings.HasPrefix(versions[len(versions)-1], "degraded") {
+		r.Addons[0].Phase = addons.PhaseSynced
+		r.Addons[0].Health = addons.HealthDegraded
+	}
+
 	return r
 }
 
@@ -67,6 +73,7 @@ func TestVerdictByContent(t *testing.T) {
 		"soaked":                     {"soaked: tag=1, running: tag=2", "tag=1", "tag=2", ""},
 		"soaking":                    {"soaked: tag=1, soaking: tag=2", "tag=1", "tag=2", soaks},
 		"being tried":                {"soaked: tag=1, failed: tag=2", "tag=1", "tag=2", unsettled},
+		"rejected again":             {"soaked: tag=1, failed: tag=2, soaked: tag=1, degraded: tag=2", "tag=1", "tag=2", unsettled + ", and is not healthy"},
 		"rejected earlier":           {"soaked: tag=1, failed: tag=2, running: tag=3", "tag=1", "tag=2", failed},
 		"replaced too soon":          {"replaced: tag=2, running: tag=3", "tag=1", "tag=2", "waiting for approval: staging replaced commit m (tag) before the end of its soak: it got the value " + yesterday + ", and another " + yesterday},
 		"soaked before a bad change": {"soaked: tag=2, failed: tag=3", "tag=1", "tag=2", ""},

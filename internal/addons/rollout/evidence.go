@@ -119,9 +119,10 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 		}
 
 		// A superseded or reverted version proves nothing either way, so it counts only if there is no other.
+		// Of two that failed, the later one has the commit to revert.
 		candidate := d.findingOf(e, has, i)
 
-		rank := []int{1, d.distances[i], int(candidate.standing)}
+		rank := []int{1, d.distances[i], int(min(candidate.standing, rejected))}
 		if candidate.standing.hasVerdict() {
 			rank[0] = 0
 		}
