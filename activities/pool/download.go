@@ -54,6 +54,7 @@ func (a *Activities) download(ctx context.Context, from link, spec *crawl.PoolLi
 	if err != nil {
 		return nil, errors.New("invalid URL")
 	}
+
 	allow := func(next *http.Request, via []*http.Request) error {
 		// Vendors redirect to their storage. HTTPS rules out a cloud's metadata service and most local ones.
 		approved := from.approved && (next.URL.Host == req.URL.Host || next.URL.Scheme == "https")
@@ -62,6 +63,7 @@ func (a *Activities) download(ctx context.Context, from link, spec *crawl.PoolLi
 	if err := allow(req, nil); err != nil {
 		return nil, err
 	}
+
 	resp, err := (&http.Client{Timeout: downloadTimeout, CheckRedirect: allow}).Do(req)
 	if err != nil {
 		return nil, fetch.Bare(err)
@@ -159,6 +161,7 @@ func (a *Activities) allow(req *http.Request, via []*http.Request, approved bool
 		return fetch.Permanent("too many redirects")
 	}
 	req.Header.Del("Referer") // The header would reveal an API key in the previous URL.
+
 	if approved {
 		return nil
 	}
@@ -169,5 +172,6 @@ func (a *Activities) allow(req *http.Request, via []*http.Request, approved bool
 			return nil
 		}
 	}
+
 	return fetch.Permanent("host %s is not allowed; add it to the worker's --pool-list-hosts, or on fairlead server give its link to `fairlead pool import`", req.URL.Host)
 }

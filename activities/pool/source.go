@@ -120,17 +120,22 @@ func (s *source) usableWith(applied crawl.PoolListStatus) bool {
 
 func (a *Activities) refresh(ctx context.Context, pool *crawl.ProxyPool, from link, members []crawl.Proxy, g guard) source {
 	spec, now := pool.Spec.List, a.Clock.Now()
+
 	if g.url != from.url {
 		g = guard{url: from.url}
 	}
+
 	d, err := a.download(ctx, from, spec)
 	if err == nil {
 		err = g.admit(d, members, now)
 	}
 	interval := crawl.DurationOr(spec.RefreshInterval, defaultRefresh)
+
 	s := source{generation: pool.Generation, sequence: appliedList(pool).Sequence, guard: g, secretVersion: from.secretVersion}
 	if err != nil {
-		s.err, s.expires = fmt.Errorf("download the list: %w", err), now.Add(min(interval, retryInterval))
+		s.err = fmt.Errorf("download the list: %w", err)
+		s.expires = now.Add(min(interval, retryInterval))
+
 		return s
 	}
 	s.list, s.wanted, s.revision, s.expires = d.list, listMembers(pool, d.list.Entries), revision(d.list.Entries), now.Add(interval)
@@ -153,6 +158,7 @@ func (a *Activities) readSecret(ctx context.Context, pool *crawl.ProxyPool) (sec
 
 func (a *Activities) loadSecret(ctx context.Context, pool *crawl.ProxyPool) source {
 	spec, ref := pool.Spec.List, pool.Spec.List.SecretRef
+
 	secret, failed := a.readSecret(ctx, pool)
 	switch last := a.cached(pool); {
 	case failed.err != nil:

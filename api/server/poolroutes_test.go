@@ -165,9 +165,12 @@ func TestAPoolThatScalesToZeroWakesToTheSizeThatItHad(t *testing.T) {
 		{"old", `{"min":0,"idleAfter":"1m"}`, `{"min":0,"max":9,"idleAfter":"1m0s"}`},
 		{"old", `{"wakeTo":2}`, `"wakeTo":2}`},
 	} {
-		method, path := http.MethodPatch, "/v1/pools/crawl/"+step.pool
+		method := http.MethodPatch
+		path := "/v1/pools/crawl/" + step.pool
+
 		if step.pool == "" {
-			method, path = http.MethodPost, "/v1/pools"
+			method = http.MethodPost
+			path = "/v1/pools"
 		}
 
 		if r := w.do(method, path, step.body, as["operator"]); !strings.Contains(r.text, step.want) {

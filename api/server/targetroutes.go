@@ -66,6 +66,7 @@ func (s *server) setTarget(r *http.Request, c api.SiteChange) (api.Change, error
 		}
 		e.set(settings, rule)
 		s.warnOfUnknownPools(e, c.Pool)
+
 		if !adds && len(settingsOf(e.entry(), "target", "includeSubdomains", "inherit")) == 0 {
 			e.Message += ", and with that its entry"
 			e.remove()
@@ -159,6 +160,7 @@ func (e *targetEdit) tree() targetTree {
 	if err != nil {
 		return nil // the edit fails when it validates the result
 	}
+
 	return policies.tree
 }
 
@@ -211,6 +213,7 @@ func (e *targetEdit) hasRule(rule *yaml.Node) bool {
 
 func (e *targetEdit) remove() {
 	e.list.Remove(e.index)
+
 	if general, _ := hostname.Match(e.tree(), e.target); general != nil {
 		e.warn("the entry of %s then applies to %s", general.Target, e.target)
 	}

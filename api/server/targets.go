@@ -265,7 +265,9 @@ func treeOf(entries []targetEntry) (tree targetTree, err error) {
 
 	for i := range entries {
 		e := &entries[i]
-		if e.Target, err = e.validate(); err != nil {
+
+		e.Target, err = e.validate()
+		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", e.line, err)
 		}
 

@@ -72,6 +72,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	if httpapi.CallerOf(r).Client == name {
 		change.Warnings = []string{"that is the token of this request"}
 	}
+
 	return change, s.editTokens(r, tokenChange{name, tokenRevoked}, "", dryRun, func(l *entryfile.List) error {
 		f, _ := parseTokens(l.Text()) // the edit has validated it
 		i := slices.IndexFunc(f.Tokens, func(e tokenEntry) bool { return e.Name == name })

@@ -37,6 +37,7 @@ func (r *runner) managePools(work *worker.Options) error {
 		return err
 	}
 	o := pool.Options{Client: r.live, Cache: r.mgr.GetClient(), ListHosts: r.poolListHosts, Clock: clock.RealClock{}, ProviderType: providers.Type}
+
 	o.LinkKeyFile = r.linkKeyFile()
 	if r.leaseAPI.URL != "" {
 		if o.API, err = apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1}); err != nil {
@@ -62,6 +63,7 @@ func (r *runner) servedPools(importNamespace string) *server.Pools {
 		return nil
 	}
 	proposed := cmp.Or(importNamespace, cmp.Or(r.manager.namespaces...), metav1.NamespaceDefault)
+
 	return &server.Pools{Client: r.live, Namespaces: r.manager.namespaces, ImportNamespace: proposed, CheckProvider: r.checkProvider, LinkKeyFile: r.linkKeyFile()}
 }
 

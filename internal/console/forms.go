@@ -184,6 +184,7 @@ func (r *request) settingsAmong(items []configured, err error) (map[string]json.
 	if err != nil {
 		return nil, err
 	}
+
 	for _, item := range items {
 		if item.Namespace == r.Form.Get("namespace") && item.Name == r.Form.Get("name") {
 			return item.Settings, nil

@@ -51,6 +51,7 @@ func importPool(r *request) error {
 	var page importPage
 	i, err := r.readImport()
 	page.Loaded = base64.StdEncoding.EncodeToString(append(i.File, i.Link...))
+
 	page.IsLink = i.Link != ""
 	if err != nil {
 		return r.show("import", "Import a list", page, &httpError{status: http.StatusBadRequest, Message: err.Error()})
@@ -77,12 +78,14 @@ func (r *request) readImport() (i client.PoolImport, err error) {
 	if err := r.ParseMultipartForm(maxImportForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // #nosec G120 -- the body is limited
 		return i, fmt.Errorf("the form cannot be read; a list is limited to 8 MiB: %w", err)
 	}
+
 	if i, err = r.readSource(); err != nil {
 		return client.PoolImport{}, err
 	}
 	field := func(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
 	i.Scheme, i.Format, i.ProbeURL, i.Attributes = field("scheme"), field("format"), field("probeURL"), map[string]string{}
 	i.Add = field("add") != ""
+
 	i.RefreshInterval = field("refreshInterval")
 	if field("name") == "" || field("namespace") == "" {
 		return i, errors.New("enter the pool's name and namespace")
@@ -143,5 +146,6 @@ func (r *request) readSource() (i client.PoolImport, err error) {
 		return i, errors.New("paste a list, or choose a file that is not empty, or give a link")
 	}
 	i.File, err = poolimport.Fit(list)
+
 	return i, err
 }

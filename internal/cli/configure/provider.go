@@ -22,6 +22,7 @@ func ProviderCommand() *cobra.Command {
 		Example: "  fairlead provider rm hetzner --yes",
 		Args:    oneName,
 	}
+
 	return group("provider", "Add, list, change and remove the clouds and addresses that run proxies",
 		addProviderCommand(), setProviderCommand(),
 		listCommand("List the providers with their health, instances and pools", (*client.Client).Providers, printProviders),

@@ -24,6 +24,7 @@ func TokenCommand() *cobra.Command {
 		Example: "  fairlead token revoke shop-crawler --yes",
 		Args:    oneName,
 	}
+
 	return group("token", "Create, list, change and revoke API tokens",
 		createTokenCommand(), setTokenCommand(),
 		listCommand("List the tokens with their limits and last use, and who still tries a revoked one", (*client.Client).Tokens, printTokens),

@@ -76,6 +76,7 @@ func poolRow(p client.Pool) []string {
 		if source, read = "secret "+l.Secret, "never"; l.Secret == "" {
 			source = "url " + l.Host
 		}
+
 		if l.Link {
 			source = "link in " + source
 		}

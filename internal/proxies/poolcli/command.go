@@ -91,6 +91,7 @@ command imports through the HTTP API.`,
 			if err != nil {
 				return err
 			}
+
 			if i.link == "" && !i.usesAPI(cmd) {
 				return i.importThroughKubernetes(cmd.Context(), list)
 			}
@@ -177,6 +178,7 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 	if i.dryRun {
 		return i.CheckRotating(i.Rotating != nil && *i.Rotating)
 	}
+
 	if err := i.confirm(change); err != nil {
 		return err
 	}
@@ -198,6 +200,7 @@ func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.
 // describeChange prints how many members the list adds and removes.
 func (i *importer) describeChange(ctx context.Context) (change poolimport.Change, err error) {
 	pool := &crawl.ProxyPool{}
+
 	err = i.cluster.Get(ctx, client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, pool)
 	if client.IgnoreNotFound(err) != nil {
 		return change, err
@@ -209,9 +212,11 @@ func (i *importer) describeChange(ctx context.Context) (change poolimport.Change
 	if warning := poolimport.OwnerWarning(pool); warning != "" {
 		i.warn("Warning:", warning)
 	}
+
 	if pool.DownloadsList() && pool.ListSecretName() != "" {
 		i.warn("Warning:", poolimport.WarningEndsDownloads)
 	}
+
 	list, err := proxylist.ParseFormat(i.Data(), scheme, i.Format)
 	if err != nil {
 		return change, err
@@ -227,6 +232,7 @@ func (i *importer) describeChange(ctx context.Context) (change poolimport.Change
 	}
 	change = i.Compare(pool, list, members)
 	i.printChange(change)
+
 	return change, nil
 }
 

@@ -57,6 +57,7 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 	if i.dryRun {
 		return nil
 	}
+
 	if err := i.confirm(change); err != nil {
 		return err
 	}

@@ -131,9 +131,12 @@ func (i *Import) normalizeScheme() (err error) {
 	if i.Scheme == "" {
 		return nil
 	}
-	if i.Scheme, err = proxylist.NormalizeScheme(i.Scheme); err != nil {
+
+	i.Scheme, err = proxylist.NormalizeScheme(i.Scheme)
+	if err != nil {
 		return errors.New("the scheme must be http, https or socks5")
 	}
+
 	return nil
 }
 
@@ -180,6 +183,7 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 			secret.Data = map[string][]byte{}
 		}
 		stored := secret.Data[ref.Key]
+
 		changes := !bytes.Equal(stored, i.data)
 		if i.joined && changes && !bytes.Equal(stored, i.base) {
 			return RefusedError("it holds entries that the import has not read, so nothing was added; retry, or import without adding")

@@ -20,7 +20,8 @@ import (
 
 const (
 	// keyList and keyLink differ, so that a pool never reads a link as a list while it changes from one to the other.
-	keyList, keyLink = "list", "link"
+	keyList = "list"
+	keyLink = "link"
 	// annotationImportedAt changes a link's Secret with each import, which makes the pool download the list at once.
 	annotationImportedAt = "crawl.example.com/imported-at"
 )

@@ -33,6 +33,7 @@ func (m *Manager) List(ctx context.Context) (all []api.Provider, err error) {
 		names = append(names, check.Name)
 		states[check.Name] = check.Status
 	}
+
 	var settings map[string]api.ProviderSettings
 	if m.Registry != nil {
 		names = m.Registry.Names()

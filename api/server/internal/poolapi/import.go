@@ -25,9 +25,11 @@ func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, 
 	if err := httpapi.Decode(r, &body); err != nil {
 		return result, err
 	}
+
 	if sources := slices.DeleteFunc([]int{len(body.List), len(body.File), len(body.Link)}, func(n int) bool { return n == 0 }); len(sources) != 1 {
 		return result, httpapi.BadRequest("invalid_body", "set exactly one of list and file, or a link")
 	}
+
 	if body.RefreshInterval != "" && body.Link == "" {
 		return result, httpapi.BadRequest("invalid_body", "a refresh interval applies only to a link")
 	}
@@ -91,10 +93,12 @@ func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list 
 		members = append(members, p.ObjectMeta)
 	}
 	change := i.Compare(pool, list, members)
+
 	warnings := []string{list.Warning(), team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
 	if pool.DownloadsList() {
 		warnings = append(warnings, poolimport.WarningEndsDownloads)
 	}
+
 	result := apiclient.PoolImportResult{
 		Proxies: len(list.Entries), Duplicates: list.Duplicates, InvalidLines: list.Invalid, Errors: list.Errors,
 		Added: change.Added, Removed: change.Removed, Excluded: change.Excluded,
@@ -103,6 +107,7 @@ func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list 
 	for _, e := range list.Entries[:min(len(list.Entries), previewedProxies)] {
 		result.Entries = append(result.Entries, apiclient.PoolEntry{Scheme: e.Scheme, Host: e.Host, Port: e.Port, HasLogin: e.Username != "", Attributes: e.Attributes})
 	}
+
 	return result
 }
 

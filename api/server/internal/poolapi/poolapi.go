@@ -185,7 +185,10 @@ func poolViewOf(p *crawl.ProxyPool) apiclient.Pool {
 	if p.Spec.List == nil {
 		return v
 	}
-	v.Desired, v.List = p.Status.DesiredReplicas, &apiclient.PoolList{Secret: p.ListSecretName(), Link: p.ListSecretName() != "" && p.DownloadsList()}
+
+	v.Desired = p.Status.DesiredReplicas
+	v.List = &apiclient.PoolList{Secret: p.ListSecretName(), Link: p.ListSecretName() != "" && p.DownloadsList()}
+
 	if u, err := url.Parse(p.Spec.List.URL); err == nil {
 		v.List.Host = u.Host // the rest may hold an API key
 	}

@@ -51,6 +51,7 @@ func settingsOf(spec *crawl.ProxyPoolSpec) *apiclient.PoolSettings {
 
 func setSize(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 	spec := &pool.Spec
+
 	autoscales := set.Min != nil || set.Max != nil || isSet(set.IdleAfter) || ptr.Deref(set.WakeTo, 0) != 0
 	switch {
 	case set.Replicas != nil && autoscales:
