@@ -87,7 +87,7 @@ func (p *peer) advice(err error, f *failover) string {
 		return "to accept it, set `insecureSkipVerify: true` for " + f.target.host + " in the targets file, or pass its CA as --gateway-target-ca"
 	}
 
-	if isProxyRefusal(err) && hostname.LooksPrivate(f.target.host) {
+	if refusesDestination(err) && hostname.LooksPrivate(f.target.host) {
 		return "if " + f.target.host + " is on your own network, add it to NO_PROXY"
 	}
 
@@ -104,12 +104,17 @@ func (p *peer) advice(err error, f *failover) string {
 	return ""
 }
 
-// isProxyRefusal reports whether err is a proxy's own response to a tunnel or a plain request.
-func isProxyRefusal(err error) bool {
-	_, tunnel := errors.AsType[*upstream.RefusedError](err)
-	page, ok := errors.AsType[*slots.Refusal](err)
+// refusesDestination reports whether err is a proxy's own response that it will not or cannot reach the target.
+func refusesDestination(err error) bool {
+	status := 0
 
-	return tunnel || ok && page.Code == "upstream_failed"
+	if tunnel, ok := errors.AsType[*upstream.RefusedError](err); ok {
+		status = tunnel.Head.Status
+	} else if page, ok := errors.AsType[*slots.Refusal](err); ok && page.Code == "upstream_failed" {
+		status = page.Status
+	}
+
+	return status == http.StatusForbidden || status >= http.StatusInternalServerError
 }
 
 func gotNoReply(err error) bool {
