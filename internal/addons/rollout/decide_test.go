@@ -196,6 +196,33 @@ func TestAChangeThatStagingCannotTestMayNeedApproval(t *testing.T) {
 	}
 }
 
+func TestAValueRemainsRejectedWhileStagingTriesItWithAnotherChange(t *testing.T) {
+	const bad = "soaked: tag=1 fix=0, failed: tag=2 fix=0, "
+
+	for name, c := range map[string]struct {
+		staging, proposed string
+		want              addons.HoldCause
+	}{
+		"an urgent fix on top":   {bad + "trying: tag=2 fix=1", "tag=2 fix=1", addons.HoldRejected},
+		"two commits on top":     {bad + "skipped: tag=2 fix=1, trying: tag=2 fix=2", "tag=2 fix=2", addons.HoldRejected},
+		"reverted, with a fix":   {bad + "failed: tag=2 fix=1, trying: tag=1 fix=1", "tag=1 fix=1", ""},
+		"replaced":               {bad + "trying: tag=3 fix=0", "tag=3 fix=0", ""},
+		"healthy with the fix":   {bad + "soaking: tag=2 fix=1", "tag=2 fix=1", ""},
+		"healthy in between":     {bad + "replaced: tag=2 fix=1, trying: tag=2 fix=2", "tag=2 fix=2", ""},
+		"tried for a first time": {"soaked: tag=1 fix=0, trying: tag=2 fix=0", "tag=2 fix=0", ""},
+	} {
+		j := Judge{Cluster: "staging", Report: stagingWith(strings.Split(c.staging, ", ")...), Soak: time.Hour, Git: line{}}
+		change := Change{Addon: "shop", FirstCommit: "m", Inputs: inputsOf(c.proposed), Running: sets.KeySet(inputsOf("tag=1 fix=0")), Now: noon}
+
+		got, err := j.Verdict(t.Context(), change)
+		check(t, err)
+
+		if got.Waits == "" || got.Cause != c.want {
+			t.Errorf("%s: verdict %+v, want a wait with the cause %q", name, got, c.want)
+		}
+	}
+}
+
 func TestCommitsThatComeFasterThanTheSoakNeedAttention(t *testing.T) {
 	for staging, want := range map[string]addons.HoldCause{
 		"soaked: a=1, replaced: a=2, replaced: a=3, soaking: a=4": addons.HoldBehind,

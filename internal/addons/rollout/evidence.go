@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/sets"
+
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -20,6 +22,8 @@ type evidence struct {
 	proposed Content
 	// known has the digests that any of the versions has, and dropped those of rejected versions that are no longer listed.
 	known, dropped Content
+	// counted has the varying names, except those of the proposed whole texts and lists.
+	counted sets.Set[uint32]
 	// distances has, for each version, the number of varying digests in which it differs from the proposed content.
 	distances []int
 	// values has, for each version, the sum of the varying digests of each name.
@@ -47,17 +51,17 @@ func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change 
 	}
 
 	// A whole text or list would count the difference of its entries again.
-	counted := namesOf(varying)
+	d.counted = namesOf(varying)
 	for _, f := range change.Proposed {
 		d.proposed.Insert(translate(f))
 
 		if f.Kind == WholeField {
-			counted.Delete(translate(f).name())
+			d.counted.Delete(translate(f).name())
 		}
 	}
 
 	for _, v := range d.versions {
-		d.distances = append(d.distances, len(withNames(v.Content.SymmetricDifference(d.proposed).Intersection(varying), counted)))
+		d.distances = append(d.distances, len(withNames(v.Content.SymmetricDifference(d.proposed).Intersection(varying), d.counted)))
 
 		values := map[uint32]Digest{}
 		for digest := range v.Content.Intersection(varying) {
@@ -143,6 +147,10 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 // findingOf returns what one version that has an edit says about it.
 func (d *evidence) findingOf(e edit, has presence, i int) finding {
 	f := finding{edit: e, standing: d.outcome(i), set: d.sourceOf(has.since(i)), exact: d.distances[i] == 0}
+	if f.standing == pending && d.retriesRejected(has, i) {
+		f.standing = failing
+	}
+
 	if f.standing >= rejected {
 		return f
 	}
@@ -166,6 +174,35 @@ func (d *evidence) findingOf(e edit, has presence, i int) finding {
 	}
 
 	return f
+}
+
+// retriesRejected reports whether an edit came with a change that failed, and version i still has all of that change.
+// A later commit, such as an urgent fix, does not lift the rejection until it is healthy.
+func (d *evidence) retriesRejected(has presence, i int) bool {
+	healthy := i - 1
+	for healthy >= 0 && d.versions[healthy].HealthySeconds == 0 {
+		healthy--
+	}
+
+	var before Content
+	if healthy >= 0 {
+		if has(healthy) {
+			return false
+		}
+
+		before = d.versions[healthy].Content
+	}
+
+	for k := healthy + 1; k < i; k++ {
+		tried := d.versions[k].Content
+		undone := tried.SymmetricDifference(before).Intersection(tried.SymmetricDifference(d.versions[i].Content))
+
+		if has(k) && d.outcome(k) == rejected && len(withNames(undone, d.counted)) == 0 {
+			return true
+		}
+	}
+
+	return false
 }
 
 // since returns the first of the consecutive versions up to i that have the edit.

@@ -44,7 +44,7 @@ const (
 	rejectedLongAgo
 	// rejected failed, or was rolled back.
 	rejected
-	// failing is rejected in the followed cluster's newest version.
+	// failing is in the followed cluster's newest version, which has failed or repeats a change that did.
 	failing
 )
 
