@@ -155,3 +155,27 @@ func TestEveryDifferenceBetweenTwoRendersIsJudged(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.6.0 recorded no whole texts and lists, so only the revert itself has them.
+func TestARevertToWhatSoakedBeforeTheUpgradeDoesNotWait(t *testing.T) {
+	good := fieldsWith("two", "size = 1\nlevel = info")
+	bad := fieldsWith("two", "size = 2\nlevel = info")
+	recorded := slices.DeleteFunc(slices.Clone(good), func(f rollout.Field) bool { return f.Kind == rollout.WholeField })
+
+	theirs := rollout.Addon{Name: "web", Content: &rollout.ContentReport{Current: true}, Rendered: &addons.ContentHistory{Format: rollout.WholeFormat}}
+	rollout.Append(&theirs.Content.ContentHistory, rollout.Content{1: {}}, noon)
+
+	for _, fields := range [][]rollout.Field{recorded, bad, good} {
+		rollout.AppendFields(theirs.Rendered, fields, nil, noon)
+	}
+
+	theirs.Rendered.Records[0].HealthySeconds = 1
+	theirs.Rendered.Records[1].HealthySeconds = 1
+
+	change := rollout.Change{Addon: "web", FirstCommit: "m", Rendered: &rollout.Rendering{Running: bad, Proposed: good}}
+
+	v, err := rollout.Judge{Cluster: "staging", Report: rollout.Report{Time: noon, Addons: []rollout.Addon{theirs}}}.Verdict(t.Context(), change)
+	if err != nil || v != (rollout.Verdict{}) {
+		t.Errorf("verdict = %+v, error = %v, want neither", v, err)
+	}
+}

@@ -70,7 +70,9 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 			inputsObject = true
 		}
 
-		if e.explained && !f.standing.objects() {
+		// The entries wait for their own soak. They may have soaked in a version for which 0.6.0 recorded no whole.
+		entriesDecide := !f.standing.objects() || matched && f.standing <= pending
+		if e.explained && entriesDecide {
 			f.standing = implied
 		}
 		findings = append(findings, f)
