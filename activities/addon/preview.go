@@ -61,7 +61,18 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	if mayBeHeld(o, observed) {
 		out.Holds, err = a.holdsOfPlan(ctx, o, observed)
 	}
-	return out, err
+
+	return withRejectionFirst(out), err
+}
+
+// withRejectionFirst drops the wait for a dependency's change from a plan that a followed cluster has rejected. The status
+// shows only the first wait, and one approval overrides both. The end of the hold causes a new preview.
+func withRejectionFirst(p wire.AddonPreview) wire.AddonPreview {
+	if p.Holds.Follow.Cause == string(addons.HoldRejected) {
+		p.WaitsForChange = ""
+	}
+
+	return p
 }
 
 // mayBeHeld reports whether there is work for a hold to stop. A sync in progress may have only hooks or its health
