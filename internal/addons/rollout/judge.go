@@ -1,4 +1,3 @@
-// Package rollout decides whether the followed clusters have run a change to an add-on, and stores the freeze.
 package rollout
 
 import (
