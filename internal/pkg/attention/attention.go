@@ -13,9 +13,9 @@ import (
 
 // Types of finding, which are also the types of notification.
 const (
-	// ApprovalNeeded means that an add-on's plan or a GitSync's mass removal waits for approval. It is sent again for
-	// each new plan, and links to the diff. It is resolved when the add-on is synced or rolled back, or no removal is
-	// pending.
+	// ApprovalNeeded means that an add-on's plan or a GitSync's mass removal waits for approval. That includes a hold
+	// with the cause `Untested` or `Stalled`: docs/addons/follow.md#what-goes-ahead. It is sent again for each new plan,
+	// and links to the diff. It is resolved when the add-on is synced or rolled back, or no removal is pending.
 	ApprovalNeeded = "approval-needed"
 	// SyncFailed means that an add-on has entered `Error` or `Blocked`. It is resolved at `Synced` or `OutOfSync`.
 	SyncFailed = "sync-failed"
