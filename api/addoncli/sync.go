@@ -73,6 +73,7 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, sanitize(healthSuffix(before.Addon)))
 		return err
 	}
+
 	if err := s.confirmRejected(cmd, before, plan); err != nil {
 		return err
 	}
@@ -99,9 +100,11 @@ func (s *syncOptions) confirmRejected(cmd *cobra.Command, a client.AddonDetails,
 
 	cmd.PrintErrln("warning: this plan includes a rejected change: " + sanitize(a.Rejected))
 	cmd.PrintErrln("to apply only the rest, revert that change in git first")
+
 	if s.yes || !s.terminal(cmd.InOrStdin()) {
 		return nil
 	}
+
 	return prompt.Continue(cmd)
 }
 

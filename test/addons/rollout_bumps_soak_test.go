@@ -45,6 +45,7 @@ func TestSoakChartBumpsNeedNoApproval(t *testing.T) {
 			definitions := func(version string) map[string]string {
 				definition := fmt.Sprintf("name: %[1]s\nnamespace: CLUSTER\ncreateNamespace: true\nhelm: {repo: %[2]q, chart: %[1]s, version: %[3]s}\nvalues: %[4]s\n",
 					chart, url, version, ownValues[chart])
+
 				return map[string]string{
 					"staging/app.yaml":    strings.ReplaceAll(definition, "CLUSTER", "staging"),
 					"production/app.yaml": strings.ReplaceAll(definition, "CLUSTER", "production"),
@@ -91,6 +92,7 @@ func serveVersions(t *testing.T) (url string, versions map[string][]string) {
 	index := "apiVersion: v1\nentries:\n"
 	for chart, all := range versions {
 		slices.SortFunc(all, func(a, b string) int { return semver.MustParse(a).Compare(semver.MustParse(b)) })
+
 		index += "  " + chart + ":\n"
 		for _, version := range all {
 			index += fmt.Sprintf("    - {name: %[1]s, version: %[2]s, urls: [%[1]s-%[2]s.tgz]}\n", chart, version)
@@ -100,5 +102,6 @@ func serveVersions(t *testing.T) (url string, versions map[string][]string) {
 
 	server := httptest.NewServer(http.FileServer(http.Dir(served)))
 	t.Cleanup(server.Close)
+
 	return server.URL, versions
 }

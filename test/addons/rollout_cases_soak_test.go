@@ -137,8 +137,10 @@ func readCase(t *testing.T, input, name string) map[string]string {
 		for _, cluster := range []string{"staging", "production"} {
 			files[strings.Replace(file, "addons/", cluster+"/", 1)] = strings.ReplaceAll(string(data), ": shop\n", ": "+name+"\n")
 		}
+
 		return err
 	}))
+
 	return files
 }
 
@@ -159,6 +161,7 @@ func (p *pipeline) install(t *testing.T, name string, files map[string]string) p
 
 	patch := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"approveUntested":true}}`))
 	p.production.must(p.production.client.Patch(t.Context(), follower, patch))
+
 	return c
 }
 
@@ -204,6 +207,7 @@ func (c promotedCase) awaitData(key, want string) {
 
 func (c promotedCase) wantText(got string, texts ...string) {
 	c.Helper()
+
 	if !containsAll(got, texts) {
 		c.Fatalf("got %q, want %q in it", got, texts)
 	}
@@ -215,5 +219,6 @@ func containsAll(text string, parts []string) bool {
 			return false
 		}
 	}
+
 	return true
 }

@@ -32,6 +32,7 @@ func playSettings(t *testing.T, from, to uint64) (sum tally) {
 			s.await(3)
 		})
 	}
+
 	return sum
 }
 
@@ -71,6 +72,7 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 
 	s.promoted = s.values
 	s.main = gittest.New(t, s.values.files(s.remediation))
+
 	s.release = s.main
 	if random.IntN(3) == 0 {
 		s.layout = separate
@@ -123,6 +125,7 @@ func (s *settingsRun) step() {
 		s.note("staging is rolled back")
 		running := tip(s.pair.staging.ran).tag
 		s.rollBackStaging()
+
 		if tip(s.pair.staging.ran).tag != running {
 			s.undone = append(s.undone, running)
 		}
@@ -143,6 +146,7 @@ func (s *settingsRun) draw(name string, bad bool) string {
 	case slices.Contains(goodSwitches, name):
 		return fmt.Sprint(s.values.effective("staging")[name] == "false")
 	}
+
 	return s.next(valuePart, bad)
 }
 
@@ -152,6 +156,7 @@ func (s *settingsRun) override(name string) {
 	if s.random.IntN(2) == 0 {
 		value = s.draw(name, false)
 	}
+
 	if name == "port" && s.random.IntN(2) == 0 {
 		name = "forcedPort"
 	}
@@ -200,12 +205,14 @@ func (s *settingsRun) push(next valuesFiles) {
 	if maps.EqualFunc(next, s.values, maps.Equal) {
 		return
 	}
+
 	if !maps.Equal(next.effective("production"), s.values.effective("production")) {
 		s.tally.changes++
 	}
 
 	s.note("%s: commit %v", s.now().Format(time.TimeOnly), next)
 	s.values = next
+
 	s.commits[s.main] = s.main.Push("Change", next.files(s.remediation))
 	if s.layout == oneBranch {
 		s.promoted = next
@@ -258,12 +265,14 @@ func (s *settingsRun) answer(hold wire.AddonHold, content string) bool {
 // stagingRuns reports whether staging is healthy with every value that production would change.
 func (s *settingsRun) stagingRuns(proposed knobs) bool {
 	staged, ran := s.runs()
+
 	theirs := parseSettings(tip(staged).tag)
 	for name, value := range proposed {
 		if value != parseSettings(tip(ran).tag)[name] && value != theirs[name] {
 			return false
 		}
 	}
+
 	return tip(staged).healthy
 }
 
@@ -287,6 +296,7 @@ func (s *settingsRun) ranUnasked() string {
 			}
 		}
 	}
+
 	return ""
 }
 
@@ -314,6 +324,7 @@ func (s *settingsRun) notArrived() string {
 		s.tally.needless++
 		s.Logf("needless hold at %s: %s", s.now().Format(time.TimeOnly), hold)
 	}
+
 	return ""
 }
 

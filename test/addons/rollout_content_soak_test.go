@@ -33,6 +33,7 @@ func TestSoakPromotionFailsClosed(t *testing.T) {
 	sum := playSettings(t, first, first+sequences)
 	percent := 100 * float64(sum.needless) / float64(sum.changes)
 	t.Logf("%d changes, %d questions, %d of them needless: %.1f %% of the changes", sum.changes, sum.questions, sum.needless, percent)
+
 	if percent >= maxNeedlessPercent {
 		t.Errorf("want under %d %%", maxNeedlessPercent)
 	}

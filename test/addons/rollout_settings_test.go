@@ -76,9 +76,11 @@ func defaultSettings() knobs {
 	for _, name := range sharedSettings {
 		s[name] = "false"
 	}
+
 	for _, name := range uniqueSettings {
 		s[name] = "v0"
 	}
+
 	return s
 }
 
@@ -103,6 +105,7 @@ func (s knobs) broken() string {
 			return name
 		}
 	}
+
 	return ""
 }
 
@@ -121,6 +124,7 @@ func (f valuesFiles) clone() valuesFiles {
 	for name, values := range f {
 		out[name] = maps.Clone(values)
 	}
+
 	return out
 }
 
@@ -129,10 +133,12 @@ func (f valuesFiles) effective(cluster string) knobs {
 	s := defaultSettings()
 	maps.Copy(s, f["common"])
 	maps.Copy(s, f[cluster])
+
 	if port, forced := s["forcedPort"]; forced {
 		s["port"] = port
 		delete(s, "forcedPort")
 	}
+
 	return s
 }
 
@@ -148,8 +154,10 @@ func (f valuesFiles) files(remediation bool) map[string]string {
 		files["values/"+cluster+".yaml"] = f[cluster].String()
 		files[cluster+"/app.yaml"] = "name: app\nnamespace: app\ngit: {path: chart}\nvaluesFiles: [values/common.yaml, values/" + cluster + ".yaml]\n"
 	}
+
 	if remediation {
 		files["staging/app.yaml"] += "remediation: {rollback: true, timeout: 5m}\n"
 	}
+
 	return files
 }

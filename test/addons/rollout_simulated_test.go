@@ -89,6 +89,7 @@ func (s *stagedRun) connect() *simulatedPair {
 	t.Cleanup(server.Close)
 	p.production = newSimulated(t, p.clock, s.gitSync(true, 3*tick, server.URL))
 	s.clusterPair = p
+
 	return p
 }
 
@@ -221,6 +222,7 @@ func (c *simulated) step(poll bool) {
 	if len(c.ran) > 0 {
 		c.ran[len(c.ran)-1].to = c.Now()
 	}
+
 	if poll && (c.idle == nil || !c.idle()) {
 		_, err := c.syncer.Sync(c.Context(), wire.GitSyncRef{Name: "app"})
 		c.must(err)
@@ -232,6 +234,7 @@ func (c *simulated) step(poll bool) {
 	if c.status.Sync != nil {
 		c.rollBack(wire.AddonRollback{Revision: a.Status.LastHealthy(), SourceHash: c.status.Sync.Hash, Automatic: true})
 	}
+
 	sourceMayChange := poll && !a.SourcePinned()
 	if a.Generation != c.status.ObservedGeneration || sourceMayChange {
 		c.render(c.app())
@@ -266,6 +269,7 @@ func (c *simulated) step(poll bool) {
 			return
 		}
 	}
+
 	if !reflect.DeepEqual(s, c.status) || c.autoscales {
 		c.publish(s, c.plannedDigest, nil)
 	}
@@ -336,6 +340,7 @@ func (c *simulated) deploymentOf(set manifest.Set) (tag string, healthy bool) {
 	i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.GetKind() == "Deployment" })
 	c.must(runtime.DefaultUnstructuredConverter.FromUnstructured(set.Objects[i].Object, &d))
 	tag = tagOf(d.Spec.Template)
+
 	return tag, !parseTag(tag).bad()
 }
 
