@@ -20,6 +20,9 @@ import (
 // an image pull.
 const podStartTimeout = 5 * time.Minute
 
+// crashLoopRestarts allows for a pod that restarts while it waits for its database.
+const crashLoopRestarts = 3
+
 // capacity counts the pods that a workload should have, and those that are ready.
 type capacity struct{ want, ready int }
 
@@ -111,9 +114,17 @@ func isStarting(p corev1.Pod, now time.Time) bool {
 	return !crashed && now.Sub(p.CreationTimestamp.Time) < podStartTimeout
 }
 
+// isStuck reports whether an unready pod will not recover by waiting. One that is ready between its crashes never reaches
+// podStartTimeout.
 func isStuck(p corev1.Pod, now time.Time) bool {
+	loops := func(s corev1.ContainerStatus) bool {
+		return s.RestartCount >= crashLoopRestarts && s.State.Waiting != nil && s.State.Waiting.Reason == "CrashLoopBackOff"
+	}
+
 	c := readyCondition(p)
-	return c.Status != corev1.ConditionTrue && now.Sub(c.LastTransitionTime.Time) >= podStartTimeout
+	crashLoops := slices.ContainsFunc(slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses), loops)
+
+	return c.Status != corev1.ConditionTrue && (crashLoops || now.Sub(c.LastTransitionTime.Time) >= podStartTimeout)
 }
 
 // readyCondition returns a pod's Ready condition. A pod without one has been unready since its creation.

@@ -31,17 +31,24 @@ var (
 	startingPod    = podState{corev1.ConditionFalse, time.Second, time.Second, 0}
 	restartingPod  = podState{corev1.ConditionFalse, time.Hour, time.Second, 1}
 	newCrashingPod = podState{corev1.ConditionFalse, time.Minute, time.Second, 2}
+	loopingPod     = podState{corev1.ConditionFalse, time.Hour, time.Second, 4}
 	stuckPod       = podState{corev1.ConditionFalse, 6 * time.Minute, 6 * time.Minute, 0}
 )
 
 func (p podState) times(n int) []podState { return slices.Repeat([]podState{p}, n) }
 
 func (p podState) pod(name string) *corev1.Pod {
+	var state corev1.ContainerState
+
+	if p.restarts > 2 {
+		state.Waiting = &corev1.ContainerStateWaiting{Reason: "CrashLoopBackOff"}
+	}
+
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, Labels: map[string]string{"app": "web"}, CreationTimestamp: metav1.NewTime(time.Now().Add(-p.age))},
 		Status: corev1.PodStatus{
 			Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: p.ready, LastTransitionTime: metav1.NewTime(time.Now().Add(-p.since))}},
-			ContainerStatuses: []corev1.ContainerStatus{{RestartCount: p.restarts}},
+			ContainerStatuses: []corev1.ContainerStatus{{Name: "web", RestartCount: p.restarts, State: state}},
 		},
 	}
 }
@@ -80,6 +87,7 @@ func TestRolledOutWorkloadIsJudgedByWhetherItServes(t *testing.T) {
 		"a StatefulSet grows in order":  {workload("StatefulSet", 2, 5, 2, 1, ""), []podState{runningPod, startingPod}, healthy},
 		"new nodes":                     {workload("DaemonSet", 2, 3, 3, 1, ""), append(startingPod.times(2), runningPod), healthy},
 		"one of two pods restarts":      {web(2, 1), []podState{runningPod, restartingPod}, healthy},
+		"one of three pods crash-loops": {web(3, 2), append(runningPod.times(2), loopingPod), progressing("2 of 3 replicas are available; container web waits: CrashLoopBackOff")},
 		"a new pod never starts":        {web(11, 10), append(runningPod.times(10), stuckPod), progressing("10 of 11 replicas are available")},
 		"a quota stops the scaling":     {workload("Deployment", 2, 11, 10, 10, quota), nil, progressing("10 of 11 replicas are created: exceeded quota")},
 		"a third of the pods is lost":   {web(9, 6), append(runningPod.times(6), restartingPod.times(3)...), progressing("6 of 9 replicas are available")},
