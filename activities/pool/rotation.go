@@ -24,5 +24,5 @@ func (s *snapshot) unmarkedRotation() (reason, message string) {
 	}
 
 	return crawl.ReasonAllExitsRotate, "the exit address changes with each connection, but the pool is not marked as rotating; " +
-		"import the list again with --rotating, or set spec.template.spec.rotating"
+		"import the list again with --rotating"
 }

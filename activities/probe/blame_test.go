@@ -52,6 +52,15 @@ func TestBrokenProxiesAreBlamed(t *testing.T) {
 	}
 }
 
+func TestPaymentRequiredNamesThePlan(t *testing.T) {
+	vendor := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusPaymentRequired) })
+
+	r := probe.New(probe.Options{}).Probe(t.Context(), targetFor(t, endpoint(t, vendor), serve(t, echo)))
+	if !strings.Contains(r.Message, "plan may be used up") {
+		t.Errorf("message = %q, want the vendor's plan", r.Message)
+	}
+}
+
 func TestCachedResponseDoesNotPass(t *testing.T) {
 	up := serve(t, echo) + "/"
 	proxy := serve(t, func(w http.ResponseWriter, r *http.Request) {

@@ -12,7 +12,7 @@ import (
 func TestProbeURLThatAnExitCannotFetchBlamesNoProxy(t *testing.T) {
 	for header, says := range map[string]string{
 		exitrefusal.HeaderUnroutable: "has no IPv6 address",
-		exitrefusal.HeaderDenied:     "process.allowDestinations",
+		exitrefusal.HeaderDenied:     "--allow-destinations",
 	} {
 		proxy := endpoint(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set(header, "2001:db8::1")

@@ -35,7 +35,7 @@ func (resp response) judge(c Check) Result {
 	case resp.fromProxy:
 		return resp.judgeProxyResponse()
 	case resp.status != c.ExpectedStatus && isBlockingStatus(resp.status):
-		return failed(Blocked, "%s answered %d, expected %d; set healthCheck.url to a URL that accepts this proxy, or change expectedStatus", where, resp.status, c.ExpectedStatus)
+		return failed(Blocked, "%s answered %d, expected %d; choose a probe URL (--probe-url, --default-probe-url) that accepts this proxy, or expect that status", where, resp.status, c.ExpectedStatus)
 	case resp.status != c.ExpectedStatus:
 		return failed(Dead, "%s answered %d, expected %d", where, resp.status, c.ExpectedStatus)
 	case !bytes.Contains(resp.body, []byte(c.BodyContains)):
@@ -48,11 +48,11 @@ func (resp response) judge(c Check) Result {
 // That says nothing about the proxy's health, and a replacement would not help.
 func (resp response) judgeExitRefusal() (r Result, refused bool) {
 	if version := exitrefusal.Version(resp.header.Get(exitrefusal.HeaderUnroutable)); version != "" {
-		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; set healthCheck.url to a URL that has one", origin(resp.url), version), true
+		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; choose a probe URL (--probe-url, --default-probe-url) that has one", origin(resp.url), version), true
 	}
 	if resp.header.Get(exitrefusal.HeaderDenied) != "" {
-		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; set healthCheck.url to a public URL, "+
-			"or list the address in process.allowDestinations and replace the proxy", origin(resp.url)), true
+		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; choose a public --default-probe-url, "+
+			"or allow the address with `fairlead provider set NAME --allow-destinations` and replace the proxy", origin(resp.url)), true
 	}
 	return Result{}, false
 }
@@ -72,7 +72,7 @@ func (resp response) judgeError() Result {
 	socks := errors.As(resp.err, &op) && op.Op == "socks connect"
 	switch {
 	case socks && strings.Contains(op.Err.Error(), "authentication"):
-		return failed(Auth, "the proxy rejected the login (%s); check it in authSecretRef or the pool's list", op.Err)
+		return failed(Auth, "the proxy rejected the login (%s); correct it in the pool's list and run `fairlead pool import` again, or in the proxy's Secret", op.Err)
 	case socks && strings.Contains(op.Err.Error(), "not allowed by ruleset"):
 		return failed(Forbidden, "the proxy refused to connect to %s; check its access rules", origin(resp.url))
 	}
@@ -83,7 +83,9 @@ func (resp response) judgeProxyResponse() Result {
 	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", squidErrorCode.FindString(resp.header.Get(squidError))))
 	switch {
 	case resp.status == http.StatusProxyAuthRequired, resp.status == http.StatusUnauthorized, resp.header.Get("Proxy-Authenticate") != "":
-		return failed(Auth, "the proxy rejected the login (%s); check it in authSecretRef or the pool's list", status)
+		return failed(Auth, "the proxy rejected the login (%s); correct it in the pool's list and run `fairlead pool import` again, or in the proxy's Secret", status)
+	case resp.status == http.StatusPaymentRequired:
+		return failed(Forbidden, "the proxy answered 402; the vendor's plan may be used up, so check the account")
 	case isClientError(resp.status):
 		return failed(Forbidden, "the proxy refused to fetch %s (%s); check the login and the proxy's access rules", origin(resp.url), status)
 	}
@@ -94,7 +96,7 @@ func (resp response) explain() string {
 	var op *net.OpError
 	switch {
 	case errors.Is(resp.err, context.DeadlineExceeded), errors.Is(resp.err, os.ErrDeadlineExceeded):
-		return "no answer in time (healthCheck.timeout)"
+		return "no answer within the timeout of the health check"
 	case errors.As(resp.err, &op) && op.Op == "proxyconnect":
 		return fmt.Sprintf("cannot use the proxy: %s", op.Err)
 	case strings.Contains(resp.err.Error(), `malformed HTTP response "\x05`):

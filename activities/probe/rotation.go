@@ -34,7 +34,7 @@ func (e *Engine) probeForRotation(ctx context.Context, t Target) Result {
 
 	if previous.Verdict == exitRotates || e.findsOtherExits(ctx, t, r.ExitIP) {
 		r.Verdict = exitRotates
-		r.Message = "each connection has another exit address, which requires spec.rotating (fairlead pool import --rotating)"
+		r.Message = "each connection has another exit address, so the proxy must be marked as rotating (fairlead pool import --rotating)"
 	}
 
 	return r

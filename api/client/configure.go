@@ -123,6 +123,10 @@ type ConfiguredSite struct {
 	Target string `json:"target"`
 	// Settings describes the entry for people, on one line.
 	Settings string `json:"settings"`
+	// Description says in sentences what applies to the site, including what it inherits.
+	Description string `json:"description,omitempty"`
+	// Own has the limits that the entry itself sets, and IncludeSubdomains.
+	Own SiteSettings `json:"own,omitzero"`
 }
 
 // The types of provider that AddProvider accepts.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -79,16 +80,21 @@ type Error struct {
 	RequestID string
 	// RetryAfter is the suggested delay before retrying, or 0.
 	RetryAfter time.Duration
+	// Field, if set, is the JSON name of the wrong field of the request.
+	Field string
 }
 
 func (e *Error) Error() string {
 	if e.Code == "" {
 		return fmt.Sprintf("not a Fairlead API response: HTTP %d %s", e.Status, http.StatusText(e.Status))
 	}
+
+	message := strings.TrimPrefix(e.Field+": "+e.Message, ": ")
+
 	if e.RequestID == "" {
-		return fmt.Sprintf("%s: %s", e.Code, e.Message)
+		return fmt.Sprintf("%s: %s", e.Code, message)
 	}
-	return fmt.Sprintf("%s: %s (request %s)", e.Code, e.Message, e.RequestID)
+	return fmt.Sprintf("%s: %s (request %s)", e.Code, message, e.RequestID)
 }
 
 // Unwrap returns the sentinel error for Code, if there is one.
@@ -119,12 +125,14 @@ func decodeError(status int, header http.Header, body []byte) error {
 	var payload struct {
 		Error             string `json:"error"`
 		Message           string `json:"message"`
+		Field             string `json:"field"`
 		RequestID         string `json:"requestID"`
 		RetryAfterSeconds int64  `json:"retryAfterSeconds"`
 	}
 	e := &Error{Status: status}
 	if json.Unmarshal(body, &payload) == nil {
 		e.Code, e.Message, e.RequestID = payload.Error, payload.Message, payload.RequestID
+		e.Field = payload.Field
 		e.RetryAfter = time.Duration(payload.RetryAfterSeconds) * time.Second
 	}
 	if seconds, err := strconv.Atoi(header.Get("Retry-After")); err == nil && e.RetryAfter == 0 {

@@ -37,7 +37,8 @@ type PoolSettings struct {
 	ResetDay *int32 `json:"resetDay,omitempty"`
 
 	// Exclude removes members of a list, also from later versions of the list, and Include undoes that. Each item is
-	// a member's name, host or host:port. In a response, Exclude has everything that is excluded.
+	// a member's name, host or host:port, or in Exclude its exit address. In a response, Exclude has everything that is
+	// excluded.
 	Exclude []string `json:"exclude,omitempty"`
 	Include []string `json:"include,omitempty"`
 }

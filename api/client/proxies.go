@@ -29,8 +29,10 @@ type ProxyStatus struct {
 	Attributes    map[string]string `json:"attributes"`
 	LatencyMillis int64             `json:"latencyMillis"`
 	ExitIP        string            `json:"exitIP,omitempty"`
-	ActiveLeases  int               `json:"activeLeases"`
-	MaxLeases     int               `json:"maxLeases"`
+	// SameExitAs names another proxy with this exit address, as namespace/name. Sites see the two as one.
+	SameExitAs   string `json:"sameExitAs,omitempty"`
+	ActiveLeases int    `json:"activeLeases"`
+	MaxLeases    int    `json:"maxLeases"`
 	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists up to ten of them:
 	// those that end last.
 	CoolingDown     int        `json:"coolingDown,omitempty"`

@@ -53,9 +53,14 @@ func (e *SiteEntry) notes(limited bool) (notes []string) {
 		settings = append(settings, "no limits")
 	}
 	for _, s := range []string{
-		optionalSetting("block", e.Block), setting("pool", e.Pool), setting("requestsPerTunnel", e.RequestsPerTunnel),
-		optionalSetting("slowDown", e.SlowDown), setting("retryAfter", e.RetryAfter), optionalSetting("intercept", e.Intercept),
-		optionalSetting("requireIntercept", e.RequireIntercept), optionalSetting("insecureSkipVerify", e.InsecureSkipVerify),
+		switched(e.Block, "blocked", "not blocked"),
+		setting("through the pool %s", e.Pool),
+		setting("a new tunnel after %d requests", e.RequestsPerTunnel),
+		switched(e.SlowDown, "slowed down after refusals", "never slowed down"),
+		setting("a Retry-After pauses the %s", e.RetryAfter),
+		switched(e.Intercept, "interception allowed", "never intercepted"),
+		switched(e.RequireIntercept, "opaque tunnels refused", "opaque tunnels allowed"),
+		switched(e.InsecureSkipVerify, "any certificate accepted", "certificates verified"),
 	} {
 		if s != "" {
 			settings = append(settings, s)
@@ -70,18 +75,23 @@ func (e *SiteEntry) notes(limited bool) (notes []string) {
 	return notes
 }
 
-func setting[T comparable](name string, value T) string {
+// setting formats a value, or returns "" if it is not set.
+func setting[T comparable](format string, value T) string {
 	if value == *new(T) {
 		return ""
 	}
-	return fmt.Sprintf("%s: %v", name, value)
+	return fmt.Sprintf(format, value)
 }
 
-func optionalSetting(name string, value *bool) string {
-	if value == nil {
+func switched(value *bool, on, off string) string {
+	switch {
+	case value == nil:
 		return ""
+	case *value:
+		return on
 	}
-	return fmt.Sprintf("%s: %t", name, *value)
+
+	return off
 }
 
 func (r SiteBanRule) describe() string {

@@ -88,10 +88,10 @@ func printFleet(w io.Writer, proxies []client.ProxyStatus) error {
 		_, err := fmt.Fprintln(w, "No proxies found.")
 		return err
 	}
-	t := cli.NewTable(w, "PROXY", "PHASE", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "MESSAGE")
+	t := cli.NewTable(w, "PROXY", "PHASE", "EXIT", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "MESSAGE")
 	ready, leases := 0, 0
 	for _, p := range proxies {
-		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), leaseUsage(p), cooldowns(p), printable(p.Message))
+		t.Row(p.Namespace+"/"+p.Name, p.Phase, printable(p.ExitIP), address(p), latency(p), leaseUsage(p), cooldowns(p), message(p))
 		leases += p.ActiveLeases
 		if p.Lendable {
 			ready++
@@ -130,7 +130,7 @@ func showProxy(ctx context.Context, api *client.Client, w io.Writer, output cli.
 
 // resolveName finds the proxy for a name, with or without a namespace, or for an address or exit IP.
 func resolveName(ctx context.Context, api *client.Client, arg string) (namespace, name string, err error) {
-	if namespace, name, ok := strings.Cut(arg, "/"); ok {
+	if namespace, name, ok := strings.Cut(arg, "/"); ok && !strings.Contains(arg, "://") {
 		return namespace, name, nil
 	}
 	proxies, err := api.Proxies(ctx)
@@ -138,7 +138,7 @@ func resolveName(ctx context.Context, api *client.Client, arg string) (namespace
 		return "", "", err
 	}
 	proxies = slices.DeleteFunc(proxies, func(p client.ProxyStatus) bool {
-		return !slices.Contains([]string{p.Name, p.Host, p.ExitIP, net.JoinHostPort(p.Host, strconv.Itoa(p.Port))}, arg)
+		return !slices.Contains([]string{p.Name, p.Host, p.ExitIP, net.JoinHostPort(p.Host, strconv.Itoa(p.Port)), address(p)}, arg)
 	})
 	switch {
 	case len(proxies) == 0, arg == "":
@@ -161,7 +161,7 @@ func (r proxyReport) print(w io.Writer) error {
 	t := cli.NewTable(w, "Proxy:", r.Namespace+"/"+r.Name)
 	t.Row("Phase:", r.Phase)
 	t.Row("Reason:", r.Reason)
-	t.Row("Message:", printable(r.Message))
+	t.Row("Message:", message(r.ProxyStatus))
 	t.Row("Provider:", printable(cmp.Or(r.Provider, r.Mode)))
 	t.Row("Address:", address(r.ProxyStatus))
 	t.Row("Exit IP:", r.ExitIP)
@@ -201,6 +201,15 @@ func cooldowns(p client.ProxyStatus) string {
 		text += fmt.Sprintf(" +%d", p.CoolingDown-1)
 	}
 	return text
+}
+
+// message formats the MESSAGE cell, which also flags a shared exit address.
+func message(p client.ProxyStatus) string {
+	if p.SameExitAs == "" {
+		return printable(p.Message)
+	}
+
+	return strings.TrimSuffix("same exit as "+p.SameExitAs+"; "+printable(p.Message), "; ")
 }
 
 func address(p client.ProxyStatus) string {

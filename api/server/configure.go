@@ -147,7 +147,7 @@ func removing(remove func(r *http.Request, name string, dryRun bool) (api.Change
 
 // changing serves a change to operators.
 func (s *server) changing(status int, change changeHandler) http.HandlerFunc {
-	return s.serve(func(w http.ResponseWriter, r *http.Request) error {
+	return s.serve(httpapi.TypedByPeople(func(w http.ResponseWriter, r *http.Request) error {
 		if err := httpapi.OperatorOnly(r, "change the configuration"); err != nil {
 			return err
 		}
@@ -163,11 +163,11 @@ func (s *server) changing(status int, change changeHandler) http.HandlerFunc {
 			return nil
 		}
 		if refusal, ok := errors.AsType[*api.Error](err); ok {
-			return httpapi.NewError(refusal.Status, refusal.Code, refusal.Message)
+			return &httpapi.Error{Status: refusal.Status, Code: refusal.Code, Message: refusal.Message, Field: refusal.Field}
 		}
 		if err == nil {
 			httpapi.Respond(w, status, result)
 		}
 		return err
-	})
+	}))
 }

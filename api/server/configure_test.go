@@ -110,7 +110,7 @@ func TestARefusedChangeLeavesTheFilesAlone(t *testing.T) {
 	c.change("POST /v1/tokens", `{"name":"a\n- name: b"}`, 422, "letters")
 	c.change("POST /v1/tokens", `{"name":"a","scopes":["operator"],"namespaces":["team-a"]}`, 422, "cannot be limited")
 	c.change("POST /v1/tokens", `{"name":"a","namespaces":[]}`, 422, "namespaces")
-	c.change("POST /v1/tokens", `{"name":"a","dailyBytes":"5"}`, 422, "byteLimit")
+	c.change("POST /v1/tokens", `{"name":"a","dailyBytes":"5"}`, 422, `"field":"dailyBytes"`)
 	c.change("PATCH /v1/targets/shop.example", `{"perMinute":0}`, 422, `"message":"perMinute of shop.example must be a number above 0"`)
 	c.change("PATCH /v1/targets/shop.example", `{"banStatus":[200]}`, 422, `"message":"status 200 alone`)
 	c.change("PATCH /v1/targets/shop.example", `{"unset":["perminute"]}`, 422, "it has perMinute: 5")
@@ -165,7 +165,7 @@ func TestSettingASiteChangesOnlyWhatIsGiven(t *testing.T) {
 	if diff := cmp.Diff(want, c.content(c.targets)); diff != "" {
 		t.Error(diff)
 	}
-	c.change("GET /v1/targets", "", 200, `{"target":"*","settings":"perMinute: 600"}`)
+	c.change("GET /v1/targets", "", 200, `{"target":"*","settings":"perMinute: 600","description":"Limits of *: 600 requests per minute.","own":{"perMinute":600}}`)
 	c.change("DELETE /v1/targets/*.news.example", "", 200, "the entry of * then applies")
 	c.change("PATCH /v1/targets/shop.example", `{"unset":["bans","perMinute"]}`, 200, "its entry")
 	if got := c.content(c.targets); got != general {
@@ -213,7 +213,7 @@ func TestATokenIsChangedInPlace(t *testing.T) {
 
 	file := c.content(c.tokens)
 	c.change("PATCH /v1/tokens/shop", `{}`, 422, "at least one setting")
-	c.change("PATCH /v1/tokens/shop", `{"dailyBytes":"5"}`, 422, "byteLimit")
+	c.change("PATCH /v1/tokens/shop", `{"dailyBytes":"5"}`, 422, `"field":"dailyBytes"`)
 	c.change("PATCH /v1/tokens/shop", `{"scopes":[]}`, 422, "scope")
 	c.change("PATCH /v1/tokens/nobody", `{"maxLeases":2}`, 404, "unknown_entry")
 	c.change("PATCH /v1/tokens/operator", `{"scopes":["read"]}`, 409, "last operator token")

@@ -55,7 +55,7 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 	var public interface{ Public() string }
 	switch {
 	case errors.As(err, &bad):
-		httpapi.RespondError(w, r, bad.Status, bad.Code, bad.Message)
+		bad.Respond(w, r)
 		return
 	case errors.As(err, &credErr):
 		s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", httpapi.RequestID(r.Context()))
@@ -135,9 +135,9 @@ func quotaMessage(client string, err *lease.QuotaError) string {
 func quotaRemedy(err *lease.QuotaError) string {
 	switch err.What {
 	case "leases":
-		return "release some, or raise quota.leases in the tokens file"
+		return "release some, or raise the limit with `fairlead token set NAME --max-leases`"
 	case "waiting requests":
-		return "wait for them to finish, or raise quota.waiting in the tokens file"
+		return "wait for them to finish, or raise the limit with `fairlead token set NAME --max-waiting`"
 	default: // the session limit is the same for every client
 		return "reuse existing sessions, or wait for idle ones to expire (--session-idle)"
 	}

@@ -18,15 +18,15 @@ func TestSharedLimitErrorDoesNotSuggestRaisingAQuota(t *testing.T) {
 		t.Fatalf("%d", w.Code)
 	}
 	want := "the shared limit of 7 selectors with waiting requests has been reached; retry shortly or use another selector"
-	if !strings.Contains(w.Body.String(), want) || strings.Contains(w.Body.String(), "tokens file") {
+	if !strings.Contains(w.Body.String(), want) || strings.Contains(w.Body.String(), "token set") {
 		t.Errorf("it says %s, want %q", w.Body, want)
 	}
 }
 
 func TestAQuotaErrorNamesItsRemedy(t *testing.T) {
 	for what, want := range map[string]string{
-		"leases":           "quota.leases in the tokens file",
-		"waiting requests": "quota.waiting in the tokens file",
+		"leases":           "token set NAME --max-leases",
+		"waiting requests": "token set NAME --max-waiting",
 		"sessions":         "--session-idle",
 	} {
 		t.Run(what, func(t *testing.T) {

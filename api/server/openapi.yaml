@@ -69,6 +69,7 @@ paths:
         - {name: namespace, in: query, schema: {type: string}}
         - {name: phase, in: query, allowEmptyValue: true, description: A Ready proxy that fails its probes counts as Unhealthy., schema: {type: string}}
         - {name: cooldown, in: query, allowEmptyValue: true, description: "`true`, `false`, or a host that the proxies are cooling down for.", schema: {type: string}}
+        - {name: provider, in: query, description: Only the proxies of this provider., schema: {type: string}}
         - {name: attention, in: query, description: "Proxies that are Unhealthy, Failed, Waiting or Draining, or have a cooldown.", schema: {type: boolean}}
         - {name: search, in: query, allowEmptyValue: true, description: "Words in the name, provider, addresses, reason, attributes (as key=value) or cooldowns.", schema: {type: string}}
         - {name: limit, in: query, description: "The page size. If set, the response includes a summary.", schema: {type: integer, minimum: 0}}
@@ -1137,6 +1138,8 @@ components:
       properties:
         target: {type: string}
         settings: {type: string, description: "For people."}
+        description: {type: string, description: "What applies to the site, in sentences."}
+        own: {$ref: "#/components/schemas/SiteChange", description: "The limits that the entry itself sets, and includeSubdomains."}
     SiteChange:
       type: object
       properties:
@@ -1304,6 +1307,7 @@ components:
       properties:
         error: {type: string, description: Machine-readable error code., examples: [unknown_lease]}
         message: {type: string, description: The cause and the remedy.}
+        field: {type: string, description: "The wrong field of a request that changes a setting, if one is known.", examples: [pricePerGB]}
         requestID: {type: string}
         retryAfterSeconds: {type: integer, minimum: 1, description: Same as the Retry-After header. Some 503 responses set only the header.}
     OtherProblem:
@@ -1346,7 +1350,8 @@ components:
         port: {type: integer}
         attributes: {type: object, additionalProperties: {type: string}}
         latencyMillis: {type: integer}
-        exitIP: {type: string}
+        exitIP: {type: string, description: "The address that the latest probe saw, or else the one that the provider assigned."}
+        sameExitAs: {type: string, description: "Another proxy with this exit address, as namespace/name."}
         activeLeases: {type: integer}
         maxLeases: {type: integer}
         coolingDown: {type: integer, description: The number of cooldowns that prevent leases now.}

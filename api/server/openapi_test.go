@@ -109,14 +109,18 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 	moved := acquire(`{"session":"s"}`)
 	w.engine().SetBudgets([]lease.Budget{{Target: "budget.example", PerProxyPerMinute: 10}})
 	batch := acquire(`{"count":1,"target":"budget.example"}`)
+
+	sameExit := func(p *crawl.Proxy) { p.Status.ExitIP = "203.0.113.10" }
+	twin := newWorld(t, proxy("a", sameExit), proxy("b", sameExit)).do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0]
+
 	for name, answers := range map[string][]any{
 		"Lease":        {trial},
 		"GrantedLease": {trial, moved, batch["leases"].([]any)[0]},
 		"LeaseBatch":   {batch},
 		"LeasedProxy":  {plain["proxy"]},
 		"ListedLease":  list,
-		"Proxy":        {w.do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0]},
-		"ProxyDetails": {demo},
+		"Proxy":        {w.do(http.MethodGet, "/v1/proxies", "").field(t, "proxies").([]any)[0], twin},
+		"ProxyDetails": {demo, twin},
 		"Cooldown":     cooldowns,
 		"Replacement":  {w.do(http.MethodPost, "/v1/proxies/crawl/demo/replace", "").object(t)},
 		"Renewed":      {renewed},

@@ -32,8 +32,10 @@ type proxyView struct {
 	Attributes    map[string]string `json:"attributes"`
 	LatencyMillis int64             `json:"latencyMillis"`
 	ExitIP        string            `json:"exitIP,omitempty"`
-	ActiveLeases  int               `json:"activeLeases"`
-	MaxLeases     int               `json:"maxLeases"`
+	// SameExitAs names another proxy with this exit address, as namespace/name.
+	SameExitAs   string `json:"sameExitAs,omitempty"`
+	ActiveLeases int    `json:"activeLeases"`
+	MaxLeases    int    `json:"maxLeases"`
 	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists up to
 	// maxListedCooldowns of them, starting with the one that ends last.
 	CoolingDown     int            `json:"coolingDown,omitempty"`
@@ -58,7 +60,7 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 		Namespace: p.Namespace, Name: p.Name, Mode: p.Spec.Mode, Provider: p.Spec.Provider, Phase: p.Status.Phase,
 		Healthy: passesProbes(p), Lendable: leasable(p),
 		Scheme: p.Scheme(), Host: host, Port: port, Attributes: attributesOf(p.Spec.Attributes),
-		LatencyMillis: p.Status.LatencyMillis, ExitIP: p.Status.ExitIP,
+		LatencyMillis: p.Status.LatencyMillis, ExitIP: shownExit(p),
 		ActiveLeases: active, MaxLeases: maxLeasesOf(p),
 	}
 	if c := p.Status.Condition(crawl.ConditionReady); c != nil {
@@ -78,6 +80,42 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 		v.Phase, v.Reason, v.Message = crawl.PhaseDraining, string(crawl.PhaseDraining), "its pool will delete it when its leases have ended"
 	}
 	return v
+}
+
+// shownExit returns the address that the latest probe saw, or else the one that the proxy's provider assigned.
+func shownExit(p *crawl.Proxy) string {
+	if p.Status.ExitIP != "" {
+		return p.Status.ExitIP
+	}
+
+	return exitOf(p)
+}
+
+// exitUsers has up to two of the proxies that use each exit address.
+type exitUsers map[string][2]*crawl.Proxy
+
+func exitUsersOf(proxies []*crawl.Proxy) exitUsers {
+	users := exitUsers{}
+
+	for _, p := range proxies {
+		// A replacement may reuse the address of a proxy that is leaving.
+		if exit := exitOf(p); exit != "" && !p.Retired() && p.DeletionTimestamp.IsZero() {
+			users[exit] = [2]*crawl.Proxy{p, users[exit][0]}
+		}
+	}
+
+	return users
+}
+
+// besides returns the name of another proxy with the exit address of p, or "".
+func (u exitUsers) besides(p *crawl.Proxy) string {
+	for _, other := range u[exitOf(p)] {
+		if other != nil && other.UID != p.UID {
+			return other.Namespace + "/" + other.Name
+		}
+	}
+
+	return ""
 }
 
 // setCooldowns fills in CoolingDown and ActiveCooldowns. It sorts its argument in place.
@@ -114,6 +152,8 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 		return
 	}
 	view := proxyDetails{proxyView: viewOf(p, facts.Active), Cooldowns: []cooldownView{}, Bans: facts.Bans, InheritedBan: facts.InheritedBan}
+	view.SameExitAs = exitUsersOf(inNamespaces(httpapi.CallerOf(r).Visible(), s.fleet.sorted())).besides(p)
+
 	for _, c := range facts.Cooldowns {
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}

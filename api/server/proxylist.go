@@ -22,7 +22,7 @@ type proxyList struct {
 	Summary *proxySummary `json:"summary,omitempty"`
 }
 
-// proxySummary holds totals over the proxies that match the namespace, attr.* and healthy query parameters. The
+// proxySummary holds totals over the proxies that match the namespace, provider, attr.* and healthy query parameters. The
 // Matches field is the exception: it takes all filters into account.
 type proxySummary struct {
 	// Matches counts the proxies that pass the whole filter, on all pages.
@@ -36,9 +36,10 @@ type proxySummary struct {
 
 // proxyFilter holds the parsed query parameters of GET /v1/proxies.
 type proxyFilter struct {
-	// namespace, attributes and healthy define the scope, which the summary covers. The other fields only
+	// namespace, provider, attributes and healthy define the scope, which the summary covers. The other fields only
 	// filter the list.
 	namespace  string
+	provider   string
 	attributes map[string]string
 	healthy    *bool
 
@@ -76,9 +77,9 @@ func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.En
 }
 
 func parseProxyFilter(r *http.Request) (proxyFilter, error) {
-	p := httpapi.ParametersOf(r, "attr.", "healthy", "namespace", "phase", "cooldown", "attention", "search", "limit", "offset")
+	p := httpapi.ParametersOf(r, "attr.", "healthy", "namespace", "provider", "phase", "cooldown", "attention", "search", "limit", "offset")
 	f := proxyFilter{
-		namespace: p.Get("namespace"), attributes: map[string]string{}, healthy: p.Boolean("healthy"), phase: crawl.Phase(p.Get("phase")),
+		namespace: p.Get("namespace"), provider: p.Get("provider"), attributes: map[string]string{}, healthy: p.Boolean("healthy"), phase: crawl.Phase(p.Get("phase")),
 		cooldown: p.Host("cooldown", p.Get("cooldown")), attention: p.Boolean("attention"), search: p.Search(), Paging: p.Paging(math.MaxInt32),
 	}
 	for name := range p.Values {
@@ -95,6 +96,8 @@ func parseProxyFilter(r *http.Request) (proxyFilter, error) {
 func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldowns map[string][]lease.Cooldown) proxyList {
 	summary := &proxySummary{Phases: map[crawl.Phase]int{}}
 	list := proxyList{Proxies: []proxyView{}, Summary: summary}
+	exits := exitUsersOf(proxies)
+
 	for _, p := range proxies {
 		if !f.inScope(p) {
 			continue
@@ -110,6 +113,7 @@ func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldow
 		}
 		if summary.Matches++; summary.Matches > f.Offset && len(list.Proxies) < f.Limit {
 			v.setCooldowns(active)
+			v.SameExitAs = exits.besides(p)
 			list.Proxies = append(list.Proxies, v)
 		}
 	}
@@ -124,7 +128,11 @@ func (f proxyFilter) inScope(p *crawl.Proxy) bool {
 			return false
 		}
 	}
-	return (f.namespace == "" || f.namespace == p.Namespace) && (f.healthy == nil || *f.healthy == passesProbes(p))
+
+	inNamespace := f.namespace == "" || f.namespace == p.Namespace
+	ofProvider := f.provider == "" || f.provider == p.Spec.Provider
+
+	return inNamespace && ofProvider && (f.healthy == nil || *f.healthy == passesProbes(p))
 }
 
 func (f proxyFilter) matches(v *proxyView, active []lease.Cooldown) bool {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -41,6 +42,18 @@ func listingOf(data []byte) (sites []api.ConfiguredSite) {
 		}
 	}
 	return sites
+}
+
+// describe completes the listing of an entry that p has added.
+func (p *targetPolicies) describe(site *api.ConfiguredSite, e *targetEntry) {
+	site.Own = api.SiteSettings{PerMinute: e.PerMinute, PerProxyPerMinute: e.PerProxyPerMinute, IncludeSubdomains: unlessZero(e.IncludeSubdomains)}
+	if e.MaxConcurrent != nil {
+		site.Own.MaxConcurrent = new(e.budget(e.Target).MaxConcurrent)
+	}
+
+	owner := p.tree.resolve(p.tree.budgetOwner(e))
+	applied := api.SiteDetails{Entry: p.entries[e.Target], Limits: limitsIn(owner.budget(owner.Target))}
+	site.Description = strings.Join(applied.Notes(), " ")
 }
 
 func (s *server) setTarget(r *http.Request, c api.SiteChange) (api.Change, error) {
@@ -90,7 +103,7 @@ func (s *server) removeTarget(r *http.Request, _ string, dryRun bool) (api.Chang
 func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit) error) (api.Change, error) {
 	target, err := hostname.NormalizePattern(httpapi.PathParam(r, "name"))
 	if err != nil {
-		return api.Change{}, entryfile.Invalid("target %v", err)
+		return api.Change{}, entryfile.Wrong("target", "%v", err)
 	}
 	var e targetEdit
 	change := func(l *entryfile.List) error {

@@ -254,6 +254,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 
 	for i := range f.Targets {
 		policies.add(&f.Targets[i])
+		policies.describe(&policies.listing[i], &f.Targets[i])
 	}
 
 	return policies, nil
@@ -405,6 +406,12 @@ func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
 		}
 	}
 	b, _ := hostname.Match(byPattern, host)
+
+	return limitsIn(b)
+}
+
+// limitsIn returns nil if the budget limits nothing.
+func limitsIn(b lease.Budget) *apiclient.SiteLimits {
 	limits := apiclient.SiteLimits{Target: b.Target, PerMinute: b.PerMinute, MaxConcurrent: b.MaxConcurrent}
 	if !math.IsInf(b.PerProxyPerMinute, 1) {
 		limits.PerProxyPerMinute = b.PerProxyPerMinute

@@ -54,7 +54,7 @@ func TestUsageAndLimitsOfTeams(t *testing.T) {
 	}
 	const daily, monthly = " its daily limit of 1 kB, which resets at 2026-03-0%d 00:00 UTC",
 		" its monthly limit of 2 kB, which resets at 2026-04-01 00:00 UTC"
-	const advice = "; to allow more, raise byteLimit.%s in the tokens file"
+	const advice = "; to allow more, raise it with `fairlead token set z --%s-bytes SIZE`"
 	store("2026-02-28", 5000)
 	store("2026-03-01", 800)
 	ofZ := []string{"team-b/vendor z 800 0", "true false token z has used 800 B of" + fmt.Sprintf(daily+advice, 2, "daily"), "false false token z has used 800 B of" + monthly}

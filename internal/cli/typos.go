@@ -26,8 +26,12 @@ func refuseTypos(root *cobra.Command) {
 // execute runs root. It also fails on an unknown subcommand before --help, for which cobra checks no arguments.
 func execute(ctx context.Context, root *cobra.Command) error {
 	cmd, err := root.ExecuteContextC(ctx)
-	if err != nil || !cmd.HasSubCommands() {
-		return err
+	if err != nil {
+		return inFlags(cmd, err)
+	}
+
+	if !cmd.HasSubCommands() {
+		return nil
 	}
 	return cmd.ValidateArgs(cmd.Flags().Args())
 }

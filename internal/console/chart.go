@@ -62,36 +62,36 @@ func bars(name, tone string, value func(counts) int64) layer {
 	return layer{Name: name, Tone: tone, value: func(c counts) (float64, bool) { return float64(value(c)), true }}
 }
 
-var metrics = []metric{
-	{title: "Requests and tunnels", format: func(v float64) string { return number(int64(v)) }, layers: []layer{
+var (
+	requestsChart = metric{title: "Requests and tunnels", format: func(v float64) string { return number(int64(v)) }, layers: []layer{
 		bars("succeeded", "good", func(c counts) int64 { return c.Succeeded }),
 		bars("tunnels", "busy", func(c counts) int64 { return c.Tunnels }),
 		bars("HTTP errors", "idle", func(c counts) int64 { return c.HTTPErrors }),
 		bars("rate-limited", "warn", func(c counts) int64 { return c.RateLimited }),
 		bars("banned", "bad", func(c counts) int64 { return c.Banned }),
 		bars("failed", "lost", func(c counts) int64 { return c.Failed + c.TunnelsFailed }),
-	}},
-	{title: "Success rate", top: 1, format: func(v float64) string { return text.Percent(v, true) }, layers: []layer{
+	}}
+	successChart = metric{title: "Success rate", top: 1, format: func(v float64) string { return text.Percent(v, true) }, layers: []layer{
 		{Tone: "good", Line: true, value: counts.SuccessRate},
-	}},
-	{title: "Bans and rate limits", format: func(v float64) string { return number(int64(v)) }, layers: []layer{
+	}}
+	bansChart = metric{title: "Bans and rate limits", format: func(v float64) string { return number(int64(v)) }, layers: []layer{
 		bars("banned", "bad", func(c counts) int64 { return c.Banned }),
 		bars("rate-limited", "warn", func(c counts) int64 { return c.RateLimited }),
-	}},
-	{title: "Data", format: func(v float64) string { return text.Bytes(int64(v)) }, layers: []layer{
+	}}
+	dataChart = metric{title: "Data", format: func(v float64) string { return text.Bytes(int64(v)) }, layers: []layer{
 		bars("received", "busy", func(c counts) int64 { return c.BytesReceived }),
 		bars("sent", "idle", func(c counts) int64 { return c.BytesSent }),
-	}},
-	{title: "Mean latency", format: text.Millis, layers: []layer{
+	}}
+	latencyChart = metric{title: "Mean latency", format: text.Millis, layers: []layer{
 		{Tone: "busy", Line: true, value: func(c counts) (float64, bool) { return c.LatencyMillis, c.LatencyMillis > 0 }},
-	}},
-	{title: "Mean wait for a lease", format: text.Millis, layers: []layer{
+	}}
+	waitChart = metric{title: "Mean wait for a lease", format: text.Millis, layers: []layer{
 		{Tone: "warn", Line: true, value: func(c counts) (float64, bool) { return c.WaitMillis, c.WaitMillis > 0 }},
-	}},
-	{title: "Refused by the gateway", format: func(v float64) string { return number(int64(v)) }, layers: []layer{
+	}}
+	refusalsChart = metric{title: "Refused by the gateway", format: func(v float64) string { return number(int64(v)) }, layers: []layer{
 		bars("refused", "bad", func(c counts) int64 { return c.Refused }),
-	}},
-}
+	}}
+)
 
 func (m metric) chart(t *client.Traffic) chart {
 	step := time.Duration(t.StepSeconds) * time.Second

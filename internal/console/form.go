@@ -7,12 +7,15 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 // form is a page that sends one request to the API. The table in forms.go defines them all.
 type form struct {
 	Title, Help string
+	// Saved, if set, replaces the API's confirmation, which is in the words of a configuration file.
+	Saved string
 	// Back is the page that lists the form's objects.
 	Back string
 	// route is the API's method and path. Each {name} in it is the value of that field, which the body then omits. A
@@ -44,6 +47,10 @@ const (
 	asNumber   fieldKind = "number"
 	// asCount is a number that the API removes when it is 0.
 	asCount fieldKind = "count"
+	// asLimit is a number of a site. If it is cleared, its name is sent in the list "unset".
+	asLimit fieldKind = "limit"
+	// asRemoval is a checkbox that adds its name to that list.
+	asRemoval fieldKind = "removal"
 	// asList and asNumbers are separated by commas.
 	asList    fieldKind = "list"
 	asNumbers fieldKind = "numbers"
@@ -104,6 +111,10 @@ func asTyped(value json.RawMessage) string {
 // Edits reports whether the form changes an object that exists.
 func (f form) Edits() bool { return f.current != nil }
 
+func (f form) hasInput(name string) bool {
+	return slices.ContainsFunc(f.Fields, func(f field) bool { return f.Name == name && f.Kind != asHidden })
+}
+
 func submitForm(r *request) error {
 	page, err := r.formPage()
 	if err != nil {
@@ -114,6 +125,10 @@ func submitForm(r *request) error {
 		return r.redirect("/pools/" + o.Namespace + "/" + o.Name + "?done=saved")
 	}
 	page.Done = err == nil
+	if page.Done && page.Saved != "" {
+		page.Outcome.Message = page.Saved
+	}
+
 	return r.show("form", page.Title, page, err)
 }
 
@@ -135,21 +150,32 @@ func (r *request) formPage() (*formPage, error) {
 // send calls the form's route with the user's input, and stores the response in p.Outcome.
 func (p *formPage) send(r *request, query string) error {
 	body := map[string]json.RawMessage{}
+
+	var unset []string
+
 	for _, f := range p.Fields {
 		value := r.Form.Get(f.Name)
 		if f.Kind != asSecret {
 			value = strings.TrimSpace(value)
 		}
 		if value == "" && f.Required {
-			return &httpError{status: http.StatusBadRequest, Message: cmp.Or(f.Label, f.Name) + " is required."}
+			return &httpError{status: http.StatusBadRequest, Message: cmp.Or(f.Label, f.Name) + " is required.", Field: f.Name}
 		}
 		unchanged := value == r.Form.Get("was."+f.Name) || value == "" && f.Kind == asNumber
 		if unchanged || strings.Contains(p.route, "{"+f.Name+"}") {
 			continue
 		}
+
+		if f.Kind == asRemoval || f.Kind == asLimit && value == "" {
+			unset = append(unset, f.Name)
+			body["unset"], _ = json.Marshal(unset) // cannot fail for strings
+
+			continue
+		}
+
 		var err error
 		if body[f.Name], err = f.encode(value); err != nil {
-			return &httpError{status: http.StatusBadRequest, Message: fmt.Sprintf("%s: %q is not a number.", f.Label, value)}
+			return f.notANumber(value)
 		}
 	}
 	method, path, _ := strings.Cut(p.route, " ")
@@ -164,13 +190,22 @@ func (p *formPage) send(r *request, query string) error {
 	return err
 }
 
+func (f field) notANumber(value string) error {
+	message := fmt.Sprintf("%q is not a number", value)
+	if strings.Contains(value, ",") && f.Kind != asNumbers {
+		message += ", because it has a comma; write decimals with a point, and thousands without a separator"
+	}
+
+	return &httpError{status: http.StatusBadRequest, Message: message, Field: f.Name}
+}
+
 // encode converts a value to JSON. It fails only for a number.
 func (f field) encode(value string) (json.RawMessage, error) {
 	items := strings.Fields(strings.ReplaceAll(value, ",", " "))
 	switch f.Kind {
 	case asCheckbox:
 		return json.Marshal(value != "")
-	case asNumber, asCount:
+	case asNumber, asCount, asLimit:
 		return json.Marshal(json.Number(value)) // "" is 0
 	case asList:
 		return json.Marshal(items)

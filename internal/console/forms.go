@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -49,9 +50,13 @@ var forms = map[string]form{
 		{Name: "monthlyLimit", Label: "Monthly limit", Hint: "Such as 1TB"},
 		{Name: "resetDay", Label: "Day on which the month starts", Kind: asCount},
 	})},
+	"tune-pool": {Title: "Change the load and the health check", Back: "/pools", route: "PATCH" + poolRoute, current: poolSettings, Fields: slices.Concat(poolKey, []field{
+		{Name: "maxLeases", Label: "Concurrent requests through each proxy", Kind: asNumber},
+		{Name: "probeInterval", Label: "Check each proxy every", Hint: "Such as 5m. By default 30s, and rarely if the pool has a price per GB or a byte limit"},
+	})},
 	"exclude-proxy": {
 		Title: "Exclude a proxy", Back: "/pools", route: "PATCH" + poolRoute, Help: "The proxy drains and is removed. No later list brings it back, until you include it again.",
-		Fields: slices.Concat(poolKey, []field{{Name: "exclude", Label: "Proxy", Hint: "Its name, host or host:port", Kind: asList, Required: true}}),
+		Fields: slices.Concat(poolKey, []field{{Name: "exclude", Label: "Proxy", Hint: "Its exit address, name, host or host:port", Kind: asList, Required: true}}),
 	},
 	"include-proxy": {
 		Title: "Include a proxy again", Back: "/pools", route: "PATCH" + poolRoute,
@@ -67,7 +72,7 @@ var forms = map[string]form{
 		{Name: "monthlyBytes", Label: "Monthly limit"},
 		{Name: "namespaces", Label: "Namespaces", Hint: "By default, all", Kind: asList},
 	}},
-	"change-token": {Title: "Change the token", Back: "/clients", route: "PATCH /v1/tokens/{name}", current: tokenSettings, Help: "The secret stays the same. Clear a limit to remove it.", Fields: []field{
+	"change-token": {Title: "Change the token", Saved: "The token is saved.", Back: "/clients", route: "PATCH /v1/tokens/{name}", current: tokenSettings, Help: "The secret stays the same. Clear a limit to remove it.", Fields: []field{
 		hiddenName,
 		{Name: "scopes", Label: "Scopes", Hint: "crawler, read or operator, separated by commas", Kind: asList, Required: true},
 		{Name: "maxLeases", Label: "Most concurrent requests", Kind: asCount},
@@ -77,14 +82,22 @@ var forms = map[string]form{
 	}},
 	"revoke-token": {Title: "Revoke the token", Back: "/clients", route: "DELETE /v1/tokens/{name}", Fields: []field{hiddenName}},
 
-	"limit-site": {Title: "Limit a site", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "The limits apply to all crawlers together. An empty field retains its setting.", Fields: []field{
+	"limit-site": {Title: "Limit a site", Saved: "The limits are saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "The limits apply to all crawlers together. An empty field retains its setting.", Fields: []field{
 		targetField,
 		{Name: "perMinute", Label: "Requests per minute", Kind: asNumber},
 		{Name: "perProxyPerMinute", Label: "Requests per minute through each proxy", Kind: asNumber},
 		{Name: "maxConcurrent", Label: "Concurrent requests", Kind: asNumber},
 		subdomains,
 	}},
-	"ban-page": {Title: "Teach a ban page", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "A response that matches every field that you fill counts as a ban, and its proxy cools down.", Fields: []field{
+	"change-site": {Title: "Change the site", Saved: "The site is saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", current: siteSettings, Help: "Clear a limit to remove it.", Fields: []field{
+		{Name: "target", Kind: asHidden, Required: true},
+		{Name: "perMinute", Label: "Requests per minute", Kind: asLimit},
+		{Name: "perProxyPerMinute", Label: "Requests per minute through each proxy", Kind: asLimit},
+		{Name: "maxConcurrent", Label: "Concurrent requests", Kind: asLimit},
+		subdomains,
+		{Name: "bans", Label: "Remove its ban rules", Kind: asRemoval},
+	}},
+	"ban-page": {Title: "Teach a ban page", Saved: "The ban rule is saved.", Back: "/sites", route: "PATCH /v1/targets/{target}", Help: "A response that matches every field that you fill counts as a ban, and its proxy cools down.", Fields: []field{
 		targetField,
 		{Name: "banBody", Label: "Text in the page", Hint: "Such as: Verify that you are human"},
 		{Name: "banStatus", Label: "Status codes", Hint: "Such as 200, 503", Kind: asNumbers},
@@ -129,7 +142,7 @@ func providerForm(title string, shared []field, own ...field) form {
 
 func changeProviderForm(fields ...field) form {
 	return form{
-		Title: "Change the provider", Back: "/providers", route: "PATCH /v1/providers/{name}", current: providerSettings,
+		Title: "Change the provider", Saved: "The provider passed its check, and is saved. Running proxies retain their settings.", Back: "/providers", route: "PATCH /v1/providers/{name}", current: providerSettings,
 		Help: "Fairlead checks the provider before it stores anything. Running proxies retain their settings.", Fields: append([]field{hiddenName}, fields...),
 	}
 }
@@ -171,6 +184,25 @@ func tokenSettings(r *request) (map[string]json.RawMessage, error) {
 	}
 
 	return r.settingsAmong(tokens, err)
+}
+
+func siteSettings(r *request) (map[string]json.RawMessage, error) {
+	var list struct {
+		Targets []struct {
+			Target string
+			Own    map[string]json.RawMessage
+		}
+	}
+
+	err := r.get("/v1/targets", &list)
+
+	for _, site := range list.Targets {
+		if site.Target == r.Form.Get("target") {
+			return site.Own, nil
+		}
+	}
+
+	return nil, cmp.Or[error](err, errNotFound)
 }
 
 // configured is an item of one of the API's lists.

@@ -51,6 +51,27 @@ func (r *request) installation() (i installation) {
 	return i
 }
 
+// problem returns the first entry of the Overview's list that is about an object, or nil. An object's badge shows
+// it, so that its state is the same on every page.
+func problem(items []client.Attention, kind, namespace, name string) *client.Attention {
+	for i, item := range items {
+		if item.Kind == kind && item.Namespace == namespace && item.Name == name {
+			return &items[i]
+		}
+	}
+
+	return nil
+}
+
+// attention returns what needs a person. If that is unknown, objects show their own status, and the Overview the error.
+func (r *request) attention() []client.Attention {
+	var list struct{ Items []client.Attention }
+
+	_ = r.get("/v1/attention", &list)
+
+	return list.Items
+}
+
 // withCode renders the parts of a text that are in backticks as code.
 func withCode(text string) template.HTML {
 	return template.HTML(inBackticks.ReplaceAllString(template.HTMLEscapeString(text), `<code class="copy">$1</code>`)) // #nosec G203 -- the text is escaped

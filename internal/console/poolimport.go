@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -36,6 +37,10 @@ type importPage struct {
 	Previewed string
 }
 
+func (importPage) hasInput(name string) bool {
+	return slices.Contains([]string{"name", "namespace", "link", "refreshInterval", "attributes", "maxLeases", "probeURL"}, name)
+}
+
 func importForm(r *request) error {
 	var pools struct{ ImportNamespace string }
 	if err := r.get("/v1/pools", &pools); err != nil {
@@ -54,7 +59,7 @@ func importPool(r *request) error {
 
 	page.IsLink = i.Link != ""
 	if err != nil {
-		return r.show("import", "Import a list", page, &httpError{status: http.StatusBadRequest, Message: err.Error()})
+		return r.show("import", "Import a list", page, &httpError{status: http.StatusBadRequest, Message: err.Error(), Field: httpErrorOf(err).Field})
 	}
 	path := "/pools/" + url.PathEscape(strings.TrimSpace(r.Form.Get("namespace"))) + "/" + url.PathEscape(strings.TrimSpace(r.Form.Get("name")))
 	input, err := json.Marshal(i)
@@ -96,7 +101,7 @@ func (r *request) readImport() (i client.PoolImport, err error) {
 	if text := field("maxLeases"); text != "" {
 		n, err := strconv.ParseInt(text, 10, 32)
 		if i.MaxLeases = int32(n); err != nil || n < 1 {
-			return i, errors.New("leases per proxy must be a whole number of at least 1")
+			return i, &httpError{Message: "give a whole number of at least 1", Field: "maxLeases"}
 		}
 	}
 	return i, parseAttributes(field("attributes"), i.Attributes)
@@ -106,7 +111,7 @@ func parseAttributes(text string, into map[string]string) error {
 	for pair := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
 		key, value, ok := strings.Cut(pair, "=")
 		if !ok {
-			return errors.New("attributes must be key=value pairs, separated by commas")
+			return &httpError{Message: "give key=value pairs, separated by commas", Field: "attributes"}
 		}
 		into[strings.TrimSpace(key)] = strings.TrimSpace(value)
 	}

@@ -11,7 +11,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/temporal/wire"
 )
@@ -21,6 +23,7 @@ type pool struct {
 
 	// Warning is set in a list if the user can see a pool of the same name in another namespace.
 	Warning string
+	Problem *apiclient.Attention
 }
 
 func (p pool) Ready() *metav1.Condition {
@@ -68,9 +71,12 @@ func (r *request) pools() ([]pool, error) {
 			}
 		}
 	}
+
 	var pools []pool
+
+	items := r.attention()
 	for _, p := range visible {
-		pools = append(pools, pool{*p, team.SharedPoolName(p.Namespace, p.Name, visible)})
+		pools = append(pools, pool{*p, team.SharedPoolName(p.Namespace, p.Name, visible), problem(items, attention.KindPool, p.Namespace, p.Name)})
 	}
 	return pools, nil
 }
@@ -84,6 +90,9 @@ func poolDetail(r *request) error {
 	if err := r.console.Cluster.Get(r.Context(), key, &p.ProxyPool); err != nil {
 		return err
 	}
+
+	p.Problem = problem(r.attention(), attention.KindPool, p.Namespace, p.Name)
+
 	members, err := r.fleet(url.Values{"namespace": {p.Namespace}, "attr." + crawl.AttributePool: {p.Name}})
 	if err != nil {
 		return err
@@ -93,7 +102,7 @@ func poolDetail(r *request) error {
 		Fleet   fleet
 		Traffic trafficCard
 		Events  events
-	}{p, members, r.traffic("pool", key.String()), r.events(&p.ProxyPool)}, nil)
+	}{p, members, r.traffic("pool", key.String(), requestsChart, dataChart), r.events(&p.ProxyPool)}, nil)
 }
 
 func scalePool(r *request) error {
@@ -102,12 +111,4 @@ func scalePool(r *request) error {
 		return &httpError{status: http.StatusBadRequest, Message: "The number of proxies must be a whole number."}
 	}
 	return r.act(http.MethodPut, "/scale", map[string]int{"replicas": replicas}, "scaled")
-}
-
-func providerList(r *request) error {
-	var list crawl.ProviderHealthList
-	if err := r.console.Cluster.List(r.Context(), &list); err != nil && !meta.IsNoMatchError(err) {
-		return err
-	}
-	return r.show("providers", "Providers", list.Items, nil)
 }

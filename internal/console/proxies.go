@@ -28,7 +28,8 @@ type proxy struct {
 	Namespace, Name, Mode, Provider string
 	Phase, Reason                   string
 	Healthy, Lendable               bool
-	Scheme, Host, ExitIP            string
+	Scheme, Host                    string
+	ExitIP, SameExitAs              string
 	Port, LatencyMillis             int
 	Attributes                      map[string]string
 	ActiveLeases, MaxLeases, Bans   int
@@ -79,6 +80,9 @@ func (p proxy) State() string {
 	}
 	return cmp.Or(p.Phase, string(crawl.PhasePending))
 }
+
+// Label returns what people know the proxy by: its exit address, or else its endpoint, or else its name.
+func (p proxy) Label() string { return cmp.Or(p.ExitIP, p.Address(), p.Name) }
 
 func (p proxy) Address() string {
 	if p.Host == "" {
@@ -155,7 +159,7 @@ func proxyDetail(r *request) error {
 		if err := r.console.Cluster.Get(r.Context(), key, &object); err != nil {
 			return err
 		}
-		data.Status, data.Events, data.Traffic = object.Status, r.events(&object), r.traffic("proxy", key.String())
+		data.Status, data.Events, data.Traffic = object.Status, r.events(&object), r.traffic("proxy", key.String(), requestsChart, latencyChart)
 		data.Pool, data.WorkflowID = object.Labels[crawl.LabelPool], wire.ProxyID(ref.Of(&object))
 	}
 	return r.show("proxy", key.Name, data, nil)

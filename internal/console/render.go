@@ -26,9 +26,11 @@ type page struct {
 	Title, Section, URL string
 	User                user
 	Notice, Error       string
-	Form                url.Values
-	Data                any
-	Freeze              freezeBanner
+	// Wrong is the input that Error is about. The message is then beside it, instead of at the top.
+	Wrong  string
+	Form   url.Values
+	Data   any
+	Freeze freezeBanner
 	// Local and NoProxies are those of Options.
 	Local, NoProxies bool
 
@@ -61,10 +63,19 @@ var notices = map[string]string{
 	"unfrozen":  "The freeze has ended.",
 }
 
+// Mark returns the attributes that mark an input as wrong, if it is.
+func (p page) Mark(input string) template.HTMLAttr {
+	if input != p.Wrong {
+		return ""
+	}
+
+	return ` aria-invalid="true" aria-describedby="mistake" class="bad" autofocus`
+}
+
 func (c *console) parseTemplates() error {
 	shared, err := template.New("").Funcs(template.FuncMap{
 		"tone": tone, "ago": ago, "short": short, "host": host, "code": withCode, "commit": commitRef, "isCommit": commitID.MatchString,
-		"number": number, "bytes": text.Bytes, "millis": text.Millis, "failure": failure,
+		"number": number, "bytes": text.Bytes, "millis": text.Millis, "failure": failure, "words": words, "join": strings.Join,
 		"success":  func(c counts) string { return text.Percent(c.SuccessRate()) },
 		"schemes":  func() []string { return []string{"http", "https", "socks5"} },
 		"sum":      func(a, b int64) int64 { return a + b },
@@ -72,7 +83,7 @@ func (c *console) parseTemplates() error {
 		"branch":   func(addon string, o client.ObjectHealth) branch { return branch{o, addon} },
 		"workflow": c.workflowLink,
 		"sweeps":   func(provider string) string { return c.temporalURL("schedules", wire.SweepID(provider)) },
-	}).ParseFS(assets, "templates/layout.html", "templates/parts.html", "templates/charts.html")
+	}).ParseFS(assets, "templates/layout.html", "templates/parts.html", "templates/charts.html", "templates/egress.html")
 	if err != nil {
 		return err
 	}
@@ -96,6 +107,10 @@ func (r *request) show(name, title string, data any, problem error) error {
 		Notice: notices[done], Error: httpErr.Message, Form: r.Form, Data: data, Freeze: r.freezeBanner(),
 		Local: r.console.Local, NoProxies: r.console.NoProxies,
 	}
+	if form, ok := data.(interface{ hasInput(string) bool }); ok && form.hasInput(httpErr.Field) {
+		p.Wrong = httpErr.Field
+	}
+
 	if commitID.MatchString(done) {
 		p.Notice = "Committed " + short(done) + "."
 	}

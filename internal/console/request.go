@@ -33,6 +33,8 @@ type httpError struct {
 	status  int
 	Code    string `json:"error"`
 	Message string `json:"message"`
+	// Field names the wrong input of a form, if the API or the console knows it.
+	Field string `json:"field"`
 	// Current is set if an edit conflicts with git. It is the add-on definition that git currently holds.
 	Current *client.Definition `json:"current"`
 	// Values and Secret are those of a client.ChartOwned.

@@ -48,14 +48,22 @@ type sharedSite struct {
 }
 
 func newSharedSite(t *testing.T) *sharedSite {
+	a, _ := teamObjects("team-a", "uid-a", private)
+	b, _ := teamObjects("team-b", "uid-b", "own")
+
+	return newSharedSiteOf(t, []*crawl.Proxy{a, b})
+}
+
+// newSharedSiteOf takes the proxy of each team.
+func newSharedSiteOf(t *testing.T, proxies []*crawl.Proxy) *sharedSite {
 	log := slog.New(slog.DiscardHandler)
 	scheme, err := kube.Scheme()
 	check(t, err)
-	proxyA, poolA := teamObjects("team-a", "uid-a", private)
-	proxyB, poolB := teamObjects("team-b", "uid-b", "own")
+	_, poolA := teamObjects("team-a", "uid-a", private)
+	_, poolB := teamObjects("team-b", "uid-b", "own")
 	vendor := metav1.ObjectMeta{Name: "vendor"}
 	s := &sharedSite{t: t, cluster: fake.NewClientBuilder().WithScheme(scheme).WithObjects(
-		proxyA, poolA, proxyB, poolB, &addons.GitSync{ObjectMeta: vendor, Spec: addons.GitSyncSpec{Repo: "https://git.example/" + private}},
+		proxies[0], poolA, proxies[1], poolB, &addons.GitSync{ObjectMeta: vendor, Spec: addons.GitSyncSpec{Repo: "https://git.example/" + private}},
 		&addons.Addon{ObjectMeta: vendor, Status: addons.AddonStatus{
 			Phase: addons.PhaseOutOfSync, Message: private, Plan: &addons.Plan{Hash: planHash}, History: []addons.HistoryEntry{{Who: private, At: metav1.Now()}},
 		}},
@@ -67,7 +75,7 @@ func newSharedSite(t *testing.T) *sharedSite {
 		Pools: &server.Pools{Client: s.cluster}, Addons: &server.Addons{Cache: s.cluster, Objects: s.cluster, Live: s.cluster, Sets: site{}},
 	})
 	check(t, err)
-	check(t, s.api.Watch(t.Context(), fixedProxies{proxies: []*crawl.Proxy{proxyA, proxyB}}))
+	check(t, s.api.Watch(t.Context(), fixedProxies{proxies: proxies}))
 	desktest.Run(t, d)
 	s.engine, err = d.Engine()
 	check(t, err)

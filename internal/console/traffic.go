@@ -21,7 +21,9 @@ type trafficCard struct {
 	Hour, Day string
 	// Earlier links to the failed requests before the listed ones. Latest is set if the list does not end now.
 	Earlier, Latest string
-	Err             error
+	// Operator is true if the user may open the forms that remedies link to.
+	Operator bool
+	Err      error
 }
 
 // Idle reports whether there was no traffic in the charts' time window.
@@ -55,14 +57,14 @@ func (t trafficCard) Ticks() []string {
 	return []string{t.From.Format("15:04"), t.From.Add(half).Format("15:04")}
 }
 
-// traffic returns the charts for one pool, proxy, site or client. `kind` and `name` become a query parameter of GET
+// traffic returns the given charts for one pool, proxy, site or client. `kind` and `name` become a query parameter of GET
 // /v1/traffic, as in site=example.com. If `kind` is empty, the charts cover all traffic.
-func (r *request) traffic(kind, name string) trafficCard {
+func (r *request) traffic(kind, name string, metrics ...metric) trafficCard {
 	query := url.Values{"window": {r.window()}}
 	if kind != "" {
 		query.Set(kind, name)
 	}
-	t := trafficCard{Hour: r.link("window", string(client.LastHour)), Day: r.link("window", string(client.LastDay))}
+	t := trafficCard{Hour: r.link("window", string(client.LastHour)), Day: r.link("window", string(client.LastDay)), Operator: r.user.Operator()}
 	if before := r.Form.Get("before"); before != "" {
 		query.Set("before", before)
 		t.Latest = r.link("before", "")
@@ -133,7 +135,7 @@ func siteList(r *request) (err error) {
 		Pager      pager
 		Traffic    trafficCard
 		Configured listing
-	}{Traffic: r.traffic("", ""), Configured: r.list("/v1/targets")}
+	}{Traffic: r.traffic("", "", bansChart, refusalsChart), Configured: r.list("/v1/targets")}
 	if data.Pager, err = r.paged(r.siteQuery(), func(query string) (int, error) {
 		err := r.get("/v1/sites"+query, &data.SiteList)
 		return data.Matches, err
@@ -155,7 +157,7 @@ func siteDetail(r *request) (err error) {
 	}); err != nil {
 		return err
 	}
-	data.Traffic = r.traffic("site", data.Host)
+	data.Traffic = r.traffic("site", data.Host, requestsChart, waitChart)
 	return r.show("site", data.Host, data, nil)
 }
 
@@ -169,7 +171,7 @@ func clientDetail(r *request) error {
 	}
 	data.Name = strings.TrimSpace(r.Form.Get("name"))
 	if data.Name != "" {
-		data.Traffic = r.traffic("client", data.Name)
+		data.Traffic = r.traffic("client", data.Name, requestsChart, dataChart)
 	} else {
 		data.Configured = r.list("/v1/tokens")
 	}

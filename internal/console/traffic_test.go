@@ -23,7 +23,7 @@ func TestRefusalsAreShownOnlyToTheirTeam(t *testing.T) {
 	s.send("team-a", false, route{pattern: "PUT /v1/gateway/traffic/refused", body: `{"refusals":[
 		{"host":"vendor","terms":{},"status":503,"reason":"no_match","cause":"at_capacity","message":"pr1vate <i>","count":7}]}`}, "")
 	for _, path := range []string{"/", "/sites", "/sites/vendor", "/pools/team-a/vendor", "/clients?name=team-a"} {
-		s.expectPage("team-a", path, "raise their maxLeases", "<i>")
+		s.expectPage("team-a", path, "NAME --max-leases", "<i>")
 		s.expectPage("team-b", path, "Fairlead", private)
 	}
 	s.expectPage("team-a", "/sites/vendor", "The gateway refused requests of team-a", "<i>")

@@ -74,7 +74,7 @@ func (rs *Receivers) List(ctx context.Context) (all []api.Receiver, err error) {
 // Add creates a receiver's Secret. Its errors never quote spec, in any field of which a user may have put the URL.
 func (rs *Receivers) Add(ctx context.Context, spec api.ReceiverSpec) (added api.AddedReceiver, err error) {
 	if len(validation.IsDNS1123Label(spec.Name)) > 0 {
-		return added, entryfile.Invalid("the name must have up to 63 lowercase letters, digits and hyphens, such as ops-slack")
+		return added, entryfile.Wrong("name", "the name must have up to 63 lowercase letters, digits and hyphens, such as ops-slack")
 	}
 	key := spec.SigningKey
 	if key == "" {

@@ -20,6 +20,15 @@ import (
 
 const desktopWidth, desktopHeight = 1360, 830
 
+// brokenWords lists the words and IPv4 addresses in the tables of a proxy page that span two lines.
+const brokenWords = `[...document.querySelectorAll(".egress td, .egress td *")].flatMap(e => [...e.childNodes]).filter(n => n.nodeType === Node.TEXT_NODE)
+	.flatMap(n => [...n.data.matchAll(/\d+(\.\d+){3}|[A-Za-z]{2,}/g)].filter(word => {
+		const range = new Range();
+		range.setStart(n, word.index);
+		range.setEnd(n, word.index + word[0].length);
+		return new Set([...range.getClientRects()].map(r => r.top)).size > 1;
+	}).map(word => word[0]))`
+
 // browser is headless Chromium that can reach only loopback.
 type browser struct {
 	t   *testing.T
@@ -119,7 +128,7 @@ func (b *browser) screenshot(file string) {
 	}
 }
 
-// checkLayout fails if the page is wider than a phone. If $FAIRLEAD_SCREENSHOTS names a
+// checkLayout fails if the page is wider than a phone, or breaks words there. If $FAIRLEAD_SCREENSHOTS names a
 // directory, it saves the page there in both themes and at phone width.
 func (b *browser) checkLayout(name string) {
 	b.t.Helper()
@@ -136,6 +145,9 @@ func (b *browser) checkLayout(name string) {
 	eventually.Until(b.t, "the page is resized", func() bool { return browse(b, chromedp.Evaluate[int](`innerWidth`)) == phoneWidth })
 	if width := browse(b, chromedp.Evaluate[int](`document.documentElement.scrollWidth`)); width > phoneWidth {
 		b.t.Errorf("page %s is %d pixels wide on a phone", name, width)
+	}
+	if broken := browse(b, chromedp.Evaluate[[]string](brokenWords)); len(broken) > 0 {
+		b.t.Errorf("on a phone, page %s breaks the words %q", name, broken)
 	}
 	save("light", "-phone")
 	browse(b, chromedp.EmulateViewport(desktopWidth, desktopHeight))

@@ -45,6 +45,7 @@ func TestFormsManageAServer(t *testing.T) {
 	gateway := s.crawlFromConsole(b)
 	s.teachSiteInConsole(b, gateway)
 	s.addLinkInConsole(b)
+	s.checkSlips(b)
 
 	b.click(`nav [href="/alerts"]`, "No notification is sent")
 	b.click("#add-alert", "Webhook URL")
@@ -58,7 +59,7 @@ func TestFormsManageAServer(t *testing.T) {
 	b.click(`nav [href="/clients"]`, "shop", "5GB a day")
 	b.checkLayout("tokens")
 	b.click(`[href$="change-token?name=shop"]`, "The secret stays the same")
-	b.submit(map[string]string{"dailyBytes": "", "maxLeases": "7"}, "token shop now has scopes: [crawler], quota: {leases: 7}")
+	b.submit(map[string]string{"dailyBytes": "", "maxLeases": "7"}, "The token is saved")
 	b.click("#back", "7 at once")
 	b.click(`[href$="revoke-token?name=shop"]`, "removes token shop")
 	b.submit(nil, "removed token shop")
@@ -133,7 +134,8 @@ func (s *stack) addCloudInConsole(b *browser, endpoint string) {
 	b.click(`nav [href="/providers"]`, "Remove")
 	b.checkLayout("providers")
 	b.click(`[href$="change-hetzner?name=hetzner"]`, "In order of preference")
-	b.submit(map[string]string{"locations": strings.TrimSuffix(b.value("locations"), ", hel1")}, "now has locations: [fsn1, nbg1];", "are replaced")
+	b.submit(map[string]string{"locations": strings.TrimSuffix(b.value("locations"), ", hel1")}, "is saved", "are replaced")
+	b.click("#back", "fsn1, nbg1", "Instances\n2", "Price of an instance", s.members("hetzner", "{.status.ip}")[0])
 }
 
 // addListInConsole imports the cloud's proxies as if a vendor ran them.
@@ -202,6 +204,15 @@ func (s *stack) crawlFromConsole(b *browser) *url.URL {
 	b.submit(map[string]string{"name": "shop", "dailyBytes": "5GB"}, "not shown again")
 	b.checkLayout("form-secret")
 	token := b.textOf("#secret")
+
+	browse(b, chromedp.Evaluate[chromedp.Void](`document.addEventListener("copy", () => (window.copied = getSelection().toString().trim()))`))
+	browse(b, chromedp.Click("#copy"))
+	b.await("Copied")
+
+	if copied := browse(b, chromedp.Evaluate[string](`window.copied`)); copied != token {
+		s.t.Errorf("the button copied %q, want the token", copied)
+	}
+
 	dir := s.t.TempDir()
 	write(s.t, dir, map[string]string{"crawler.token": token})
 
@@ -227,11 +238,14 @@ func (s *stack) crawlFromConsole(b *browser) *url.URL {
 func (s *stack) teachSiteInConsole(b *browser, gateway *url.URL) {
 	b.click(`nav [href="/sites"]`, "Limit a site")
 	b.click("#limit-site", "Requests per minute")
-	b.submit(map[string]string{"target": "127.0.0.1", "perMinute": "600"}, "perMinute: 600")
-	b.click("#back", "perMinute: 600")
+	b.submit(map[string]string{"target": "127.0.0.1", "perMinute": "500", "maxConcurrent": "9"}, "The limits are saved")
+	b.click("#back", "500 requests per minute, 9 requests at a time")
+	b.click(`[href$="change-site?target=127.0.0.1"]`, "Clear a limit")
+	b.submit(map[string]string{"perMinute": "600", "maxConcurrent": ""}, "The site is saved")
+	b.click("#back", "600 requests per minute.")
 	b.click("#ban-page", "Text in the page")
-	b.submit(map[string]string{"target": "127.0.0.1", "banBody": "page /captcha", "banStatus": "200, 503"}, "page /captcha")
-	b.click("#back", "perMinute: 600", "page /captcha")
+	b.submit(map[string]string{"target": "127.0.0.1", "banBody": "page /captcha", "banStatus": "200, 503"}, "The ban rule is saved")
+	b.click("#back", "600 requests per minute.", `status 200 or 503 and body contains "page /captcha"`)
 	b.checkLayout("sites-configured")
 
 	// The rule makes the page a refusal. The site still serves the proxy its other pages, so that is not banned.

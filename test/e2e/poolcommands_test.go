@@ -41,7 +41,7 @@ func (s *stack) checkPoolSettings() {
 	for arguments, want := range map[string]string{
 		"--price-per-gb 1 --bytelimit 1GB":    "unknown flag",
 		"--price-per-gb 1 --daily-limit lots": "such as 500MB",
-		"--price-per-gb 3,50":                 "spec.price.perGB",
+		"--price-per-gb 3,50":                 `--price-per-gb: "3,50" has a comma`,
 		"--daily-limit=":                      "none to remove",
 		"--idle-after 1d":                     "not a duration",
 		"--replicas 1 --max 3":                "only one of the two",
@@ -83,6 +83,7 @@ func (s *stack) checkPoolExclusions(addresses []string) {
 	s.prints("fairlead connect --pool default/shop", importing("all"))
 	s.prints("added: 0, removed: 2,", importing("one")+" --dry-run")
 	s.prints("added: 1, removed: 1,", importing("renamed")+" --dry-run")
+	s.refuses("3 proxies match", "status http://"+addresses[1])
 	s.refuses("3 proxies match", "status "+addresses[1])
 	s.refuses("matches 2 members", "pool set shop --exclude "+addresses[1])
 	s.refuses("no member", "pool set shop --exclude 192.0.2.1")
@@ -92,7 +93,7 @@ func (s *stack) checkPoolExclusions(addresses []string) {
 	i := slices.IndexFunc(members, func(m string) bool { return strings.HasPrefix(m, addresses[1]+"=") })
 	_, shared, _ := strings.Cut(members[i], "=")
 	for range 2 {
-		s.prints(shared, "pool set shop --exclude "+addresses[0]+" --exclude "+shared)
+		s.prints(shared, "pool set shop --exclude http://"+addresses[0]+" --exclude "+shared)
 		s.awaitPool("shop", "Ready ready=1 updated=1 draining=0")
 	}
 	s.prints("added: 0, removed: 0, excluded: 2", importing("renamed"))

@@ -123,7 +123,7 @@ func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
 	}
 	want[site.banned] = strings.Replace(want[site.banned], "OK", "Banned", 1)
 	got := browse(b, chromedp.Evaluate[map[string]string](`Object.fromEntries([...document.querySelectorAll("#proxies tbody tr")].map(row =>
-		[row.querySelector("small").innerText, [row.querySelector(".badge").innerText.trim(), row.cells[2].innerText.trim(),
+		[row.querySelector(".name").innerText, [row.querySelector(".badge").innerText.trim(), row.cells[2].innerText.trim(),
 			Number(row.cells[4].innerText) + Number(row.cells[5].innerText)].join(" ")]))`))
 	if diff := cmp.Diff(want, got); diff != "" {
 		s.t.Errorf("state, requests and refusals by address (-site +page):\n%s", diff)
@@ -160,7 +160,7 @@ func (s *stack) managePoolsInConsole(b *browser, proxies int) {
 	}
 	b.fill("attributes", "kind=test")
 	b.click("#import", "nothing was imported")
-	b.click("#import", "List imported", "2 Ready", "kind=test", "List last read\njust now")
+	b.click("#import", "List imported", "2 Ready", "kind: test", "List last read\njust now")
 	b.checkLayout("pool-list")
 
 	s.fairlead("pool", "scale", "demo", fmt.Sprint(proxies))

@@ -1,4 +1,4 @@
-// The theme switch, a guard against double clicks, and the details of live updates. Every page also works without this script.
+// The theme switch, copy buttons, a guard against double clicks, and the details of live updates. Every page also works without this script.
 "use strict";
 
 const root = document.documentElement;
@@ -11,6 +11,15 @@ document.addEventListener("click", (event) => {
   if (event.target.id !== "theme") return;
   const dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
   localStorage.theme = root.dataset.theme = dark ? "light" : "dark";
+});
+
+// The Clipboard API needs HTTPS or localhost, and the console is often reached over plain HTTP.
+document.addEventListener("click", async ({ target }) => {
+  if (!target.dataset.copies) return;
+  const source = document.getElementById(target.dataset.copies);
+  getSelection().selectAllChildren(source);
+  const copied = document.execCommand("copy") || (await navigator.clipboard?.writeText(source.textContent).then(() => true, () => false));
+  target.textContent = copied ? "Copied" : "Press Ctrl+C";
 });
 
 // A second post would replace the response to the first, which may show a secret only once.

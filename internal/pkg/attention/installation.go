@@ -42,19 +42,28 @@ func (o Observation) AddComponents(components []api.Component) {
 func (o Observation) AddByteLimits(limits []api.ByteLimit) {
 	o.Listed[KindPool], o.Listed[KindToken] = true, true
 	for _, l := range limits {
-		s, remedy := Subject{Kind: KindToken, Name: l.Client}, "raise the token's byteLimit in the tokens file"
+		s := Subject{Kind: KindToken, Name: l.Client}
 		if namespace, name, ok := strings.Cut(l.Pool, "/"); ok {
-			s, remedy = Subject{KindPool, namespace, name}, "raise spec.byteLimit of the pool"
+			s = Subject{KindPool, namespace, name}
 		}
 		if o.Findings[s] == nil {
 			o.Add(s, Finding{Type: DailyLimit, Message: LimitRemoved}, Finding{Type: MonthlyLimit, Message: LimitRemoved})
 		}
 		f := Finding{
 			Type: l.Period + "-byte-limit", Active: l.Near(), Warning: !l.Reached(), Episode: fmt.Sprint(l.ResetsAt.Unix(), l.Reached()),
-			Message: l.Message, NextAttempt: l.ResetsAt, Remedy: remedy + ", or wait for the reset",
+			Message: l.Message, NextAttempt: l.ResetsAt, Remedy: "raise it with " + LimitCommand(l) + ", or wait for the reset",
 		}
 		o.Findings[s] = append(slices.DeleteFunc(o.Findings[s], func(other Finding) bool { return other.Type == f.Type }), f)
 	}
+}
+
+// LimitCommand returns the command that changes a byte limit, in backticks.
+func LimitCommand(l api.ByteLimit) string {
+	if l.Pool == "" {
+		return fmt.Sprintf("`fairlead token set %s --%s-bytes SIZE`", l.Client, l.Period)
+	}
+
+	return fmt.Sprintf("`fairlead pool set %s --%s-limit SIZE`", l.Pool, l.Period)
 }
 
 // AddCertificates judges certificates. Of several with the same name, the one that expires first counts.

@@ -29,7 +29,7 @@ func poolFindings(p *crawl.ProxyPool, stuck *crawl.Proxy, now time.Time) []Findi
 	if c := meta.FindStatusCondition(s.Conditions, crawl.ConditionListLoaded); c != nil && c.Status == metav1.ConditionFalse {
 		return []Finding{{
 			Type: PoolStalled, Active: true, Warning: s.ReadyReplicas > 0, Message: c.Message, Since: c.LastTransitionTime.Time,
-			Retry: "when the list is next read", Remedy: "correct spec.list of the pool, or the list that it names",
+			Retry: "when the list is next read", Remedy: "correct the list at its source, or give the pool another with `fairlead pool import`",
 		}}
 	}
 	ready := meta.FindStatusCondition(s.Conditions, crawl.ConditionReady)
@@ -56,7 +56,7 @@ func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Prox
 	case changing, reason == crawl.ReasonProxiesFailing && s.ReadyReplicas > 0:
 		f.Grace = healingGrace
 	}
-	f.Retry, f.Remedy = "when the pool or a member changes", fmt.Sprintf("`kubectl -n %s describe proxypool %s` shows its events", p.Namespace, p.Name)
+	f.Retry, f.Remedy = "when the pool or a member changes", fmt.Sprintf("remove the cause; the console's page for pool %s/%s shows its events", p.Namespace, p.Name)
 	if ofMembers {
 		// The pool's own message is not rewritten when only its member's message changes, as it does with each attempt.
 		member := proxyFinding(stuck, probeplan.Metered(p), now)
@@ -136,7 +136,7 @@ func providerFindings(h *crawl.ProviderHealth) []Finding {
 	}
 	f := Finding{
 		Type: ProviderDown, Active: h.Status.Ready == metav1.ConditionFalse, Message: h.Status.Summary + " targets are ready",
-		Warning: true, Retry: "at the next provider check", Remedy: "restore the target, or correct its settings and credentials in the providers file",
+		Warning: true, Retry: "at the next provider check", Remedy: "restore the target, or correct it with `fairlead provider set` or `fairlead provider add --replace-credential`",
 	}
 	for _, t := range h.Status.Targets {
 		if !t.Ready {

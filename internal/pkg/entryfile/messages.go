@@ -12,6 +12,11 @@ func Invalid(format string, args ...any) error {
 	return &client.Error{Status: http.StatusUnprocessableEntity, Code: "invalid_settings", Message: fmt.Sprintf(format, args...)}
 }
 
+// Wrong is like Invalid, for one field of the request.
+func Wrong(field, format string, args ...any) error {
+	return &client.Error{Status: http.StatusUnprocessableEntity, Code: "invalid_settings", Message: fmt.Sprintf(format, args...), Field: field}
+}
+
 // Unknown returns the API's error for an entry that does not exist.
 func Unknown(format string, args ...any) error {
 	return &client.Error{Status: http.StatusNotFound, Code: "unknown_entry", Message: fmt.Sprintf(format, args...)}

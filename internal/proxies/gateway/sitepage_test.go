@@ -31,11 +31,11 @@ func TestASiteShowsItsEntryAndBanRules(t *testing.T) {
   bans: [{status: [403, 503]}, {header: "cf-mitigated: challenge"}, {status: 200, header: x-bot, body: unusual traffic}]`)
 	for host, want := range map[string][]string{
 		"other.example":     {"Limits of *: 600 requests per minute."},
-		"pixel.ads.example": {"Settings of ads.example and its subdomains: no limits, block: true."},
-		"free.example":      {"Settings of free.example: no limits, block: false."},
+		"pixel.ads.example": {"Settings of ads.example and its subdomains: no limits, blocked."},
+		"free.example":      {"Settings of free.example: no limits, not blocked."},
 		"www.shop.example": {
 			"Limits of *.shop.example: 4 requests at a time.",
-			"Settings of *.shop.example: pool: own>vendor, requestsPerTunnel: 50, retryAfter: site, intercept: false.",
+			"Settings of *.shop.example: through the pool own>vendor, a new tunnel after 50 requests, a Retry-After pauses the site, never intercepted.",
 			"Ban rule 1: status 403 or 503.",
 			`Ban rule 2: header cf-mitigated contains "challenge".`,
 			`Ban rule 3: status 200 and header x-bot and body contains "unusual traffic".`,

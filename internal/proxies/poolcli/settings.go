@@ -74,7 +74,7 @@ setting. A pool that git, Helm or another tool manages must be changed there.`,
 	f := cmd.Flags()
 	c.AddFlags(f)
 	addSettingFlags(f, &settings)
-	f.StringSliceVar(&settings.Exclude, "exclude", nil, "remove this `member` of a list, also from later imports: its name, host or host:port; repeatable")
+	f.StringSliceVar(&settings.Exclude, "exclude", nil, "remove this `member` of a list, also from later imports: its name, exit address, host or host:port; repeatable")
 	f.StringSliceVar(&settings.Include, "include", nil, "undo --exclude for this `member`; repeatable")
 	return cmd
 }

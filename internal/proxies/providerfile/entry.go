@@ -69,7 +69,7 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 			s.Locations = []string{"fsn1", "nbg1", "hel1"}
 		}
 		if !hetznerToken.MatchString(credential) {
-			err = entryfile.Invalid("the credential must be only the API token")
+			err = entryfile.Wrong("credential", "the credential must be only the API token")
 		}
 	case kind == api.ProviderEC2:
 		s.CredentialsFile = credentialFile
@@ -95,7 +95,7 @@ func entryOf(spec api.ProviderSpec, credentialFile, stateDir string) (entry *yam
 func checkFields(spec api.ProviderSpec) error {
 	switch {
 	case len(validation.IsDNS1123Label(spec.Name)) > 0:
-		return entryfile.Invalid("the name must have up to 63 lowercase letters, digits and hyphens")
+		return entryfile.Wrong("name", "the name must have up to 63 lowercase letters, digits and hyphens")
 	case fields[spec.Type] == nil:
 		return entryfile.Invalid("the type must be hetzner, ec2, gcp or own; add other types to the providers file")
 	case spec.Type == api.ProviderOwn && len(spec.Addresses) == 0:
@@ -118,7 +118,7 @@ func checkIdentity(spec api.ProviderSpec, hasCredential bool) error {
 	case spec.MachineCredentials && (hasCredential || spec.AccessKeyID != "" || spec.Endpoint != ""):
 		return entryfile.Invalid("machineCredentials excludes a credential, an access key and an endpoint")
 	case !spec.MachineCredentials && !hasCredential && spec.Type != api.ProviderOwn:
-		return entryfile.Invalid("the credential is missing or empty")
+		return entryfile.Wrong("credential", "the credential is missing or empty")
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func projectOfKey(credential string) (string, error) {
 		Project string `json:"project_id"`
 	}
 	if json.Unmarshal([]byte(credential), &key) != nil || key.Type != "service_account" {
-		return "", entryfile.Invalid("the credential must be the JSON key of a service account; for another type, set credentialsFile in the providers file")
+		return "", entryfile.Wrong("credential", "the credential must be the JSON key of a service account; for another type, set credentialsFile in the providers file")
 	}
 	return key.Project, nil
 }

@@ -37,6 +37,9 @@ var (
 	errNoAddresses = entryfile.Invalid("addresses is required, such as 203.0.113.10-203.0.113.14")
 )
 
+// fieldOfReason has the failed checks that one field of the request causes.
+var fieldOfReason = map[string]string{"InvalidCredentials": "credential", "ExitNotConfigured": "addresses"}
+
 // Manager changes the providers file. Its methods are safe for concurrent use.
 type Manager struct {
 	// Registry reads the file at Path. It is nil if the file belongs to other processes.
@@ -133,7 +136,7 @@ func (m *Manager) check(ctx context.Context, candidate []byte, spec api.Provider
 		switch {
 		case status.Ready:
 		case i == 0:
-			return change, entryfile.Invalid("provider %s failed its check, and nothing was changed: %s", spec.Name, problem)
+			return change, entryfile.Wrong(fieldOfReason[status.Reason], "provider %s failed its check, and nothing was changed: %s", spec.Name, problem)
 		default:
 			change.Warnings = append(change.Warnings, problem)
 		}

@@ -44,7 +44,7 @@ func CostLines(u client.Usage, i int) [][]string {
 // CostNotes explains the costs of u.
 func CostNotes(u client.Usage) (notes []string) {
 	if u.Cost == nil {
-		return []string{"To see costs, set spec.price of a ProxyPool."}
+		return []string{"To see costs, give a pool a price: fairlead pool set NAME --price-per-gb 3.50 --currency USD"}
 	}
 	notes = []string{"A pool's instance hours and monthly fee are shared among its traffic by bytes."}
 	if slices.ContainsFunc(u.Cost.Total, func(c client.Cost) bool { return c.OutcomeHidden }) {

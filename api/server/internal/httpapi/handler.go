@@ -30,12 +30,23 @@ type Handler func(http.ResponseWriter, *http.Request) error
 type Error struct {
 	Status        int
 	Code, Message string
+	// Field, if set, names the wrong field of the request.
+	Field string
 }
 
 func (e *Error) Error() string { return e.Message }
 
+// Respond writes the error response.
+func (e *Error) Respond(w http.ResponseWriter, r *http.Request) {
+	call := CallOf(r)
+	call.ErrorCode = e.Code
+	Respond(w, e.Status, Problem{Error: e.Code, Message: e.Message, Field: e.Field, RequestID: call.ID})
+}
+
 // NewError returns an Error.
-func NewError(status int, code, message string) error { return &Error{status, code, message} }
+func NewError(status int, code, message string) error {
+	return &Error{Status: status, Code: code, Message: message}
+}
 
 // BadRequest returns an Error with the status 400.
 func BadRequest(code, format string, args ...any) error {

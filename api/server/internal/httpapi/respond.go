@@ -14,8 +14,10 @@ import (
 
 // Problem is the body of an error response. Message gives the cause and the remedy.
 type Problem struct {
-	Error     string `json:"error"`
-	Message   string `json:"message"`
+	Error   string `json:"error"`
+	Message string `json:"message"`
+	// Field, if set, names the wrong field of the request. Message then need not name it.
+	Field     string `json:"field,omitempty"`
 	RequestID string `json:"requestID,omitempty"`
 	// RetryAfterSeconds, if set, repeats the Retry-After header. Some responses have only the header.
 	RetryAfterSeconds int64 `json:"retryAfterSeconds,omitempty"`
@@ -49,7 +51,7 @@ func RespondError(w http.ResponseWriter, r *http.Request, status int, code, mess
 func RespondRetry(w http.ResponseWriter, r *http.Request, status int, code, message string, d time.Duration) {
 	call := CallOf(r)
 	call.ErrorCode = code
-	Respond(w, status, Problem{code, message, call.ID, RetryAfter(w, d)})
+	Respond(w, status, Problem{Error: code, Message: message, RequestID: call.ID, RetryAfterSeconds: RetryAfter(w, d)})
 }
 
 // RetryAfter sets the Retry-After header to d, rounded up, and returns the seconds. It sets nothing if d is not

@@ -15,12 +15,12 @@ import (
 func setExclusions(pool *crawl.ProxyPool, members []*crawl.Proxy, set apiclient.PoolSettings) error {
 	list := pool.Spec.List
 	if list == nil && len(set.Exclude)+len(set.Include) > 0 {
-		return refuse("only the members of a list can be excluded; replace a managed proxy instead")
+		return wrong("exclude", "only the members of a list can be excluded; replace a managed proxy instead")
 	}
 	for _, name := range set.Include {
 		found := matching(list.Exclusions(), name)
 		if len(found) != 1 {
-			return refuse("%q matches %d exclusions; the pool excludes %s", name, len(found), cmp.Or(strings.Join(excluded(list), ", "), "nothing"))
+			return wrong("include", "%q matches %d exclusions; the pool excludes %s", name, len(found), cmp.Or(strings.Join(excluded(list), ", "), "nothing"))
 		}
 		list.Exclude = new(slices.DeleteFunc(list.Exclusions(), func(e crawl.PoolExclusion) bool { return e == found[0] }))
 		if len(list.Exclusions()) == 0 {
@@ -29,12 +29,18 @@ func setExclusions(pool *crawl.ProxyPool, members []*crawl.Proxy, set apiclient.
 	}
 	for _, name := range set.Exclude {
 		// The exclusions are candidates too, so that a repeated request succeeds after the member is gone.
-		found := matching(append(candidates(pool, members), list.Exclusions()...), name)
+		all := append(candidates(pool, members), list.Exclusions()...)
+
+		found := matching(all, name)
+		if len(found) == 0 {
+			found = withExit(all, members, name)
+		}
+
 		switch {
 		case len(found) == 0:
-			return refuse("no member of the pool has the name or address %q; `fairlead status` lists them", name)
+			return wrong("exclude", "no member of the pool has the name or address %q; `fairlead status` lists them", name)
 		case len(found) > 1:
-			return refuse("%q matches %d members, such as %s; give a member's name", name, len(found), found[0].Member)
+			return wrong("exclude", "%q matches %d members, such as %s; give a member's name", name, len(found), found[0].Member)
 		case !slices.Contains(list.Exclusions(), found[0]):
 			list.Exclude = new(append(list.Exclusions(), found[0]))
 		}
@@ -61,7 +67,23 @@ func candidates(pool *crawl.ProxyPool, members []*crawl.Proxy) (all []crawl.Pool
 	return all
 }
 
+// withExit returns the exclusions of the members that have an exit address.
+func withExit(all []crawl.PoolExclusion, members []*crawl.Proxy, exit string) (found []crawl.PoolExclusion) {
+	for _, m := range members {
+		if exit != "" && m.Status.ExitIP == exit {
+			found = append(found, matching(all, m.Name)...)
+		}
+	}
+
+	return found
+}
+
 func matching(all []crawl.PoolExclusion, name string) []crawl.PoolExclusion {
+	// `fairlead status` prints an address with its scheme.
+	if _, address, ok := strings.Cut(name, "://"); ok {
+		name = address
+	}
+
 	return slices.DeleteFunc(slices.Clone(all), func(e crawl.PoolExclusion) bool {
 		host, _, _ := net.SplitHostPort(e.Address)
 		return name == "" || !slices.Contains([]string{e.Member, e.Address, host}, strings.ToLower(name))

@@ -31,7 +31,7 @@ func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, 
 	}
 
 	if body.RefreshInterval != "" && body.Link == "" {
-		return result, httpapi.BadRequest("invalid_body", "a refresh interval applies only to a link")
+		return result, &httpapi.Error{Status: http.StatusBadRequest, Code: "invalid_body", Message: "a refresh interval applies only to a link", Field: "refreshInterval"}
 	}
 	i := poolimport.Import{
 		Namespace: httpapi.PathParam(r, "namespace"), Name: httpapi.PathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,

@@ -27,6 +27,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
+	"example.com/fairlead/internal/pkg/userinput"
 	"example.com/fairlead/internal/proxies/poolimport"
 )
 
@@ -71,7 +72,7 @@ func (s Routes) Register(r chi.Router, serve func(httpapi.Handler) http.HandlerF
 
 // guard checks the caller's scope and the namespace and name in the path, and responds with the result of h.
 func guard[T any](s Routes, h func(*http.Request) (T, error)) httpapi.Handler {
-	return func(w http.ResponseWriter, r *http.Request) error {
+	return httpapi.TypedByPeople(func(w http.ResponseWriter, r *http.Request) error {
 		if err := s.checkPoolRequest(r); err != nil {
 			return err
 		}
@@ -82,7 +83,7 @@ func guard[T any](s Routes, h func(*http.Request) (T, error)) httpapi.Handler {
 			httpapi.Respond(w, http.StatusOK, result)
 		}
 		return poolError(err)
-	}
+	})
 }
 
 func (s Routes) checkPoolRequest(r *http.Request) error {
@@ -112,20 +113,28 @@ func keyOf(r *http.Request) client.ObjectKey {
 func (s Routes) checkKey(key client.ObjectKey) error {
 	switch namespace := key.Namespace; {
 	case len(validation.IsDNS1123Label(namespace)) > 0:
-		return httpapi.BadRequest("invalid_pool", "invalid namespace %q: use lower-case letters, digits and hyphens", namespace)
+		return badKey("namespace", "invalid namespace %q: use lower-case letters, digits and hyphens", namespace)
 	case len(s.Namespaces) > 0 && !slices.Contains(s.Namespaces, namespace):
-		return httpapi.BadRequest("invalid_pool", "namespace %s is not watched; use one of %q", namespace, s.Namespaces)
+		return badKey("namespace", "namespace %s is not watched; use one of %q", namespace, s.Namespaces)
 	}
 	if err := poolimport.CheckName(key.Name); err != nil {
-		return httpapi.BadRequest("invalid_pool", "%v", err)
+		return badKey("name", "%v", err)
 	}
 	return nil
+}
+
+func badKey(field, format string, args ...any) error {
+	return &httpapi.Error{Status: http.StatusBadRequest, Code: "invalid_pool", Message: fmt.Sprintf(format, args...), Field: field}
 }
 
 // poolError converts the Kubernetes errors that the caller can fix to 4xx responses.
 func poolError(err error) error {
 	_, refused := errors.AsType[poolimport.RefusedError](err)
+	mistake, isMistake := userinput.FromKubernetes(err)
+
 	switch {
+	case isMistake:
+		return wrong(mistake.Field, "%s", mistake.Message)
 	case refused, apierrors.IsInvalid(err), apierrors.IsBadRequest(err), apierrors.IsNotFound(err), meta.IsNoMatchError(err):
 		return httpapi.NewError(http.StatusUnprocessableEntity, "invalid_pool", err.Error())
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):

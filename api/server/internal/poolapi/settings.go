@@ -55,7 +55,7 @@ func setSize(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 	autoscales := set.Min != nil || set.Max != nil || isSet(set.IdleAfter) || ptr.Deref(set.WakeTo, 0) != 0
 	switch {
 	case set.Replicas != nil && autoscales:
-		return refuse("replicas is a fixed size, and min, max, the size on waking and the idle time let demand set it; give only one of the two")
+		return wrong("replicas", "replicas is a fixed size, and min, max, the size on waking and the idle time let demand set it; give only one of the two")
 	case set.Replicas != nil:
 		spec.Replicas = set.Replicas
 		spec.Autoscale = nil
@@ -83,7 +83,7 @@ func setAutoscale(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 	assign(&a.WakeTo, set.WakeTo)
 
 	if set.WakeTo != nil && a.WakeTo > a.Max {
-		return refuse("the pool cannot wake to %d proxies, because its largest size is %d", a.WakeTo, a.Max)
+		return wrong("wakeTo", "the pool cannot wake to %d proxies, because its largest size is %d", a.WakeTo, a.Max)
 	}
 
 	return assignDuration(&a.IdleAfter, set.IdleAfter)
@@ -108,7 +108,7 @@ func setTemplate(t *crawl.ProxyTemplateSpec, set apiclient.PoolSettings) error {
 	if bans.Count == 0 {
 		t.Replacement.Bans = nil
 		if isSet(set.BanWindow) {
-			return refuse("a ban window needs the number of bans after which a proxy is replaced")
+			return wrong("banWindow", "a ban window needs the number of bans after which a proxy is replaced")
 		}
 	}
 	return assignDuration(&bans.Window, set.BanWindow)
@@ -125,7 +125,7 @@ func setPrice(spec *crawl.ProxyPoolSpec, set apiclient.PoolSettings) error {
 	case price.PerGB+price.PerInstanceHour+price.PerMonth == "" && !isSet(set.Currency):
 		spec.Price = nil
 	case price.Currency == "":
-		return refuse("a price needs a currency, such as USD")
+		return wrong("currency", "a price needs a currency, such as USD")
 	}
 	return nil
 }
@@ -145,7 +145,7 @@ func setByteLimit(spec *crawl.ProxyPoolSpec, set apiclient.PoolSettings) error {
 		limit.ResetDay = orNil(*set.ResetDay)
 	}
 	if limit.ResetDay != nil && limit.Monthly == nil {
-		return refuse("a reset day needs a monthly limit")
+		return wrong("resetDay", "a reset day needs a monthly limit")
 	}
 	spec.ByteLimit = orNil(*limit)
 	return nil

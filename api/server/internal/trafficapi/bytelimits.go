@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/api/server/internal/ledger"
+	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/text"
@@ -144,9 +145,9 @@ func (u *Usage) measure(totals *ledger.Ledger, limits []apiclient.ByteLimit) []a
 }
 
 func describeLimit(l *apiclient.ByteLimit) string {
-	subject, setting := "pool "+l.Pool, "spec.byteLimit."+l.Period+" of the ProxyPool"
+	subject := "pool " + l.Pool
 	if l.Pool == "" {
-		subject, setting = "token "+l.Client, "byteLimit."+l.Period+" in the tokens file"
+		subject = "token " + l.Client
 	}
 	state := "used " + text.Bytes(l.Used) + " of"
 	if l.Reached() {
@@ -155,7 +156,7 @@ func describeLimit(l *apiclient.ByteLimit) string {
 	message := fmt.Sprintf("%s has %s its %s limit of %s, which resets at %s",
 		subject, state, l.Period, text.Bytes(l.Limit), l.ResetsAt.Format("2006-01-02 15:04 UTC"))
 	if l.Near() {
-		message += "; to allow more, raise " + setting
+		message += "; to allow more, raise it with " + attention.LimitCommand(*l)
 	}
 	return message
 }

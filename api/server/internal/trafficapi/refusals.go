@@ -22,13 +22,13 @@ var reasonPattern = regexp.MustCompile(`^[a-z_]{0,40}$`)
 
 // remedies says what to change, by the cause or else the reason of a refusal.
 var remedies = map[string]string{
-	reservation.CauseAtCapacity: "add proxies, raise their maxLeases, or lower the crawler's concurrency; `fairlead lease ls` shows who holds the leases",
+	reservation.CauseAtCapacity: "add proxies, raise their limit with `fairlead pool set NAME --max-leases`, or lower the crawler's concurrency; `fairlead lease ls` shows who holds the leases",
 	reservation.CauseCooldown:   "wait for the cooldowns to end, crawl the site more slowly, or add a fallback pool; `fairlead status --cooling-down` lists them",
 	reservation.CauseUnhealthy:  "repair or replace the proxies; `fairlead status` shows why they are not Ready",
 	reservation.CauseStarting:   "retry once the pool has a proxy, or retain one with `fairlead pool set NAME --min 1`",
 	"no_match":                  "correct the options in the crawler's user name, or add proxies that match them",
-	"quota_exceeded":            "lower the crawler's concurrency, or raise its quota in the tokens file",
-	"budget_exceeded":           "crawl the site more slowly, or raise its limits in the targets file; `fairlead sites HOST` shows them",
+	"quota_exceeded":            "lower the crawler's concurrency, or raise its quota with `fairlead token set`",
+	"budget_exceeded":           "crawl the site more slowly, or raise its limits with `fairlead sites set`; `fairlead sites HOST` shows them",
 	"byte_limit":                "raise the limit or wait for its next period; for a pool's limit, a fallback pool also helps; `fairlead usage` shows what used the bytes",
 	"credentials_unavailable":   "repair the proxy's Secret; the API's log has the error",
 	"api_unavailable":           "check the API and its lease store with `fairlead status`",
@@ -38,7 +38,7 @@ var remedies = map[string]string{
 	"invalid_options":           "correct the crawler's user name; the response's body says how",
 	"invalid_request":           "correct the crawler's proxy settings or request; the response's body says how",
 	"upstream_failed":           "check the site and the proxies; `fairlead sites HOST` shows which proxies fail",
-	"bad_certificate":           "pass the site's CA as --gateway-target-ca, or set insecureSkipVerify for it in the targets file",
+	"bad_certificate":           "pass the site's CA as --gateway-target-ca, or run `fairlead sites set HOST --insecure-skip-verify`",
 	"timeout":                   "check whether the site responds, or raise --gateway-idle-timeout",
 }
 

@@ -120,7 +120,7 @@ func (t *Traffic) describeProxy(row *apiclient.SiteProxy, cooling bool) {
 		row.Unavailable = "cooldown"
 	}
 	if !p.Spec.Rotating {
-		row.ExitIP = p.Status.ExitIP
+		row.ExitIP = cmp.Or(p.Status.ExitIP, p.Status.ProviderExitIP)
 	}
 }
 

@@ -31,6 +31,10 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string {
 	text := strings.TrimSpace(fmt.Sprintf("CONNECT returned HTTP %d %s", e.Head.Status, e.Head.Reason))
+	if e.Head.Status == http.StatusPaymentRequired {
+		text += " (the vendor's plan may be used up)"
+	}
+
 	if e.Explanation != "" {
 		text += ": " + e.Explanation
 	}
