@@ -111,7 +111,7 @@ func TestARefusedChangeLeavesTheFilesAlone(t *testing.T) {
 	c.change("POST /v1/tokens", `{"name":"a","scopes":["operator"],"namespaces":["team-a"]}`, 422, "cannot be limited")
 	c.change("POST /v1/tokens", `{"name":"a","namespaces":[]}`, 422, "namespaces")
 	c.change("POST /v1/tokens", `{"name":"a","dailyBytes":"5"}`, 422, `"field":"dailyBytes"`)
-	c.change("PATCH /v1/targets/shop.example", `{"perMinute":0}`, 422, `"message":"perMinute of shop.example must be a number above 0"`)
+	c.change("PATCH /v1/targets/shop.example", `{"perMinute":0}`, 422, `"message":"give a number above 0","field":"perMinute"`)
 	c.change("PATCH /v1/targets/shop.example", `{"banStatus":[200]}`, 422, `"message":"status 200 alone`)
 	c.change("PATCH /v1/targets/shop.example", `{"unset":["perminute"]}`, 422, "it has perMinute: 5")
 	c.change("PATCH /v1/targets/shop.example", `{}`, 422, "give a limit")
