@@ -171,7 +171,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.History = append(a.Status.History, a.Status.History[0])
 		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
 		a.Status.History[0].Revision = strings.Repeat("5", 40)
-		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging"}
+		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging", Until: a.Status.NextTry}
 	}))
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")
 	got := r.object(t)
