@@ -88,10 +88,10 @@ func printFleet(w io.Writer, proxies []client.ProxyStatus) error {
 		_, err := fmt.Fprintln(w, "No proxies found.")
 		return err
 	}
-	t := cli.NewTable(w, "PROXY", "PHASE", "EXIT", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "MESSAGE")
+	t := cli.NewTable(w, "PROXY", "PHASE", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "EXIT", "MESSAGE")
 	ready, leases := 0, 0
 	for _, p := range proxies {
-		t.Row(p.Namespace+"/"+p.Name, p.Phase, printable(p.ExitIP), address(p), latency(p), leaseUsage(p), cooldowns(p), message(p))
+		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), leaseUsage(p), cooldowns(p), printable(p.ExitIP), message(p))
 		leases += p.ActiveLeases
 		if p.Lendable {
 			ready++

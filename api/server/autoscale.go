@@ -25,6 +25,8 @@ const (
 	// rateChecks is how many checks in a row must find requests that wait for a rate. A rate that suffices also makes
 	// a burst of requests wait for a moment.
 	rateChecks = 4
+	// staleChecks is how long a gateway's finding can predate the members that were added for it.
+	staleChecks = 20
 )
 
 // Autoscale sets spec.replicas of the pools that have spec.autoscale, until ctx is canceled. Only the leading API
@@ -64,6 +66,11 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 
 			size := desiredSize(pool, demand, len(known.requested) > 0, s.coolingMembers(known, cooldowns))
 			history[pool.UID], size = before[pool.UID].observe(pool, size, now)
+
+			if demand.RateLimited && size > pool.Size() {
+				limitedChecks[pool.UID] = -staleChecks
+			}
+
 			if r := pool.Spec.Replicas; r != nil && *r == size {
 				continue
 			}

@@ -46,6 +46,7 @@ func TestAnImportAddsToAListInAnotherFormat(t *testing.T) {
 	put := importing(t, server.Pools{})
 	put(`{"add":true,"list":"c4nary 1,bob,192.0.2.1,80,NL","format":"password,user,host,port,country"}`, `"created":true`)
 	put(`{"add":true,"list":"socks5://u:%20c4nary%22%40@[2001:db8::1]:1080\n192.0.2.3:80"}`, `"proxies":3`)
+	put(`{"add":true,"list":"192.0.2.4:80","attributes":{"country":"de"}}`, "would also apply to the pool's current proxies")
 	secret := put(`{"add":true,"list":"192.0.2.3:80\n192.0.2.4:80","scheme":"http"}`, `"proxies":4`)
 
 	list, err := proxylist.ParseFormat(secret.Data["list"], "", "")
@@ -77,7 +78,7 @@ func TestALinkIsStoredInThePoolsSecret(t *testing.T) {
 	put(`{"list":"192.0.2.1:80"}`, `"created":true`)
 
 	secret := put(`{"link":"`+link+`","refreshInterval":"1h"}`, `"created":false`)
-	if diff := cmp.Diff(map[string][]byte{"link": []byte(link)}, secret.Data); diff != "" {
+	if diff := cmp.Diff(map[string][]byte{"link": []byte(link), "list": []byte("192.0.2.1:80")}, secret.Data); diff != "" {
 		t.Error(diff)
 	}
 

@@ -162,6 +162,9 @@ func TestAPoolThatScalesToZeroWakesToTheSizeThatItHad(t *testing.T) {
 		{"own", `{"wakeTo":3}`, `"min":0,"max":3,"wakeTo":3,`},
 		{"", `{"name":"burst","provider":"p","min":3,"max":20}`, `"min":3,"max":20,"wakeTo":1,`},
 		{"burst", `{"min":0}`, `"min":0,"max":20,"wakeTo":3,`},
+		{"", `{"name":"large","provider":"p","replicas":10}`, `"replicas":10,`},
+		{"large", `{"min":4,"max":20}`, `"min":4,"max":20,"wakeTo":1,`},
+		{"large", `{"min":2}`, `"min":2,"max":20,"wakeTo":1,`},
 		{"old", `{"min":0,"idleAfter":"1m"}`, `{"min":0,"max":9,"idleAfter":"1m0s"}`},
 		{"old", `{"wakeTo":2}`, `"wakeTo":2}`},
 	} {

@@ -130,3 +130,9 @@ func TestASettingThatNamesAnUnknownPoolGetsAWarning(t *testing.T) {
 		t.Errorf("the response warns of a pool that exists: %s", r.text)
 	}
 }
+
+func TestABlockNamesTheEntriesThatInheritIt(t *testing.T) {
+	c := newConfigurable(t, "targets: []\n")
+	c.change("PATCH /v1/targets/shop.example", `{"perMinute":60}`, 200, "")
+	c.change("PATCH /v1/targets/*", `{"block":true}`, 200, "shop.example inherits the block")
+}

@@ -36,6 +36,13 @@ func (e *targetEdit) explain(settings *yaml.Node) {
 	}
 
 	e.warnOfOwnBudgets(tree)
+
+	// An inherited setting is the same pointer.
+	for _, other := range tree.below(entry) {
+		if entry.Block != nil && *entry.Block && tree.resolve(other).Block == entry.Block {
+			e.warn("%s inherits the block; `fairlead sites set %[1]s --block=false` allows it", other.Target)
+		}
+	}
 }
 
 func (e *targetEdit) warnOfTwin(tree targetTree) {

@@ -246,9 +246,9 @@ func (i *importer) confirm(c poolimport.Change) error {
 	case i.ask == nil || i.add || !c.RemovesMuch():
 		return nil
 	case i.link != "":
-		i.printf("The link replaces the pool's list of %d proxies, and their passwords are not retained.", c.Removed)
+		i.printf("The link replaces the pool's list of %d proxies.", c.Removed)
 	default:
-		i.printf("This removes %d of the pool's %d proxies, and their passwords are not retained. To add to the pool instead, pass --add.", c.Removed, c.Removed+c.Retained)
+		i.printf("This removes %d of the pool's %d proxies. To add to the pool instead, pass --add.", c.Removed, c.Removed+c.Retained)
 	}
 
 	return i.ask()

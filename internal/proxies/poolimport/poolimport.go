@@ -234,6 +234,12 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 		// i.Format, and the pool must parse the list in the same way.
 		pool.Spec.List.Format = i.Format
 		t := &pool.Spec.Template.Spec
+
+		relabels := !labels.Equals(t.Attributes, labels.Merge(t.Attributes, i.Attributes))
+		if i.joined && pool.ResourceVersion != "" && relabels {
+			return RefusedError("an attribute would also apply to the pool's current proxies; give it as a column of the list, or import into another pool")
+		}
+
 		t.MaxLeases, t.Attributes = cmp.Or(i.MaxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.Attributes)
 		t.Rotating = *cmp.Or(i.Rotating, &t.Rotating)
 		if i.ProbeURL != "" {

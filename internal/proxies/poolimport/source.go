@@ -123,7 +123,12 @@ func (i *Import) setSource(list *crawl.PoolListSource) {
 func (i *Import) fill(secret *corev1.Secret, key string) {
 	delete(secret.Annotations, listlink.Annotation)
 	delete(secret.Annotations, annotationImportedAt)
-	delete(secret.Data, i.formerKey)
+
+	// A link may turn out to be wrong, so the list that it replaces is retained.
+	if !i.isLink {
+		delete(secret.Data, i.formerKey)
+	}
+
 	secret.Data[key] = i.data
 
 	if i.isLink {

@@ -28,7 +28,7 @@ func (s Routes) importLink(r *http.Request, i *poolimport.Import, pool *crawl.Pr
 
 	result = apiclient.PoolImportResult{Entries: []apiclient.PoolEntry{}, Warning: joinWarnings(warnings)}
 
-	// The stored list is lost, whatever the download has.
+	// The download replaces the stored list, whatever it has.
 	if !pool.DownloadsList() {
 		result.Removed = int(pool.Status.DesiredReplicas)
 	}

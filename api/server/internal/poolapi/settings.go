@@ -69,16 +69,24 @@ func setSize(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 // that already autoscales without wakeTo gets it only on request, because it may then start more instances.
 func setAutoscale(pool *crawl.ProxyPool, set apiclient.PoolSettings) error {
 	size := max(1, pool.Size())
-	a := cmp.Or(pool.Spec.Autoscale, &crawl.PoolAutoscale{Max: max(size, ptr.Deref(set.WakeTo, 0)), WakeTo: size})
+	starts := pool.Spec.Autoscale == nil
+	a := cmp.Or(pool.Spec.Autoscale, &crawl.PoolAutoscale{Min: size, Max: max(size, ptr.Deref(set.WakeTo, 0)), WakeTo: 1})
 	pool.Spec.Autoscale = a
 	formerMin := a.Min
+
+	if starts {
+		a.Min = 0
+	}
 
 	assign(&a.Min, set.Min)
 	assign(&a.Max, set.Max)
 
-	if a.WakeTo > 0 {
-		a.WakeTo = min(max(a.WakeTo, formerMin), a.Max)
+	// Any other minimum is the size that its owner wants to pay for.
+	if a.WakeTo > 0 && a.Min == 0 {
+		a.WakeTo = max(a.WakeTo, formerMin)
 	}
+
+	a.WakeTo = min(a.WakeTo, a.Max)
 
 	assign(&a.WakeTo, set.WakeTo)
 
