@@ -85,14 +85,20 @@ func (d sourceEvidence) judgeInputs(c Change) (findings []finding) {
 	return findings
 }
 
-// workedAround reports whether version i has a setting that this cluster lacks, and that is new since an edit last failed.
+// workedAround reports whether version i has a setting that this cluster lacks, and that is new since an edit failed.
 // That setting may be why the edit works there.
 func (d sourceEvidence) workedAround(has presence, i int) bool {
-	for failed := i - 1; has(failed) && d.hasOverrideRules(); failed-- {
-		if d.outcome(failed) == rejected {
-			theirsOnly := d.versions[i].Content.Difference(d.proposed)
-			return !namesOf(d.versions[failed].Content).IsSuperset(namesOf(theirsOnly))
+	theirsOnly := namesOf(d.versions[i].Content.Difference(d.proposed))
+	recovered := true
+
+	// Only the last of consecutive failures shows with which setting the followed cluster recovered.
+	for k := i - 1; has(k) && d.hasOverrideRules(); k-- {
+		failed := d.outcome(k) == rejected
+		if failed && recovered && !namesOf(d.versions[k].Content).IsSuperset(theirsOnly) {
+			return true
 		}
+
+		recovered = !failed && (recovered || d.versions[k].HealthySeconds > 0)
 	}
 
 	return false
