@@ -96,7 +96,7 @@ func (resp response) explain() string {
 	var op *net.OpError
 	switch {
 	case errors.Is(resp.err, context.DeadlineExceeded), errors.Is(resp.err, os.ErrDeadlineExceeded):
-		return "no answer within the timeout of the health check"
+		return "no answer in time (the timeout of the health check)"
 	case errors.As(resp.err, &op) && op.Op == "proxyconnect":
 		return fmt.Sprintf("cannot use the proxy: %s", op.Err)
 	case strings.Contains(resp.err.Error(), `malformed HTTP response "\x05`):

@@ -94,6 +94,7 @@ func (e *Error) Error() string {
 	if e.RequestID == "" {
 		return fmt.Sprintf("%s: %s", e.Code, message)
 	}
+
 	return fmt.Sprintf("%s: %s (request %s)", e.Code, message, e.RequestID)
 }
 

@@ -159,7 +159,9 @@ func proxyDetail(r *request) error {
 		if err := r.console.Cluster.Get(r.Context(), key, &object); err != nil {
 			return err
 		}
-		data.Status, data.Events, data.Traffic = object.Status, r.events(&object), r.traffic("proxy", key.String(), requestsChart, latencyChart)
+		data.Status = object.Status
+		data.Events = r.events(&object)
+		data.Traffic = r.traffic("proxy", key.String(), requestsChart, latencyChart)
 		data.Pool, data.WorkflowID = object.Labels[crawl.LabelPool], wire.ProxyID(ref.Of(&object))
 	}
 	return r.show("proxy", key.Name, data, nil)

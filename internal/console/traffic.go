@@ -64,6 +64,7 @@ func (r *request) traffic(kind, name string, metrics ...metric) trafficCard {
 	if kind != "" {
 		query.Set(kind, name)
 	}
+
 	t := trafficCard{Hour: r.link("window", string(client.LastHour)), Day: r.link("window", string(client.LastDay)), Operator: r.user.Operator()}
 	if before := r.Form.Get("before"); before != "" {
 		query.Set("before", before)

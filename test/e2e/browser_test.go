@@ -146,6 +146,7 @@ func (b *browser) checkLayout(name string) {
 	if width := browse(b, chromedp.Evaluate[int](`document.documentElement.scrollWidth`)); width > phoneWidth {
 		b.t.Errorf("page %s is %d pixels wide on a phone", name, width)
 	}
+
 	if broken := browse(b, chromedp.Evaluate[[]string](brokenWords)); len(broken) > 0 {
 		b.t.Errorf("on a phone, page %s breaks the words %q", name, broken)
 	}

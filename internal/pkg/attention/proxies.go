@@ -56,7 +56,10 @@ func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Prox
 	case changing, reason == crawl.ReasonProxiesFailing && s.ReadyReplicas > 0:
 		f.Grace = healingGrace
 	}
-	f.Retry, f.Remedy = "when the pool or a member changes", fmt.Sprintf("remove the cause; the console's page for pool %s/%s shows its events", p.Namespace, p.Name)
+
+	f.Retry = "when the pool or a member changes"
+
+	f.Remedy = fmt.Sprintf("remove the cause; the console's page for pool %s/%s shows its events", p.Namespace, p.Name)
 	if ofMembers {
 		// The pool's own message is not rewritten when only its member's message changes, as it does with each attempt.
 		member := proxyFinding(stuck, probeplan.Metered(p), now)
