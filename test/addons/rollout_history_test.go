@@ -113,6 +113,11 @@ var renderedCases = map[string]promotionCase{
 }
 
 var historyCases = map[string]promotionCase{
+	"production overrides a tag that failed": {oneBranch, true, func(s *stagedRun) {
+		s.inBase(tagPart, "bad")
+		s.pass(1)
+		s.inOverlay(true, tagPart, "t1")
+	}, "", "staging has not run image app:t1 yet", ""},
 	"production reads a revert before staging does": {oneBranch, true, func(s *stagedRun) {
 		s.setWindow(false)
 		s.inBase(tagPart, "t1")

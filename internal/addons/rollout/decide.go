@@ -56,6 +56,8 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 		f, matched := fields.judge(e)
 		switch {
 		case matched:
+		case fields.isOfVersionNotRun(e):
+			f.standing = notRun
 		case fields.hides(e, len(inputs) > 0):
 			f.standing = implied
 			inputsDecide = inputsDecide || !e.explained
@@ -90,6 +92,20 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 // hides reports whether the followed cluster's report would not show an edit even if that cluster had it.
 func (d *evidence) hides(e edit, sourcesChange bool) bool {
 	return e.Kind == SecretField || sourcesChange && d.lacksWholeField(e)
+}
+
+// isOfVersionNotRun reports whether an edit gives a container a version that the followed cluster has not run. The
+// version that its own container got is not a counterpart of that.
+func (d *evidence) isOfVersionNotRun(e edit) bool {
+	return e.Kind == TagField && slices.ContainsFunc(d.edits, func(version edit) bool {
+		if version.Kind != VersionField || version.Name != e.Name {
+			return false
+		}
+
+		f, _ := d.judge(version)
+
+		return f.standing == notRun
+	})
 }
 
 // takenBack returns an edit of the change whose field the tip of its branch leaves as it runs.
