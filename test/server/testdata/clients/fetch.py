@@ -1,6 +1,7 @@
-"""fetch.py LIBRARY URL [PAGES]: prints the body of each request. No client has a proxy setting."""
+"""fetch.py LIBRARY URL [PAGES]: prints the body of each request. Only LIBRARY-env has a proxy setting."""
 
 import asyncio
+import os
 import ssl
 import sys
 
@@ -13,12 +14,13 @@ async def with_aiohttp(**options):
 
     async def work(session, count):
         for _ in range(count):
-            async with session.get(url) as response:
+            async with session.get(url, proxy=proxy) as response:
                 print((await response.text()).strip(), flush=True)
 
     workers = 1 if pages < 100 else 10
-    trust_env = library.endswith("-env")
-    async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(**options), trust_env=trust_env) as session:
+    # trust_env would slow each request, and flatter the comparison with capture.
+    proxy = os.environ["HTTPS_PROXY"] if library.endswith("-env") else None
+    async with aiohttp.ClientSession(connector=aiohttp.TCPConnector(**options)) as session:
         await asyncio.gather(*(work(session, pages // workers) for _ in range(workers)))
 
 
