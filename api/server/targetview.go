@@ -1,0 +1,66 @@
+package server
+
+import (
+	"math"
+
+	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/proxies/hostname"
+)
+
+// This file shows the entries and limits of the targets file in responses.
+
+func (e targetEntry) describe(target string) *apiclient.SiteEntry {
+	entry := &apiclient.SiteEntry{
+		Target: target, IncludeSubdomains: e.IncludeSubdomains, Block: e.Block, Pool: e.Pool, RequestsPerTunnel: e.rules().RequestsPerTunnel,
+		SlowDown: e.SlowDown, RetryAfter: e.RetryAfter, Intercept: e.Intercept, RequireIntercept: e.RequireIntercept, InsecureSkipVerify: e.SkipVerify,
+	}
+	for _, rule := range e.Bans {
+		entry.Bans = append(entry.Bans, apiclient.SiteBanRule{Status: rule.Status, Header: rule.Header, Value: rule.Value, Body: rule.Body})
+	}
+
+	return entry
+}
+
+// entryOf returns the entry that applies to a host, or nil. t may be nil.
+func (t *Targets) entryOf(host string) *apiclient.SiteEntry {
+	if t == nil {
+		return nil
+	}
+	entry, _ := hostname.Match(t.file.Current().entries, host)
+
+	return entry
+}
+
+// limitsOf returns the configured limits of a host, or nil. t may be nil.
+func (t *Targets) limitsOf(host string) *apiclient.SiteLimits {
+	if t == nil {
+		return nil
+	}
+
+	byPattern := map[string]lease.Budget{}
+	for _, b := range t.file.Current().budgets {
+		byPattern[b.Target] = b
+		if b.IncludeSubdomains {
+			byPattern["*."+b.Target] = b
+		}
+	}
+	b, _ := hostname.Match(byPattern, host)
+
+	return limitsIn(b)
+}
+
+// limitsIn returns nil if the budget limits nothing.
+func limitsIn(b lease.Budget) *apiclient.SiteLimits {
+	limits := apiclient.SiteLimits{Target: b.Target, PerMinute: b.PerMinute, MaxConcurrent: b.MaxConcurrent}
+	if !math.IsInf(b.PerProxyPerMinute, 1) {
+		limits.PerProxyPerMinute = b.PerProxyPerMinute
+	}
+
+	if limits == (apiclient.SiteLimits{Target: b.Target}) {
+		return nil
+	}
+	limits.IncludeSubdomains = b.IncludeSubdomains
+
+	return &limits
+}
