@@ -35,7 +35,7 @@ var ownValues = map[string]string{
 }
 
 // TestSoakChartBumpsNeedNoApproval bumps each chart through its versions in both clusters' definitions, as Renovate does.
-// Production sets approveUntested, and nobody approves. $CHART_VERSIONS is a folder of chart archives.
+// Production sets approveUntested, and no plan is approved. $CHART_VERSIONS is a folder of chart archives.
 func TestSoakChartBumpsNeedNoApproval(t *testing.T) {
 	p := newPipeline(t, time.Second, time.Minute, "24h")
 	url, versions := serveVersions(t)

@@ -37,7 +37,7 @@ const (
 	// reverted was taken back by a later version.
 	reverted
 
-	// pending is in the followed cluster's newest version, which is not healthy yet. Nobody is asked before it is.
+	// pending is in the followed cluster's newest version, which is not healthy yet. No approval is requested before then.
 	pending
 
 	// rejectedLongAgo was never healthy, and its record has been dropped.

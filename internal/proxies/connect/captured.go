@@ -118,7 +118,7 @@ func (r *relay) serveCapturedTLS(ctx context.Context, c *crawler) {
 	}
 }
 
-// tunnel sends data, which c sends, through a tunnel of the gateway. The client cannot be told why that fails.
+// tunnel sends data, which c sends, through a tunnel of the gateway. If that fails, the client gets only a reset.
 func (r *relay) tunnel(ctx context.Context, c *crawler, authority string, data io.Reader, intercept string) {
 	r.routes.foundWebsite(c.to)
 

@@ -23,8 +23,8 @@ const (
 
 	maxRuns  = 1 << 9
 	maxRunID = 32
-	// MaxRunAddresses bounds RunSummary.Addresses.
-	MaxRunAddresses = 10_000
+	// maxRunAddresses bounds RunSummary.Addresses.
+	maxRunAddresses = 10_000
 )
 
 // RunSummary is what one gateway has done for a run.
@@ -148,7 +148,7 @@ func (r *run) nameOrEmpty() string {
 // used counts the address of an attempt. A rotating proxy counts once.
 func (r *run) used(a attempt) {
 	r.update(func(s *RunSummary) {
-		if len(r.addresses) < MaxRunAddresses {
+		if len(r.addresses) < maxRunAddresses {
 			r.addresses[cmp.Or(a.ExitIP, a.Proxy.UID)] = struct{}{}
 		}
 
