@@ -39,8 +39,8 @@ type Request struct {
 	// Session is a name that the caller chooses. Requests with the same Session get the same proxy, as long as
 	// that proxy is usable.
 	Session string
-	// Wait is how long to wait for a free proxy. Acquire can take longer if the API becomes unavailable,
-	// because a retried request starts its wait again.
+	// Wait is how long to wait for a free proxy, even if none matches yet. It may exceed the API's one minute.
+	// Acquire can take longer if the API becomes unavailable, because a retried request starts its wait again.
 	Wait time.Duration
 	// Priority, from 0 to 9, orders waiting requests. Higher is served first.
 	Priority int
@@ -86,7 +86,8 @@ type wireRequest struct {
 }
 
 // Acquire leases a proxy. The lease renews itself until it is closed or lost; see Lease.Done. If
-// no proxy is available, the error wraps a *NoMatch.
+// no proxy is available, the error wraps a *NoMatch. If ctx is canceled, Acquire can take four more seconds to
+// release a lease that was granted at that moment.
 func (c *Client) Acquire(ctx context.Context, r Request) (*Lease, error) {
 	leases, err := c.acquire(ctx, r, r.wire())
 	if err != nil {

@@ -35,6 +35,7 @@ type transport struct {
 // Transport returns a copy of base that sends requests through the leased proxy. If base is nil, it copies
 // http.DefaultTransport. The transport reports bans, rate limits and an unreachable proxy to the API in the
 // background. It reports a success only on a trial lease, which tests whether a ban is over (see Grant.Trial).
+// Identical reports are sent at most every 10 s.
 // Once the lease is over, new requests fail with Lease.Err; use Lease.Context to also cancel requests in progress.
 func (l *Lease) Transport(base *http.Transport) http.RoundTripper {
 	if base == nil {

@@ -36,7 +36,8 @@ type PoolResult struct {
 // Activities of the pool workflow. A workflow run that an older Fairlead version started calls
 // ActivityReconcilePool instead of these.
 const (
-	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan.
+	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan. Drains and URLs are polled as its retries, so
+	// a rising attempt count in the Temporal UI is normal.
 	ActivityPlanPool = "PlanPool"
 
 	// The remaining activities each run one PoolStep. They take a PoolStepRequest and return a PoolStepResult.

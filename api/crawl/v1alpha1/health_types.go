@@ -90,8 +90,10 @@ type HealthCheck struct {
 
 // ExitCheck verifies the exit address of a proxy.
 type ExitCheck struct {
-	// echoURL is a URL that returns the caller's IP address as plain text or JSON. If it also echoes request
-	// headers, they are checked for a leaked client address.
+	// echoURL is a URL that returns the caller's IP address: alone, in JSON, or in lines of "name: value" or
+	// "name=value". The name is ip, origin, ip_addr, ip_address, remote_addr, remote_address, remote_ip, client_ip,
+	// query or address, in any letter case and at any depth. If the URL also echoes request headers, the worker's
+	// address in X-Forwarded-For, Forwarded, X-Real-IP, X-Client-IP, Client-IP or True-Client-IP is a leak.
 	// +kubebuilder:validation:MaxLength=2048
 	// +kubebuilder:validation:Pattern=`^https?://[^\s]+$`
 	// +optional

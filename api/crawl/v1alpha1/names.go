@@ -5,7 +5,8 @@ const Finalizer = "crawl.example.com/proxy"
 
 // Annotations that users set on a Proxy.
 const (
-	// AnnotationSkipCleanup set to "true" lets a Proxy be deleted without deleting its instances.
+	// AnnotationSkipCleanup set to "true" lets a Proxy be deleted without deleting its instances. A Proxy that never
+	// reached its create call, as with a mistyped zone, needs it only if its workflow was terminated or reset.
 	AnnotationSkipCleanup = "crawl.example.com/skip-cleanup"
 	// AnnotationPaused set to "true" suspends all actions except deletion.
 	AnnotationPaused = "crawl.example.com/paused"

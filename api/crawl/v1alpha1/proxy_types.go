@@ -235,25 +235,25 @@ type Firmware string
 
 // KVMSettings are settings of providers of type kvm.
 type KVMSettings struct {
-	// host pins the VM to one of the provider's hosts. By default, any host with free
-	// capacity is used.
+	// host pins the VM to one of the provider's hosts. By default, the healthy host with
+	// free capacity and the fewest proxies is used.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	Host string `json:"host,omitempty"`
-	// image is the name of a base image of the provider.
+	// image is the name of a base image of the provider. Defaults to the first.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Image string `json:"image,omitempty"`
-	// cpus is the number of virtual CPUs.
+	// cpus is the number of virtual CPUs. Defaults to 1.
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=256
 	// +optional
 	CPUs int32 `json:"cpus,omitempty"`
-	// memoryMiB is the memory, in MiB.
+	// memoryMiB is the memory, in MiB. Defaults to 1024.
 	// +kubebuilder:validation:Minimum=64
 	// +optional
 	MemoryMiB int32 `json:"memoryMiB,omitempty"`
-	// diskGiB is the size of the disk, in GiB.
+	// diskGiB is the size of the disk, in GiB. Defaults to 10, or the image's size if that is larger.
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	DiskGiB int32 `json:"diskGiB,omitempty"`
@@ -291,7 +291,9 @@ type GCPSettings struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	MachineType string `json:"machineType,omitempty"`
-	// image is the boot image or image family. Required by the provider.
+	// image is the boot image or image family. Required by the provider. It is a resource path,
+	// PROJECT/FAMILY, or NAME or family/FAMILY in your project. cloudInit needs an image with
+	// cloud-init; the default user data does not.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Image string `json:"image,omitempty"`
@@ -299,11 +301,12 @@ type GCPSettings struct {
 	// +kubebuilder:validation:Minimum=1
 	// +optional
 	DiskSizeGB int64 `json:"diskSizeGB,omitempty"`
-	// network is the VPC network. Defaults to the project's default network.
+	// network is the VPC network's name, or its resource path for a Shared VPC. Defaults to the
+	// project's default network.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Network string `json:"network,omitempty"`
-	// subnetwork is the VPC subnetwork.
+	// subnetwork is the VPC subnetwork's name, or its resource path for a Shared VPC.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Subnetwork string `json:"subnetwork,omitempty"`
@@ -320,17 +323,19 @@ type GCPSettings struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	ServiceAccount string `json:"serviceAccount,omitempty"`
-	// scopes are the OAuth scopes of the service account.
+	// scopes are the OAuth scopes of the service account, as URLs or their last element.
+	// Defaults to cloud-platform.
 	// +kubebuilder:validation:MaxItems=32
 	// +listType=atomic
 	// +optional
 	Scopes []string `json:"scopes,omitempty"`
 	// address is the type of external IP address: ephemeral, static (retained across
-	// replacements in the same zone, except after a ban) or none.
+	// replacements in the same zone, except after a ban) or none. A static address is released
+	// with the Proxy. With none, the Proxy publishes its internal address, and needs Cloud NAT.
 	// +kubebuilder:default=ephemeral
 	// +optional
 	Address Address `json:"address,omitempty"`
-	// ipv6 also requests an IPv6 address.
+	// ipv6 also requests an IPv6 address, which needs a dual-stack subnetwork.
 	// +optional
 	IPv6 bool `json:"ipv6,omitempty"`
 	// shieldedVM turns on secure boot, vTPM and integrity monitoring.

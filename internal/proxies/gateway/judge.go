@@ -26,7 +26,8 @@ var (
 	errProxyLogin = errors.New("the proxy rejected its configured credentials")
 	// proxyErrorHeaders mark an error page of Squid or of a vendor.
 	proxyErrorHeaders = []string{"X-Squid-Error", "X-Luminati-Error", "X-Brd-Error", "X-Proxy-Error"}
-	// proxyStatuses are the status codes with which proxies refuse requests.
+	// proxyStatuses are the status codes with which proxies refuse requests. Such a response counts as the proxy's
+	// if it has no Date header.
 	proxyStatuses = []int{http.StatusPaymentRequired, http.StatusForbidden, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 )
 

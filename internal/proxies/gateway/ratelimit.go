@@ -24,7 +24,8 @@ const (
 // rateLimitItem finds the parameters of the combined RateLimit field, in the spellings of the IETF drafts 7 and later.
 var rateLimitItem = regexp.MustCompile(`\b(r|remaining|t|reset)=(\d+)`)
 
-// outcomeOf returns what a response of the site says about its limits.
+// outcomeOf returns what a response of the site says about its limits. The reset of a rate limit header counts if no
+// request remains: for up to an hour on a refusal, and 2 minutes on a served response.
 func outcomeOf(h *http1.Head, matchesRule bool) classify.Outcome {
 	o := classify.Outcome{Status: h.Status, Rule: matchesRule}
 	o.Remaining, o.Reset = allowanceOf(h)

@@ -33,7 +33,8 @@ type HandshakeError struct{ error }
 
 func (e HandshakeError) Unwrap() error { return e.error }
 
-// startTargetTLS performs the TLS handshake with the target, inside c's tunnel.
+// startTargetTLS performs the TLS handshake with the target, inside c's tunnel. Old sites may use RSA key exchange,
+// most CBC ciphers and renegotiation.
 func (p *Pool) startTargetTLS(ctx context.Context, c *Conn, deadline time.Time) error {
 	r := &c.route
 	// TLS session resumption is deliberately not enabled. If a TLS session were resumed through another proxy, the
