@@ -30,7 +30,7 @@ func (e item) isBareWord() bool {
 }
 
 // addBareWords adds the deferred entries, except those that are evidently labels. It warns of the others if the
-// rest of the list has addresses or full names.
+// rest of the list has addresses or full names. In such a list, a port below 800 other than 80 and 443 marks a label.
 func (p *parser) addBareWords() {
 	qualified := slices.ContainsFunc(p.list.Entries, func(e Entry) bool { return hostRank(e.Host) > 0 })
 	isLabel := func(w bareWord) bool { return slices.Contains(labels, w.Host) }

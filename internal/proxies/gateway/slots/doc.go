@@ -111,4 +111,7 @@
 // A site that was crawled at its limit when an outage began first pauses for one interval of the share: 15 s under
 // perMinute: 10 with two gateways, or a minute under perProxyPerMinute. Under maxConcurrent, each gateway that was
 // sending to it has one concurrent request.
+//
+// Shares of a small limit are rounded. Of maxConcurrent: 10, one gateway has 7, and two have 4 and 3; if only the first
+// is cut off, the second can use 6. Of perMinute: 2, one gateway has 2, and two have 1 each.
 package slots
