@@ -1,6 +1,7 @@
 // Package hetzner fakes the part of the Hetzner Cloud API that the hetzner provider uses, with fault injection. It
 // rejects routes, parameters and fields that it does not implement. Each running server is a forward proxy on its
 // own loopback address, and a released address goes to the next server in its location. All state is in memory.
+// Its traffic with Hetzner's SDK was validated with the API's OpenAPI description.
 package hetzner
 
 import (
