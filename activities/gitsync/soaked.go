@@ -31,6 +31,10 @@ type candidate struct {
 }
 
 // search looks for the newest commit whose content for one add-on has soaked in the followed clusters.
+//
+// It covers the add-on's last maxChanges changes, on the GitSync's branch or on the one that git.revision names, and
+// ends where the definition file was renamed. After a force push that removes the running content, it takes only
+// content that this cluster has seen at the tip since.
 type search struct {
 	*plan
 

@@ -110,7 +110,7 @@ func (r *fieldReader) name(p part) {
 }
 
 // walk adds the fields under a path. A list's elements are not named by position, so that an element that only one
-// cluster has does not rename the others.
+// cluster has does not rename the others. A null or an empty list is the same as no field.
 func (r *fieldReader) walk(p part, at string, node any) {
 	switch node := node.(type) {
 	case nil:

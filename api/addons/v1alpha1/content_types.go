@@ -14,7 +14,8 @@ const AnnotationNewerWaits = "rendimiento.ai/newer-waits"
 // The cluster never ran them, because they arrived together with a later commit.
 const AnnotationSkipped = "rendimiento.ai/skipped-inputs"
 
-// Limits of a ContentHistory. The number of records must match the CRD schema.
+// Limits of a ContentHistory. The number of records must match the CRD schema. contentBytes bounds status.content, and
+// renderedBytes bounds status.rendered.
 const (
 	maxContentRecords = 50
 	contentBytes      = 32 << 10

@@ -39,6 +39,7 @@ func (s *settings) observe(text []byte) {
 }
 
 // strict reports whether Flux rejects an undefined variable. Without evidence, it does, as current versions do.
+// The evidence is a kustomize-controller from before Flux 2.9, or its feature gate StrictPostBuildSubstitutions.
 func (im *importer) strict() bool {
 	s := im.settings
 	return !im.lenient && (s.strictOn || !s.strictOff && !s.oldFlux)

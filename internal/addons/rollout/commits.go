@@ -42,6 +42,11 @@ func (j Judge) byCommits(ctx context.Context, c Change, theirs *Addon) (Verdict,
 	return out, nil
 }
 
+// requirements returns what the followed cluster must have run:
+//   - for a Helm chart, that chart version, now or in one of its stored releases;
+//   - if both GitSyncs read the commit, its own definition at that commit, or at a later one that leaves this cluster's
+//     definition unchanged;
+//   - if both sources follow a branch or tag of one repository, a commit with the same files.
 func (j Judge) requirements(ctx context.Context, c Change, theirs *Addon) (all []requirement, note string, err error) {
 	shared := false
 	if g := j.Report.gitSyncOf(theirs); g.Name != "" {

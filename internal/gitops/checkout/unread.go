@@ -97,7 +97,8 @@ func (c *Checkout) walk(folder string, visit func(file string, e fs.DirEntry) er
 }
 
 // definedBy returns the name of the add-on that a file defines, or "" for another kind of file, such as a
-// manifest or a chart's values. A file that resembles a definition counts as one even if it is invalid.
+// manifest or a chart's values. A file that resembles a definition counts as one even if it is invalid. Such a file
+// has two of name, namespace and helm or git, no apiVersion, and no "values" in its file name.
 func (c *Checkout) definedBy(file string, e fs.DirEntry) (string, error) {
 	g, err := c.cachedGuess(file, e)
 	switch base := strings.ToLower(e.Name()); {
