@@ -34,7 +34,9 @@ sops:
     resources:
       requests: {cpu: 10m, memory: 64Mi}
 
-# Entries of the providers file; see docs/proxies/providers.md.
+# Entries of the providers file; see docs/proxies/providers.md. If namespaces is set, a kubernetes
+# provider's own namespace must exist. A kvm provider downloads images to the worker's /tmp, so
+# allow about 2 GiB of ephemeral storage.
 providers:
   - name: squid
     type: kubernetes
@@ -86,10 +88,14 @@ leases:
     size: 1Gi
   postgres:
     # A Secret with a connection string. Replaces the volume and allows several API replicas.
+    # Each replica uses one connection.
     secret: ""
     key: uri
+    # Both the failover time after a crash and the timeout of each statement. Raise it for a slow or
+    # distant database, equally on all replicas.
     leaderLease: 2s
 
+# The cluster autoscaler may evict every pod except Temporal's evaluation server.
 # Each component also accepts extraArgs, env, volumes, volumeMounts, podSpec, podLabels,
 # podAnnotations and serviceAccountAnnotations.
 starter:
@@ -114,14 +120,14 @@ api:
     # A Secret with tls.crt, tls.key and ca.crt, valid for <api Service>.<namespace>.svc.
     secret: ""
   oidc: # single sign-on for the console; see docs/operations/sign-in.md
-    issuer: ""
+    issuer: "" # exactly as in the provider's tokens; HTTPS is required, except on loopback
     clientID: ""
-    secret: "" # a Secret with client-secret and session-key
+    secret: "" # a Secret with session-key, and client-secret, which is empty for a public client
     groups: {} # maps a group to operator, read or crawler, or to {scopes, namespaces}
     redirectURL: "" # default: the console's URL followed by /login/callback
     groupsClaim: ""
-    nameClaim: ""
-    scopes: []
+    nameClaim: "" # default: email, unless the provider marks it unverified; then preferred_username; then sub
+    scopes: [] # default: profile, email and groups; if the provider refuses groups, the sign-in continues without it
     sessionTTL: ""
     caSecret: "" # a Secret whose ca.crt verifies the provider
 
