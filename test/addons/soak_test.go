@@ -20,7 +20,10 @@ import (
 )
 
 // TestSoakChartsMatchHelm runs the differential test on each chart folder in $CHARTS, one at a
-// time so that all cluster-scoped objects can be compared.
+// time so that all cluster-scoped objects can be compared. A folder may have an upgrade.yaml of values. After
+// `make tools`, run:
+//
+//	CHARTS=/path/to/charts go test -tags soak -timeout 30m -run TestSoakChartsMatchHelm ./test/addons
 func TestSoakChartsMatchHelm(t *testing.T) {
 	e := newEnv(t)
 	e.kinds = nil
