@@ -203,7 +203,8 @@ spec:
                     default: ephemeral
                     description: |-
                       address is the type of external IP address: ephemeral, static (retained across
-                      replacements in the same zone, except after a ban) or none.
+                      replacements in the same zone, except after a ban) or none. A static address is released
+                      with the Proxy. With none, the Proxy publishes its internal address, and needs Cloud NAT.
                     enum:
                     - ephemeral
                     - static
@@ -215,12 +216,15 @@ spec:
                     minimum: 1
                     type: integer
                   image:
-                    description: image is the boot image or image family. Required
-                      by the provider.
+                    description: |-
+                      image is the boot image or image family. Required by the provider. It is a resource path,
+                      PROJECT/FAMILY, or NAME or family/FAMILY in your project. cloudInit needs an image with
+                      cloud-init; the default user data does not.
                     maxLength: 512
                     type: string
                   ipv6:
-                    description: ipv6 also requests an IPv6 address.
+                    description: ipv6 also requests an IPv6 address, which needs a
+                      dual-stack subnetwork.
                     type: boolean
                   machineType:
                     description: machineType is the machine type, such as e2-micro.
@@ -228,12 +232,15 @@ spec:
                     maxLength: 63
                     type: string
                   network:
-                    description: network is the VPC network. Defaults to the project's
-                      default network.
+                    description: |-
+                      network is the VPC network's name, or its resource path for a Shared VPC. Defaults to the
+                      project's default network.
                     maxLength: 512
                     type: string
                   scopes:
-                    description: scopes are the OAuth scopes of the service account.
+                    description: |-
+                      scopes are the OAuth scopes of the service account, as URLs or their last element.
+                      Defaults to cloud-platform.
                     items:
                       type: string
                     maxItems: 32
@@ -254,7 +261,8 @@ spec:
                       it is preempted.
                     type: boolean
                   subnetwork:
-                    description: subnetwork is the VPC subnetwork.
+                    description: subnetwork is the VPC subnetwork's name, or its resource
+                      path for a Shared VPC.
                     maxLength: 512
                     type: string
                   tags:
@@ -312,8 +320,10 @@ spec:
                     properties:
                       echoURL:
                         description: |-
-                          echoURL is a URL that returns the caller's IP address as plain text or JSON. If it also echoes request
-                          headers, they are checked for a leaked client address.
+                          echoURL is a URL that returns the caller's IP address: alone, in JSON, or in lines of "name: value" or
+                          "name=value". The name is ip, origin, ip_addr, ip_address, remote_addr, remote_address, remote_ip, client_ip,
+                          query or address, in any letter case and at any depth. If the URL also echoes request headers, the worker's
+                          address in X-Forwarded-For, Forwarded, X-Real-IP, X-Client-IP, Client-IP or True-Client-IP is a leak.
                         maxLength: 2048
                         pattern: ^https?://[^\s]+$
                         type: string
@@ -574,13 +584,14 @@ spec:
                 description: kvm configures the VM, for providers of type kvm.
                 properties:
                   cpus:
-                    description: cpus is the number of virtual CPUs.
+                    description: cpus is the number of virtual CPUs. Defaults to 1.
                     format: int32
                     maximum: 256
                     minimum: 1
                     type: integer
                   diskGiB:
-                    description: diskGiB is the size of the disk, in GiB.
+                    description: diskGiB is the size of the disk, in GiB. Defaults
+                      to 10, or the image's size if that is larger.
                     format: int32
                     minimum: 1
                     type: integer
@@ -593,16 +604,17 @@ spec:
                     type: string
                   host:
                     description: |-
-                      host pins the VM to one of the provider's hosts. By default, any host with free
-                      capacity is used.
+                      host pins the VM to one of the provider's hosts. By default, the healthy host with
+                      free capacity and the fewest proxies is used.
                     maxLength: 63
                     type: string
                   image:
                     description: image is the name of a base image of the provider.
+                      Defaults to the first.
                     maxLength: 253
                     type: string
                   memoryMiB:
-                    description: memoryMiB is the memory, in MiB.
+                    description: memoryMiB is the memory, in MiB. Defaults to 1024.
                     format: int32
                     minimum: 64
                     type: integer
