@@ -129,8 +129,14 @@ type gateway struct {
 	*slots.Broker
 	cluster *cluster
 	fault   atomic.Int32
-	stop    func()
+	// heard is whether a heartbeat has been answered over a healthy link since the last fault began.
+	heard atomic.Bool
+	stop  func()
 }
+
+// inContact reports whether the gateway's grace period is far from its end. A healthy link alone does not show that,
+// because a heartbeat that was sent during a fault must first time out.
+func (g *gateway) inContact() bool { return fault(g.fault.Load()) == healthy && g.heard.Load() }
 
 // startGateway starts a broker. One with the port of a stopped broker is its successor.
 func (c *cluster) startGateway(port int) *gateway {
@@ -163,6 +169,11 @@ func (g *gateway) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
+
+	if f == healthy && r.URL.Path == reservation.PathHeartbeat {
+		g.heard.Store(true)
+	}
+
 	return response.Result(), nil
 }
 

@@ -86,7 +86,7 @@ func (s *simulation) startCrawledGateway(port int) *crawledGateway {
 		if err != nil {
 			return false
 		}
-		fetch := func() { s.fetch(fmt.Sprint("gateway ", port), host, use.Proxy.UID, fault(g.fault.Load())) }
+		fetch := func() { s.fetch(fmt.Sprint("gateway ", port), host, use.Proxy.UID, g.inContact()) }
 		fetch()
 		if !r.Tunnel {
 			g.Put(use.Slot, slots.Result{})
@@ -123,7 +123,7 @@ func (s *simulation) leaseDirectly(ctx context.Context, host string) bool {
 	if err != nil {
 		return false
 	}
-	s.fetch("lease", host, g.Leases[0].Proxy.UID, healthy)
+	s.fetch("lease", host, g.Leases[0].Proxy.UID, true)
 	_, _ = e.SyncReservations(ctx, "crawler", reservation.Sync{Release: []string{g.Leases[0].ID}}) // the lease expires if the API has stopped
 	return true
 }
@@ -147,10 +147,10 @@ func (s *simulation) crawl(request func(ctx context.Context, host string) (serve
 	}
 }
 
-func (s *simulation) fetch(sender, host, proxy string, link fault) {
+func (s *simulation) fetch(sender, host, proxy string, inContact bool) {
 	duration := s.between(10*time.Millisecond, 200*time.Millisecond)
 	// Slow requests save CPU time. But the API allows only a second for those that outlast a gateway's grace period.
-	if host == "narrow.example" && link == healthy {
+	if host == "narrow.example" && inContact {
 		duration *= 20
 	}
 	s.sites.record(visit{sender, host, proxy, time.Now(), time.Now().Add(duration)})
@@ -166,6 +166,7 @@ func (s *simulation) injectFaults() {
 	for f := healthy + 1; f < faults; f++ {
 		injections = append(injections, injection{fmt.Sprint("link fault ", f), func(i int) {
 			s.gateways[i].fault.Store(int32(f))
+			s.gateways[i].heard.Store(false)
 			time.Sleep(s.between(grace/4, 2*grace))
 			s.gateways[i].fault.Store(int32(healthy))
 		}})
