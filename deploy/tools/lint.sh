@@ -69,9 +69,14 @@ style() (
   } | awk -f "$here/assignments.awk" && exit $code
 )
 
+# workflows: go vet caches the analysis of each dependency. Its key has the configuration's path but not its
+# content, so the copy is named after the content.
 workflows() (
-  cd "$root"
-  "$bin/workflowcheck" -config "$here/workflowcheck.yaml" ./workflows/...
+  local config
+  config=$lint_dir/workflowcheck-$(digest < "$here/workflowcheck.yaml").yaml
+  mkdir -p "$lint_dir"
+  cmp -s "$here/workflowcheck.yaml" "$config" || cp "$here/workflowcheck.yaml" "$config"
+  go -C "$root" vet -vettool="$bin/workflowcheck" -config="$config" ./workflows/...
 )
 
 # github_workflows: shellcheck and pyflakes are disabled, so that the result does not depend on what is installed.

@@ -28,7 +28,9 @@ activities/provider/process/forward
 deploy/local/child'
 # These share one API server. Their tests write only to their own namespaces, and do not depend on what else is in
 # the cluster. Only api/addons/definition may create Addons, and only deploy/local/controlplane may use "default".
-sharing_packages='activities/addon/setstore
+sharing_packages='activities/addon/apply
+activities/addon/hooks
+activities/addon/setstore
 activities/events
 activities/object
 activities/provider/kubernetes
@@ -39,13 +41,12 @@ deploy/local/controlplane'
 # its Temporal server gets too little CPU time.
 slow_packages='test/e2e
 test/addons'
-# These take a minute or more, so they start halfway, and do not run alone at the end.
-waiting_packages='worker
+# These wait for real timeouts, and use little CPU time. At the end of a run, they would leave the cores idle.
+waiting_packages='internal/proxies/gateway
 workflows/proxy
-internal/proxies/gateway
+workflows/addon
 api/server
-test/install
-workflows/addon'
+test/install'
 # These node packages can share the machine. Others compare its network and mounts before and after.
 concurrent_node_packages='activities/provider/kubernetes
 activities/provider/kvm
@@ -68,18 +69,23 @@ stage_verify() { tags=verify test_packages; }
 # Most tests wait for servers, so run more packages at once than there are cores. Within a package, keep the default
 # of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
 test_packages() {
-  local code=0 elsewhere=$sharing_packages flags=(-p "${JOBS:-$((cores + 1))}" -exec "'$here/isolate.sh'")
+  local code=0 elsewhere=$sharing_packages$'\n'$waiting_packages flags=(-p "${JOBS:-$((cores + 1))}" -exec "'$here/isolate.sh'")
   [[ " ${stages[*]} " != *' race '* ]] || elsewhere+=$'\n'$race_packages
   # Every test in test/addons runs Helm or Flux, and those in bench test only the harnesses.
   [ "$stage" = verify ] || elsewhere+=$'\n'$(list_packages | grep -E '^(test/addons|bench)(/|$)')
-  # The sharing packages mostly wait, so they run beside the others, one at a time.
-  test_sharing &> "$reports/sharing.log" | test_on_fewer_threads "${flags[@]}" <<< "$(slowest_first | grep -vxF "$elsewhere")" || code=1
-  cat "$reports/sharing.log"
+  test_waiting &> "$reports/waiting.log" | test_on_fewer_threads "${flags[@]}" <<< "$(slowest_first | grep -vxF "$elsewhere")" || code=1
+  cat "$reports/waiting.log"
   return $code
 }
-test_sharing() { stage=$stage-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' test_on_fewer_threads -p 1 <<< "$sharing_packages"; }
+# test_waiting runs the packages that mostly wait. They run beside the others, one at a time.
+test_waiting() {
+  local code=0
+  stage=$stage-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' test_on_fewer_threads -p 1 <<< "$sharing_packages" || code=1
+  stage=$stage-waiting test_on_fewer_threads -p 1 <<< "$waiting_packages" && return $code
+}
 stage_race() { tags=verify CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
-stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
+# This module imports nothing from the main one and rarely changes, so go test may reuse its last result.
+stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && count= go_test <<< '...')
 stage_node() {
   local code=0 tags=verify,node
   require_root && deploy/images/build.sh || return
@@ -144,7 +150,7 @@ list_packages() {
 slowest_first() {
   local all
   all=$(list_packages)
-  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" "$waiting_packages" "$all" | grep -xF "$all" | awk '!seen[$0]++'
+  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" worker starter "$waiting_packages" "$all" | grep -xF "$all" | awk '!seen[$0]++'
 }
 
 # containing PREFIX: prints the packages that have a test with this prefix.
@@ -162,7 +168,7 @@ go_test() {
   packages=$(grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || return 0
   GOGC=${GOGC:-300} ${wrapper:-} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
+    ${count--count=1} -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stage: runs $stage, and records the result.
@@ -186,7 +192,8 @@ run_all() {
   run_stages $(grep -vxE 'test|verify|node|lint|race|devserver' <<< "$all")
   # The verify stage includes every test of the test stage.
   first=$(grep -x verify <<< "$all" || grep -x test <<< "$all" || grep -x node <<< "$all")
-  beside=$(grep -x node <<< "$all"; grep -xE 'lint|race|devserver' <<< "$all")
+  # Lint never waits, so it is last: it uses the CPU time that the last tests leave.
+  beside=$(for stage in node race devserver lint; do grep -x $stage <<< "$all"; done)
   [ -n "$first" ] || { run_stages $beside; return; }
   run_stages $(grep -vx "$first" <<< "$beside") &> "$reports/beside.log" | run_stages "$first" < /dev/null ||
     printf ' (a stage was aborted)' >> "$reports/failed"

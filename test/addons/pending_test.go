@@ -23,6 +23,8 @@ import (
 
 // TestPendingIsNotRunning checks what may and may not happen while a change waits.
 func TestPendingIsNotRunning(t *testing.T) {
+	t.Parallel()
+
 	runInFolders(t, newStage(t, localtest.Fairlead(t), "24h"), map[string]func(*folder){
 		"dependency": passesHeldDependency, "queued": staysRolledBack, "orphan": outlivesGitSync, "old-window": opensOldWindow,
 	})

@@ -14,10 +14,16 @@ import (
 )
 
 // TestPromotionFailsClosed runs two random sequences that 0.6.0 fails. TestSoakPromotionFailsClosed runs 300.
-func TestPromotionFailsClosed(t *testing.T) { playSettings(t, 16, 18) }
+func TestPromotionFailsClosed(t *testing.T) {
+	t.Parallel()
+	playSettings(t, 16, 18)
+}
 
 // In this sequence, staging overrides a bad value under another name, and later fails for another reason.
-func TestASecondFailureDoesNotHideAWorkaround(t *testing.T) { playSettings(t, 600056, 600057) }
+func TestASecondFailureDoesNotHideAWorkaround(t *testing.T) {
+	t.Parallel()
+	playSettings(t, 600056, 600057)
+}
 
 // tally counts the commits that changed what production should run, and the questions to a person.
 type tally struct{ changes, questions, needless int }

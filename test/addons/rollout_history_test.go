@@ -191,6 +191,8 @@ var historyCases = map[string]promotionCase{
 }
 
 func TestPromotionThroughGitHistories(t *testing.T) {
+	t.Parallel()
+
 	repository := serveParts(t, 1)
 	for _, cases := range []map[string]promotionCase{renderedCases, historyCases} {
 		for name, c := range cases {
@@ -215,6 +217,8 @@ func TestPromotionThroughGitHistories(t *testing.T) {
 
 // A report of 0.5.0 is judged by its sources, so the oracle must find the faults of that release.
 func TestTheOracleFindsWhatSourcesMiss(t *testing.T) {
+	t.Parallel()
+
 	repository := serveParts(t, 1)
 	for _, name := range []string{"patch", "overridden-tag", "reverted-in-its-own-folder"} {
 		s, p := simulate(t, repository, renderedCases[name].seed())

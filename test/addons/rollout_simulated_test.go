@@ -42,7 +42,10 @@ const tick, simulatedSoak = time.Minute, 6 * time.Minute
 const sequenceSteps = 12
 
 // TestSimulatedSequences runs each layout once, two with a chart and two with a kustomization. TestSoakSimulatedSequences runs 100.
-func TestSimulatedSequences(t *testing.T) { simulateSequences(t, 2, 6) }
+func TestSimulatedSequences(t *testing.T) {
+	t.Parallel()
+	simulateSequences(t, 2, 6)
+}
 
 // simulateSequences runs the sequences whose seeds are in [from, to).
 func simulateSequences(t *testing.T, from, to uint64) {

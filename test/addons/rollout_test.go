@@ -20,6 +20,8 @@ import (
 
 // TestStagedRollout takes one add-on through two clusters. Each step starts from the state that the previous left.
 func TestStagedRollout(t *testing.T) {
+	t.Parallel()
+
 	p := newPipeline(t, 2*time.Second, time.Second, "24h")
 	p.define("shop", "60s", "staging", "production")
 	p.define("solo", "60s", "production")
