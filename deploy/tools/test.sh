@@ -44,9 +44,7 @@ test/addons'
 # These wait for real timeouts, and use little CPU time. At the end of a run, they would leave the cores idle.
 waiting_packages='internal/proxies/gateway
 workflows/proxy
-workflows/addon
-api/server
-test/install'
+workflows/addon'
 # These node packages can share the machine. Others compare its network and mounts before and after.
 concurrent_node_packages='activities/provider/kubernetes
 activities/provider/kvm
@@ -150,7 +148,7 @@ list_packages() {
 slowest_first() {
   local all
   all=$(list_packages)
-  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" worker starter "$waiting_packages" "$all" | grep -xF "$all" | awk '!seen[$0]++'
+  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" worker api/server starter test/install "$all" | grep -xF "$all" | awk '!seen[$0]++'
 }
 
 # containing PREFIX: prints the packages that have a test with this prefix.
