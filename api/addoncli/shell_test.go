@@ -74,6 +74,7 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
 		Workflows: noWorkflows{}, Addons: &server.Addons{
 			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(s.cluster, worker{}.newest, time.Now),
+			Live: s.cluster, Namespace: "fairlead-system",
 		},
 	})
 	if err != nil {

@@ -85,6 +85,7 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return err
 	}
 	if !s.wait {
+		warnIfHeld(ctx, api, before.Addon, cmd.PrintErrln)
 		return s.checkReleased(ctx, api, before.Addon, cmd.PrintErrln)
 	}
 	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
@@ -106,6 +107,19 @@ func (s *syncOptions) confirmRejected(cmd *cobra.Command, a client.AddonDetails,
 	}
 
 	return prompt.Continue(cmd)
+}
+
+// warnIfHeld names a hold that no approval overrides. The command still succeeds, because the approval is stored.
+func warnIfHeld(ctx context.Context, api *client.Client, a client.Addon, warn func(...any)) {
+	// The status shows only the first reason for a wait, which hides a freeze behind the approval. An API of an early
+	// release has no freeze.
+	if freeze, err := api.Frozen(ctx); err == nil && freeze.Frozen {
+		warn("warning: the plan is not applied until `fairlead unfreeze`; add-ons are frozen: " + sanitize(freeze.Reason))
+	}
+
+	if a.WaitingFor == waitingForWindow {
+		warn("warning: the plan is not applied until a window opens")
+	}
 }
 
 // checkReleased fails if the add-on waited for a dependency before the approval, and still does.
