@@ -156,7 +156,7 @@ func showSite(ctx context.Context, api *client.Client, cmd *cobra.Command, outpu
 		}
 	}
 	if idle {
-		_, err := fmt.Fprintf(w, "No traffic is recorded for %s in the last %s. In a crawl of many hosts, only the busiest are tracked.\n", site.Host, site.Window)
+		_, err := fmt.Fprintf(w, "No traffic is recorded for %s in the last %s. Requests appear after a few seconds. In a crawl of many hosts, only the busiest are tracked.\n", site.Host, site.Window)
 		return errors.Join(err, printBans(w, &site), printMoves(w, site.Moves))
 	}
 	t := newFittedTable(w, append([]string{"PROXY", "EXIT IP", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
