@@ -40,7 +40,7 @@ func (s *stack) checkConnect() {
 		{"the API is optional", `connect --api-url http://127.0.0.1:1 --gateway $GATEWAY -- curl -fsS --noproxy none -o /dev/null -w '%{http_code}' $HTTP`, "200", 0},
 		{"the proxy outlasts a signal", `connect -- sh -c 'trap "curl -fsS -o /dev/null $HTTP && exit 7" TERM; kill $PPID; while :; do sleep 0.05; done'`, "", 7},
 		{"a signal to the group arrives once", `setsid -w $FAIRLEAD connect -- sh -c 'trap "echo TERM" TERM; trap "exit 5" USR1
-			until [ "$(cat /proc/$PPID/task/*/children | wc -w)" = 2 ]; do sleep 0.05; done
+			until [ "$(cat /proc/$PPID/task/*/children 2> /dev/null | wc -w)" = 2 ]; do sleep 0.05; done
 			kill 0; sleep 1; kill -USR1 $PPID; while :; do sleep 0.05; done'`, "TERM", 5},
 		{"a fatal signal", `connect -- sh -c 'kill -KILL $$'`, "", 137},
 		{"nohup is retained", `trap '' HUP; connect -- sh -c 'kill -HUP $PPID $$; exit 4'`, "", 4},
