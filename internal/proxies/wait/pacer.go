@@ -19,6 +19,8 @@ const (
 	maxHosts     = 1 << 13
 	maxAddresses = 1 << 15
 	maxPools     = 64
+	// sweepEvery is the number of new hosts after which the addresses of dropped hosts are deleted.
+	sweepEvery = maxHosts / 4
 	// troubledFor is how long a host counts as troubled after a refusal, or after a request under a limit.
 	troubledFor = 30 * time.Second
 )
@@ -34,12 +36,15 @@ type Pacer struct {
 	sections  recent.Map[sectionKey, counts]
 	// troubled holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
 	troubled map[shares.SiteID]*host
+	// added counts the hosts that were new.
+	added int
 }
 
 type host struct {
 	queue
 
 	pacer *Pacer
+	id    shares.SiteID
 	name  string
 	sites []*site
 	timer *time.Timer
@@ -257,12 +262,27 @@ func (p *Pacer) hostOf(name string) *host {
 
 	h = p.troubled[id]
 	if h == nil {
-		h = &host{pacer: p, name: name}
+		h = &host{pacer: p, id: id, name: name}
+		p.sweep()
 	}
 
 	p.hosts.Set(id, h)
 
 	return h
+}
+
+// sweep counts a new host, and now and then deletes the addresses of dropped hosts. An address retains its host, which is
+// several times its size, so in a crawl of many hosts maxAddresses alone would allow about 90 MB.
+func (p *Pacer) sweep() {
+	p.added++
+	if p.added%sweepEvery != 0 {
+		return
+	}
+
+	p.addresses.DeleteFunc(func(key addressKey) bool {
+		h := key.site.host
+		return p.hosts.Peek(h.id) != h && p.troubled[h.id] != h
+	})
 }
 
 func (p *Pacer) addressOf(h *host, r *Request, c Candidate, now time.Time) *address {
@@ -284,8 +304,7 @@ func (p *Pacer) addressOf(h *host, r *Request, c Candidate, now time.Time) *addr
 }
 
 func (p *Pacer) markTroubled(h *host) {
-	id := shares.IDOf(h.name)
-	if current, _ := p.hosts.Get(id); current != h || p.troubled[id] == h { // it may have been forgotten
+	if current, _ := p.hosts.Get(h.id); current != h || p.troubled[h.id] == h { // it may have been forgotten
 		return
 	}
 
@@ -294,7 +313,7 @@ func (p *Pacer) markTroubled(h *host) {
 		clear(p.troubled)
 	}
 
-	p.troubled[id] = h
+	p.troubled[h.id] = h
 }
 
 func (h *host) siteOf(pool Pool, spared bool) *site {
