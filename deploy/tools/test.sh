@@ -26,8 +26,9 @@ activities/fetch
 activities/probe
 activities/provider/process/forward
 deploy/local/child'
-# These share one API server. Their tests write only to their own namespaces, and do not depend on what else is in
-# the cluster. Only api/addons/definition may create Addons, and only deploy/local/controlplane may use "default".
+# These share one API server. Their tests write only to their own namespaces and API groups, and do not depend on what
+# else is in the cluster.
+# Only api/addons/definition may create Addons, and only deploy/local/controlplane may use "default".
 sharing_packages='activities/addon/apply
 activities/addon/hooks
 activities/addon/setstore
@@ -82,8 +83,7 @@ test_waiting() {
   stage=$stage-waiting test_on_fewer_threads -p 1 <<< "$waiting_packages" && return $code
 }
 stage_race() { tags=verify CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
-# This module imports nothing from the main one and rarely changes, so go test may reuse its last result.
-stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && count= go_test <<< '...')
+stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
   local code=0 tags=verify,node
   require_root && deploy/images/build.sh || return
@@ -166,7 +166,7 @@ go_test() {
   packages=$(grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || return 0
   GOGC=${GOGC:-300} ${wrapper:-} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    ${count--count=1} -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
+    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stage: runs $stage, and records the result.
