@@ -21,6 +21,9 @@ const (
 // hashLength is the length of a plan hash, and minHash its shortest accepted prefix.
 const hashLength, minHash = 52, 8
 
+// freezeTimeout bounds a request whose only result is a warning.
+const freezeTimeout = 5 * time.Second
+
 // syncOptions holds the flags of `sync`.
 type syncOptions struct {
 	commands
@@ -85,7 +88,7 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return err
 	}
 	if !s.wait {
-		warnIfHeld(ctx, api, before.Addon, cmd.PrintErrln)
+		warnIfFrozen(ctx, api, cmd.PrintErrln)
 		return s.checkReleased(ctx, api, before.Addon, cmd.PrintErrln)
 	}
 	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
@@ -109,16 +112,15 @@ func (s *syncOptions) confirmRejected(cmd *cobra.Command, a client.AddonDetails,
 	return prompt.Continue(cmd)
 }
 
-// warnIfHeld names a hold that no approval overrides. The command still succeeds, because the approval is stored.
-func warnIfHeld(ctx context.Context, api *client.Client, a client.Addon, warn func(...any)) {
-	// The status shows only the first reason for a wait, which hides a freeze behind the approval. An API of an early
-	// release has no freeze.
-	if freeze, err := api.Frozen(ctx); err == nil && freeze.Frozen {
-		warn("warning: the plan is not applied until `fairlead unfreeze`; add-ons are frozen: " + sanitize(freeze.Reason))
-	}
+// warnIfFrozen reports a freeze, which no approval overrides. The status cannot show it, because that has only the first
+// reason for a wait. The command still succeeds, because the approval is stored.
+func warnIfFrozen(ctx context.Context, api *client.Client, warn func(...any)) {
+	ctx, cancel := context.WithTimeout(ctx, freezeTimeout)
+	defer cancel()
 
-	if a.WaitingFor == waitingForWindow {
-		warn("warning: the plan is not applied until a window opens")
+	// An API of an early release has no freeze.
+	if freeze, err := api.Frozen(ctx); err == nil && freeze.Frozen {
+		warn("warning: add-ons are frozen, so no plan is applied until `fairlead unfreeze`: " + sanitize(freeze.Reason))
 	}
 }
 
