@@ -27,8 +27,8 @@ activities/probe
 activities/provider/process/forward
 deploy/local/child'
 # These share one API server. Their tests write only to their own namespaces and API groups, and do not depend on what
-# else is in the cluster.
-# Only api/addons/definition may create Addons, and only deploy/local/controlplane may use "default".
+# else is in the cluster. Only api/addons/definition may create Addons, and only deploy/local/controlplane may use
+# "default".
 sharing_packages='activities/addon/apply
 activities/addon/hooks
 activities/addon/setstore
@@ -45,7 +45,10 @@ test/addons'
 # These wait for real timeouts, and use little CPU time. At the end of a run, they would leave the cores idle.
 waiting_packages='internal/proxies/gateway
 workflows/proxy
-workflows/addon'
+workflows/addon
+test/install
+api/leasecli
+internal/signin'
 # These node packages can share the machine. Others compare its network and mounts before and after.
 concurrent_node_packages='activities/provider/kubernetes
 activities/provider/kvm
@@ -148,7 +151,7 @@ list_packages() {
 slowest_first() {
   local all
   all=$(list_packages)
-  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" worker api/server starter test/install "$all" | grep -xF "$all" | awk '!seen[$0]++'
+  printf '%s\n' "$slow_packages" "$(grep '^activities/' <<< "$all")" worker api/server starter "$all" | grep -xF "$all" | awk '!seen[$0]++'
 }
 
 # containing PREFIX: prints the packages that have a test with this prefix.
