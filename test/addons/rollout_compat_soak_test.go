@@ -17,7 +17,7 @@ import (
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
 // nothing, and production must then read the report of a staging cluster that is newer, or older, than itself.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
-	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e"} {
+	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
 		for _, upgraded := range []string{"staging", "production", "both"} {
 			t.Run(release+"/"+upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
 		}

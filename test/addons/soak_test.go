@@ -61,7 +61,7 @@ func TestSoakSequencesMatchHelm(t *testing.T) {
 // TestSoakCompatAddonsAreNotTouched installs add-ons with each released binary, and checks that the current
 // binary takes them over without changing their objects.
 func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
-	for _, release := range []string{"34f633d", "775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e"} {
+	for _, release := range []string{"34f633d", "775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
 		t.Run(release, func(t *testing.T) { checkUpgradeFrom(t, release) })
 	}
 }

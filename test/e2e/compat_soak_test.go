@@ -23,7 +23,7 @@ const contents = `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.d
 // TestSoakCompatUpgrade creates proxies, add-ons and leases with each released binary, and checks that the
 // current binary takes them over unchanged. `make compat` builds the releases and runs this test.
 func TestSoakCompatUpgrade(t *testing.T) {
-	for _, release := range []string{"34f633d", "775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e"} {
+	for _, release := range []string{"34f633d", "775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
 		t.Run(release, func(t *testing.T) { upgradeFrom(t, release) })
 	}
 }

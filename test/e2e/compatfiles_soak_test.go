@@ -29,7 +29,7 @@ import (
 // the files that its commands write, their last valid versions, backups that hold them, and own addresses that share
 // a process.
 func TestSoakCompatUpgradeOfFilesAndOwnAddresses(t *testing.T) {
-	for _, release := range []string{"b3c5607e"} {
+	for _, release := range []string{"b3c5607e", "c43d644b"} {
 		t.Run(release, func(t *testing.T) {
 			withOwnAddresses(t, func() { upgradeFilesFrom(t, release) })
 		})

@@ -19,7 +19,7 @@ import (
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1
 // introduced.
 func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
-	for _, release := range []string{"775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e"} {
+	for _, release := range []string{"775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
 		t.Run(release, func(t *testing.T) { upgradeFleetFrom(t, release) })
 	}
 }

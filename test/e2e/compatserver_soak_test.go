@@ -24,7 +24,7 @@ import (
 
 // TestSoakCompatUpgradeOfServerBansAndPrices is the upgrade test for the data that release d1edd719 began to store.
 func TestSoakCompatUpgradeOfServerBansAndPrices(t *testing.T) {
-	for _, release := range []string{"d1edd719", "b3c5607e"} {
+	for _, release := range []string{"d1edd719", "b3c5607e", "c43d644b"} {
 		t.Run(release, func(t *testing.T) { upgradeServerFrom(t, release) })
 	}
 }

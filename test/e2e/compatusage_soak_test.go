@@ -21,7 +21,7 @@ import (
 
 // TestSoakCompatUpgradeOfUsageFreezeAndBackup is the upgrade test for the data that release 9be99fe7 began to store.
 func TestSoakCompatUpgradeOfUsageFreezeAndBackup(t *testing.T) {
-	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e"} {
+	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
 		t.Run(release, func(t *testing.T) { upgradeUsageFrom(t, release) })
 	}
 }
