@@ -62,6 +62,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.Approver.Name, claim.Approver.Verified = approve.Approver(o, a.Store.Hash)
 	claim.Test = o.Spec.Test
 	claim.HookTimeout = o.Spec.HookLimit()
+	claim.Operation = o.Status.Operation
 	claim.Stored = fromStatus(&o.Status)
 	if claim.Deleting {
 		err = a.claimDeletion(ctx, o, &claim)

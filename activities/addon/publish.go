@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"example.com/fairlead/activities/internal/caller"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
@@ -60,6 +62,8 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if status.Recreated, err = a.listRecreated(ctx, o, in.Status.Sets.Inventory); err != nil {
 		return err
 	}
+
+	nameWorkflows(ctx, old, &status, in.Ended)
 	status.Fit()
 	if in.Ended != nil {
 		a.attributeSync(ctx, o, old, &status)
@@ -91,6 +95,23 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		a.Log.WarnContext(ctx, "failed to evict old sets of an add-on", slog.String("addon", in.Addon.Name), slog.Any("error", err))
 	}
 	return nil
+}
+
+// nameWorkflows records the current operation in the status, and the workflow of the sync that has just ended, if any.
+func nameWorkflows(ctx context.Context, old, now *addons.AddonStatus, end *wire.AddonSyncEnd) {
+	operation := caller.Operation(ctx)
+	now.Operation = cmp.Or(operation, old.Operation)
+
+	if end == nil {
+		return
+	}
+
+	entry := &now.History[len(now.History)-1]
+	entry.Workflow = cmp.Or(end.Operation, operation)
+
+	if entry.Workflow == "" {
+		entry.Workflow, entry.RunID = caller.Workflow(ctx)
+	}
 }
 
 // checkSequence reports whether the status in the input is already stored. It returns outcome.ErrSuperseded if

@@ -53,6 +53,8 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		claim.Gone, claim.Origin = true, id
 		return claim, err
 	}
+
+	claim.Operation = p.Status.Operation
 	claim.Stored = fromStatus(&p.Status)
 	// a.restore may have just set p.Status.InstanceUID, in memory only. claim.Stored must have the value from the
 	// API server, so that the workflow sees the difference and writes the new UID to the status.

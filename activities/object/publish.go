@@ -1,8 +1,10 @@
 package object
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel"
@@ -13,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"example.com/fairlead/activities/internal/caller"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -34,12 +37,13 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 	switch {
 	case p.Status.Sequence > status.Sequence:
 		return fmt.Errorf("%w: Proxy %s has status sequence %d, which is newer than %d", outcome.ErrSuperseded, in.Proxy, p.Status.Sequence, status.Sequence)
-	case p.Status.Sequence == status.Sequence && !equality.Semantic.DeepEqual(p.Status, status):
+	case p.Status.Sequence == status.Sequence && !equality.Semantic.DeepEqual(toStatus(fromStatus(&p.Status)), status):
 		return fmt.Errorf("%w: a different status with sequence %d is stored for Proxy %s", outcome.ErrSuperseded, status.Sequence, in.Proxy)
 	case p.Status.Sequence == status.Sequence:
 		return nil
 	}
 	before := p.Status
+	nameWorkflows(ctx, &before, &status)
 	p.Status = status
 	err = a.writeStatus(ctx, p)
 	switch {
@@ -53,6 +57,26 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 	a.Events.Tell(p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
 	a.passTurn(ctx, p, &before)
 	return nil
+}
+
+// nameWorkflows records the current operation in the status, and in each instance that names none yet and may be
+// created by it.
+func nameWorkflows(ctx context.Context, old, now *crawl.ProxyStatus) {
+	operation := caller.Operation(ctx)
+	now.Operation = cmp.Or(operation, old.Operation)
+
+	for i := range now.Instances {
+		instance := &now.Instances[i]
+		known := slices.IndexFunc(old.Instances, func(r crawl.InstanceRecord) bool { return fromRecord(r).Same(fromRecord(*instance)) })
+
+		if known >= 0 {
+			instance.Workflow = old.Instances[known].Workflow
+		}
+
+		if instance.AttemptUntil != nil {
+			instance.Workflow = cmp.Or(instance.Workflow, operation)
+		}
+	}
 }
 
 func (a *Activities) writeStatus(ctx context.Context, p *crawl.Proxy) error {

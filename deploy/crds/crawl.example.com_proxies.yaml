@@ -857,6 +857,11 @@ spec:
                       description: provider is the name of the provider that runs
                         the instance.
                       type: string
+                    workflow:
+                      description: workflow is the ID of the Temporal workflow that
+                        created the instance.
+                      maxLength: 400
+                      type: string
                   required:
                   - incarnation
                   - name
@@ -898,6 +903,11 @@ spec:
                 description: |-
                   observedReplace is the last value of the crawl.example.com/replace annotation that
                   was handled.
+                type: string
+              operation:
+                description: operation is the ID of the Temporal workflow of the current
+                  or last creation, replacement or deletion.
+                maxLength: 400
                 type: string
               phase:
                 description: phase summarizes the lifecycle state. The conditions

@@ -1377,6 +1377,11 @@ spec:
                       description: revision is the source revision that was applied.
                       maxLength: 512
                       type: string
+                    runID:
+                      description: runID is the run of the Addon's own workflow. It
+                        is empty for an operation.
+                      maxLength: 64
+                      type: string
                     subject:
                       description: subject is the first line of the commit message.
                       maxLength: 128
@@ -1388,6 +1393,12 @@ spec:
                     who:
                       description: who is the approver. Empty for an automatic sync.
                       maxLength: 253
+                      type: string
+                    workflow:
+                      description: |-
+                        workflow is the ID of the Temporal workflow that did the work. That is an operation, or the Addon's own
+                        workflow for a drift correction or a sync that had nothing to write.
+                      maxLength: 400
                       type: string
                   required:
                   - at
@@ -1576,6 +1587,11 @@ spec:
                   observedInputs is a hash of the generation, deletion state, rendimiento.ai annotations and
                   dependency readiness that this status reflects.
                 maxLength: 64
+                type: string
+              operation:
+                description: operation is the ID of the Temporal workflow of the current
+                  or last sync, rollback or uninstall.
+                maxLength: 400
                 type: string
               phase:
                 description: phase summarizes the state of the add-on.

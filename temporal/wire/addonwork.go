@@ -64,6 +64,10 @@ type AddonPreview struct {
 	Retired bool `json:"retired,omitempty"`
 	// Commit is the commit of source.git that was read, if the add-on has such a source.
 	Commit string `json:"commit,omitempty"`
+	// Previous is the revision of the last successful sync, and Cause describes the commit that led to the plan.
+	// They are set only if known, and if the plan has work to do.
+	Previous string `json:"previous,omitempty"`
+	Cause    string `json:"cause,omitempty"`
 	// Holds is what holds back the plan, if it has work to do.
 	Holds AddonHolds `json:"holds,omitzero"`
 	// Warning describes problems that do not prevent the sync.
@@ -119,6 +123,8 @@ type AddonSyncEnd struct {
 	// Outcome is Succeeded, Failed or Stopped.
 	Outcome string `json:"outcome"`
 	Message string `json:"message,omitempty"`
+	// Operation is the ID of the sync's workflow, if another workflow publishes the entry.
+	Operation string `json:"operation,omitempty"`
 }
 
 // Parts of a plan.
@@ -269,6 +275,10 @@ type SyncInput struct {
 	Plan string `json:"plan,omitempty"`
 	// Who names the requester in the sync history.
 	Who string `json:"who,omitempty"`
+	// The workflow sets these for the activity, which reports them in Events. Unknown names the request's unknown
+	// keys. Refusal explains why the request approves nothing.
+	Unknown string `json:"unknown,omitempty"`
+	Refusal string `json:"refusal,omitempty"`
 }
 
 // AddonSweepResult is the result of WorkflowAddonSweep and ActivitySweepAddons.

@@ -16,6 +16,9 @@ const (
 	// FailureLost means that stored data which the input refers to, such as a plan, is missing and must be
 	// computed again.
 	FailureLost = "Lost"
+	// FailureStep means that a step of an operation ran and failed, such as a hook. The detail is the activity's
+	// result. Outside an operation, the activity returns that result instead.
+	FailureStep = "StepFailed"
 	// FailureNotYet requests another attempt of a polling activity. It is not an error.
 	FailureNotYet = "NotYet"
 	// FailureProviderUnavailable means that this worker does not serve the provider.

@@ -76,6 +76,11 @@ type Claim struct {
 	// Problem explains why the desired state cannot be acted on until something changes.
 	Problem *Problem `json:"problem,omitempty"`
 
+	// Operations is true if the worker has registered the workflows of operations. Otherwise, as in the histories
+	// of releases up to 0.7.0, the object's workflow runs every step itself. Operation is status.operation.
+	Operations bool   `json:"operations,omitempty"`
+	Operation  string `json:"operation,omitempty"`
+
 	Stored ProxyStatus `json:"stored"`
 }
 

@@ -224,6 +224,15 @@ type HistoryEntry struct {
 	// outcome is the result of the sync.
 	// +required
 	Outcome Outcome `json:"outcome"`
+	// workflow is the ID of the Temporal workflow that did the work. That is an operation, or the Addon's own
+	// workflow for a drift correction or a sync that had nothing to write.
+	// +kubebuilder:validation:MaxLength=400
+	// +optional
+	Workflow string `json:"workflow,omitempty"`
+	// runID is the run of the Addon's own workflow. It is empty for an operation.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	RunID string `json:"runID,omitempty"`
 	// message summarizes the changes or the error.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional

@@ -47,6 +47,10 @@ type AddonStatus struct {
 	// +kubebuilder:validation:Maximum=9007199254740991
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`
+	// operation is the ID of the Temporal workflow of the current or last sync, rollback or uninstall.
+	// +kubebuilder:validation:MaxLength=400
+	// +optional
+	Operation string `json:"operation,omitempty"`
 	// nextTry is the time of the next retry after a failure.
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`

@@ -39,6 +39,10 @@ type ProxyStatus struct {
 	// +optional
 	// +kubebuilder:validation:Maximum=9007199254740991
 	Sequence int64 `json:"sequence,omitempty"`
+	// operation is the ID of the Temporal workflow of the current or last creation, replacement or deletion.
+	// +kubebuilder:validation:MaxLength=400
+	// +optional
+	Operation string `json:"operation,omitempty"`
 	// providerID is the backend's identifier for the current instance.
 	// +optional
 	ProviderID string `json:"providerID,omitempty"`
@@ -126,4 +130,8 @@ type InstanceRecord struct {
 	// attemptUntil is the latest time at which a create call may still be running.
 	// +optional
 	AttemptUntil *metav1.Time `json:"attemptUntil,omitempty"`
+	// workflow is the ID of the Temporal workflow that created the instance.
+	// +kubebuilder:validation:MaxLength=400
+	// +optional
+	Workflow string `json:"workflow,omitempty"`
 }
