@@ -122,7 +122,7 @@ func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 		objects.Cache = o.Sweeps.Cache
 	}
 	register(main, wire.ActivityTurn, objects.AwaitTurn)
-	register(main, wire.ActivityClaim, objects.Claim)
+	registerProxyOperations(main, o, objects)
 	register(main, wire.ActivityPublish, objects.Publish)
 	register(main, wire.ActivityRelease, objects.Release)
 	register(main, wire.ActivityReplace, objects.AskForReplacement)

@@ -3,6 +3,7 @@ package addon
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io/fs"
 	"regexp"
 	"time"
@@ -53,12 +54,7 @@ func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, no
 // sourceChange returns the last commit that changed the add-on's files, if several commits have arrived since the
 // revision of its last successful sync.
 func sourceChange(ctx context.Context, sources optional.CommitDescriber, o *addons.Addon, old *addons.AddonStatus, tip string) (string, git.Summary, bool) {
-	var previous string
-	for _, e := range old.History {
-		if e.Outcome == addons.OutcomeSucceeded {
-			previous = e.Revision
-		}
-	}
+	previous := previousRevision(old.History, false)
 	if !commitID.MatchString(previous) {
 		return "", git.Summary{}, false
 	}
@@ -75,6 +71,29 @@ func sourceChange(ctx context.Context, sources optional.CommitDescriber, o *addo
 	}
 	newer, _ := repo.IsAncestor(ctx, previous, id)
 	return id, summary, newer
+}
+
+// previousRevision returns the revision of the last sync that succeeded, or with orFailed, of the last sync.
+func previousRevision(history []addons.HistoryEntry, orFailed bool) (revision string) {
+	for _, e := range history {
+		if orFailed || e.Outcome == addons.OutcomeSucceeded {
+			revision = e.Revision
+		}
+	}
+
+	return revision
+}
+
+// describeCause describes the commit that causes a sync of the given revision. It returns "" if there is none.
+func describeCause(o *addons.Addon, revision string) string {
+	switch id, changed := credit.Causing(o, o.Status.History, revision), credit.Of(o); id {
+	case "":
+		return ""
+	case changed.ID:
+		return wire.Summary(fmt.Sprintf("commit %.12s by %s: %s", id, changed.Author, changed.Subject))
+	default:
+		return fmt.Sprintf("commit %.12s", id)
+	}
 }
 
 func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.SyncPurpose {

@@ -41,6 +41,11 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		return wire.AddonPreview{}, permanentIfRefusal(o, classify(err))
 	}
 	out := previewOf(observed)
+	if observed.ToDo() {
+		out.Previous = previousRevision(o.Status.History, observed.Rollback.Automatic)
+		out.Cause = describeCause(o, out.Revision)
+	}
+
 	if observed.ToDo() && observed.Lifecycle != look.None && observed.Rollback.Revision == 0 {
 		if out.Waits, err = a.signalLaggingDependencies(ctx, o); err != nil {
 			return wire.AddonPreview{}, classify(err)

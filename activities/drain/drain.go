@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"time"
 
+	"example.com/fairlead/activities/internal/poll"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/temporal/wire"
 )
@@ -67,6 +68,10 @@ func New(o Options) *Activities {
 // API does not know the proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet, which
 // requests a retry. The caller limits the total wait.
 func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
+	return poll.Until(ctx, func(ctx context.Context) error { return a.checkDrained(ctx, in) })
+}
+
+func (a *Activities) checkDrained(ctx context.Context, in wire.DrainInput) error {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch {
 	case err != nil || !known: // An unknown proxy has no leases, so it counts as drained; err is then nil.

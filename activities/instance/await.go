@@ -10,6 +10,7 @@ import (
 	"go.temporal.io/sdk/activity"
 
 	"example.com/fairlead/activities/internal/optional"
+	"example.com/fairlead/activities/internal/poll"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/temporal/wire"
@@ -28,7 +29,9 @@ const (
 //   - provider calls have been failing for longer than reportAfter;
 //   - a provider call succeeds after the workflow has reported a failure (in.Quiet).
 func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	return poll(ctx, in, func() (wire.Instance, error) {
+	began := time.Now()
+
+	return await(ctx, in, func(ctx context.Context) (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
 		if err != nil || seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {
 			return seen, err
@@ -36,7 +39,9 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 		if in.Patience > 0 && seen.Message != in.Told && waited(ctx) > in.Patience {
 			return seen, nil // Let the workflow publish the new message.
 		}
-		if !in.Until.IsZero() && activity.GetInfo(ctx).StartedTime.After(in.Until) {
+
+		// The deadline is on Temporal's clock, which may differ from the worker's.
+		if !in.Until.IsZero() && activity.GetInfo(ctx).StartedTime.Add(time.Since(began)).After(in.Until) {
 			return seen, nil
 		}
 		return seen, &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " is " + seen.State}
@@ -49,7 +54,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 // If the instance or a pending operation still exists after the timeout in.Patience, Vanish returns the state
 // Unknown.
 func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	return poll(ctx, in, func() (wire.Instance, error) { return a.confirmGone(ctx, in) })
+	return await(ctx, in, func(ctx context.Context) (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
 
 func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
@@ -117,13 +122,24 @@ func waited(ctx context.Context) time.Duration {
 	return time.Since(activity.GetInfo(ctx).ScheduledTime)
 }
 
-// poll runs check as one attempt of a polling activity. If attempts have failed for reportAfter, poll ends the
+// await polls with check for one attempt of the activity.
+func await(ctx context.Context, in wire.InstanceInput, check func(context.Context) (wire.Instance, error)) (seen wire.Instance, err error) {
+	err = poll.Until(ctx, func(limited context.Context) error {
+		seen, err = checkOnce(ctx, in, func() (wire.Instance, error) { return check(limited) })
+
+		return err
+	})
+
+	return seen, err
+}
+
+// checkOnce runs one check of a polling activity. If attempts have failed for reportAfter, it ends the
 // activity with an *outcome.Failing, so that the workflow can report the error. An *outcome.NotYet only requests
 // another attempt, and does not count as a failure.
 //
 // in.Quiet means that the workflow has already reported the error. Failed attempts are then retried, and the
 // activity ends at the first attempt that does not fail.
-func poll(ctx context.Context, in wire.InstanceInput, check func() (wire.Instance, error)) (wire.Instance, error) {
+func checkOnce(ctx context.Context, in wire.InstanceInput, check func() (wire.Instance, error)) (wire.Instance, error) {
 	seen, err := check()
 	var notYet *outcome.NotYet
 	switch {
@@ -158,9 +174,10 @@ func failingSince(ctx context.Context) time.Time {
 	return since
 }
 
-// pollDelay doubles with each attempt, from 250 milliseconds to 15 seconds.
+// pollDelay doubles with each check, from 250 milliseconds to 15 seconds.
 func pollDelay(ctx context.Context) time.Duration {
 	const first, longest = 250 * time.Millisecond, 15 * time.Second
 	shift := min(attempt(ctx)-1, 8)
-	return min(first<<shift, longest)
+
+	return min(max(first<<shift, waited(ctx)), longest)
 }

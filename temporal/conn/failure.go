@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,8 +57,14 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 	if err == nil || errors.Is(err, activity.ErrResultPending) || cancelled(ctx, err) {
 		return result, err
 	}
+
+	var step *temporal.ApplicationError
+	if errors.As(err, &step) && step.Type() == wire.FailureStep {
+		return nil, err // its detail is the activity's result
+	}
+
 	c, info := a.classify(err), activity.GetInfo(ctx)
-	if info.WorkflowType != nil && info.WorkflowType.Name == wire.WorkflowProxy && !c.NonRetryable {
+	if info.WorkflowType != nil && managesProxy(info.WorkflowType.Name) && !c.NonRetryable {
 		c.After = backOff(c.After, time.Since(info.ScheduledTime))
 	}
 	o := temporal.ApplicationErrorOptions{
@@ -69,6 +76,10 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 		o.Category = temporal.ApplicationErrorCategoryBenign
 	}
 	return nil, temporal.NewApplicationErrorWithOptions(Scrub(err.Error()), c.Type, o)
+}
+
+func managesProxy(workflowType string) bool {
+	return workflowType == wire.WorkflowProxy || slices.Contains(wire.ProxyOperations(), workflowType)
 }
 
 // backOff returns the delay before the next attempt of a Proxy's activity, given the requested delay and the

@@ -49,17 +49,48 @@ func (p *Player) Ended() {
 	}
 }
 
-// Idle waits until the workflow has no pending task or activity.
+// Idle waits until neither the workflow nor a child has a pending task or activity.
 func (p *Player) Idle() {
 	p.T.Helper()
-	eventually.Until(p.T, "the workflow is idle", func() bool {
-		answer, err := p.Client.DescribeWorkflow(p.T.Context(), p.Name, "")
-		if err != nil {
-			p.T.Fatal(err)
+	eventually.Until(p.T, "the workflow is idle", func() bool { return p.idle(p.Name) })
+}
+
+func (p *Player) idle(id string) bool {
+	answer, err := p.Client.DescribeWorkflow(p.T.Context(), id, "")
+	if err != nil { // a child may not have started yet
+		return false
+	}
+
+	if answer.Status != enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
+		return id == p.Name // the parent has yet to handle the end of a child
+	}
+
+	d := answer.RawResponse
+	idle := d.GetPendingWorkflowTask() == nil && len(d.GetPendingActivities()) == 0
+
+	for _, child := range d.GetPendingChildren() {
+		idle = idle && p.idle(child.GetWorkflowId())
+	}
+
+	if !idle {
+		return false
+	}
+
+	// A request to another workflow shows only in the history, which must not have grown meanwhile.
+	events := p.history(id, "").GetEvents()
+	requests := 0
+
+	for _, e := range events {
+		switch e.GetEventType() {
+		case enumspb.EVENT_TYPE_SIGNAL_EXTERNAL_WORKFLOW_EXECUTION_INITIATED, enumspb.EVENT_TYPE_REQUEST_CANCEL_EXTERNAL_WORKFLOW_EXECUTION_INITIATED:
+			requests++
+		case enumspb.EVENT_TYPE_EXTERNAL_WORKFLOW_EXECUTION_SIGNALED, enumspb.EVENT_TYPE_SIGNAL_EXTERNAL_WORKFLOW_EXECUTION_FAILED,
+			enumspb.EVENT_TYPE_EXTERNAL_WORKFLOW_EXECUTION_CANCEL_REQUESTED, enumspb.EVENT_TYPE_REQUEST_CANCEL_EXTERNAL_WORKFLOW_EXECUTION_FAILED:
+			requests--
 		}
-		d := answer.RawResponse
-		return d.GetPendingWorkflowTask() == nil && (len(d.GetPendingActivities()) == 0 || d.GetWorkflowExecutionInfo().GetStatus() != enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING)
-	})
+	}
+
+	return requests == 0 && int64(len(events)) == d.GetWorkflowExecutionInfo().GetHistoryLength()
 }
 
 // minEvents is the length of the shortest history that is worth recording. A run with fewer events has only
@@ -67,35 +98,52 @@ func (p *Player) Idle() {
 const minEvents = 8
 
 // Keep waits until the workflow is idle, and checks that the history of each run replays. Each continue-as-new
-// starts another run. Keep skips runs with fewer than minEvents events. If `record` is true, it also writes the
+// starts another run, and so does each child. Keep skips runs with fewer than minEvents events. If `record` is true, it also writes the
 // histories to r.Dir, with `version` in their file names.
 func (p *Player) Keep(r Recordings, version int, record bool) {
 	p.T.Helper()
 	p.Idle()
-	run := p.first
-	for i := 1; run != ""; i++ {
-		history := p.history(run)
-		run = history.GetEvents()[len(history.GetEvents())-1].GetWorkflowExecutionContinuedAsNewEventAttributes().GetNewExecutionRunId()
+
+	for i, history := range p.histories(p.Name, p.first) {
 		if len(history.GetEvents()) < minEvents {
 			continue
 		}
 		if err := r.Replay(history); err != nil {
-			p.T.Errorf("replay of run %d: %v", i, err)
+			p.T.Errorf("replay of run %d: %v", i+1, err)
 		}
 		if !record {
 			continue
 		}
-		if err := r.Keep(fmt.Sprintf("v%d-%s-%d", version, p.Name, i), history); err != nil {
+
+		if err := r.Keep(fmt.Sprintf("v%d-%s-%d", version, p.Name, i+1), history); err != nil {
 			p.T.Fatal(err)
 		}
 	}
 }
 
-func (p *Player) history(run string) *historypb.History {
+// histories returns the history of a run and of the runs that continue it, each followed by those of its children.
+func (p *Player) histories(id, run string) (all []*historypb.History) {
+	p.T.Helper()
+
+	for run != "" {
+		history := p.history(id, run)
+		all = append(all, history)
+
+		for _, e := range history.GetEvents() {
+			child := e.GetChildWorkflowExecutionStartedEventAttributes().GetWorkflowExecution()
+			all = append(all, p.histories(child.GetWorkflowId(), child.GetRunId())...)
+			run = e.GetWorkflowExecutionContinuedAsNewEventAttributes().GetNewExecutionRunId()
+		}
+	}
+
+	return all
+}
+
+func (p *Player) history(id, run string) *historypb.History {
 	p.T.Helper()
 	ctx, cancel := context.WithTimeout(p.T.Context(), time.Minute)
 	defer cancel()
-	history, err := Read(ctx, p.Client, p.Name, run)
+	history, err := Read(ctx, p.Client, id, run)
 	if err != nil {
 		p.T.Fatal(err)
 	}

@@ -17,13 +17,12 @@ func Summaries(h *historypb.History) (summaries []string) {
 	return summaries
 }
 
-// Summaries returns the summaries of each run.
+// Summaries returns the summaries of each run, and of each child.
 func (p *Player) Summaries() (runs [][]string) {
 	p.T.Helper()
-	for run := p.first; run != ""; {
-		h := p.history(run)
+
+	for _, h := range p.histories(p.Name, p.first) {
 		runs = append(runs, Summaries(h))
-		run = h.GetEvents()[len(h.GetEvents())-1].GetWorkflowExecutionContinuedAsNewEventAttributes().GetNewExecutionRunId()
 	}
 	return runs
 }

@@ -64,7 +64,7 @@ type AddonPreview struct {
 	Retired bool `json:"retired,omitempty"`
 	// Commit is the commit of source.git that was read, if the add-on has such a source.
 	Commit string `json:"commit,omitempty"`
-	// Previous is the revision of the last successful sync, and Cause describes the commit that led to the plan.
+	// Previous is the revision that the plan replaces, and Cause describes the commit that led to the plan.
 	// They are set only if known, and if the plan has work to do.
 	Previous string `json:"previous,omitempty"`
 	Cause    string `json:"cause,omitempty"`

@@ -7,44 +7,63 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
-// index updates the workflow's search attributes from status.
+// index updates the search attributes of the object's workflow from status. An operation reports them before it waits.
 func (r *run) index(ctx workflow.Context, status wire.AddonStatus) error {
-	return workflow.UpsertTypedSearchAttributes(ctx,
-		wire.KeyAddonPhase.ValueSet(status.Phase),
-		wire.KeyHealthy.ValueSet(status.Health.Status == wire.Healthy))
+	if r.op != nil {
+		return nil
+	}
+
+	return upsert(ctx, progressOf(status))
+}
+
+func progressOf(status wire.AddonStatus) operation.Progress {
+	return operation.Progress{Phase: status.Phase, Healthy: status.Health.Status == wire.Healthy}
+}
+
+func upsert(ctx workflow.Context, p operation.Progress) error {
+	return workflow.UpsertTypedSearchAttributes(ctx, wire.KeyAddonPhase.ValueSet(p.Phase), wire.KeyHealthy.ValueSet(p.Healthy))
 }
 
 // setDetails updates the workflow's current details in the Temporal UI.
 func (r *run) setDetails(ctx workflow.Context, next Step) {
 	st := r.state.Stored
-	var b strings.Builder
-	row := func(k, v string) {
-		if v != "" {
-			fmt.Fprintf(&b, "| %s | %s |\n", k, strings.NewReplacer("|", `\|`, "\n", " ").Replace(v))
-		}
+	facts := operation.Facts{"Add-on: " + r.addon.String()}
+	facts.Add("phase", st.Phase)
+	facts.Add("revision", st.Revision)
+	facts.Add("message", st.Message)
+
+	if st.PlanHash != "" {
+		facts.Add("plan", describeCounts(st.Counts)+" ("+st.PlanHash+")")
 	}
-	b.WriteString("| Add-on | " + r.addon.String() + " |\n|---|---|\n")
-	row("phase", st.Phase)
-	row("revision", st.Revision)
-	row("message", st.Message)
-	row("plan", describePlan(st))
-	row("health", strings.TrimSuffix(st.Health.Status+": "+st.Health.Message, ": "))
+
+	facts.Add("health", strings.TrimSuffix(st.Health.Status+": "+st.Health.Message, ": "))
+
 	if f := r.state.Failure; f != nil {
-		row("last error", f.Message)
+		facts.Add("last error", f.Message)
 	}
-	row("next", r.describeStep(next))
-	workflow.SetCurrentDetails(ctx, b.String())
+
+	facts.Add("next", r.describeStep(next))
+	workflow.SetCurrentDetails(ctx, facts.Table()+r.approvalCommand(ctx))
 }
 
-// describePlan summarizes the pending plan, if there is one.
-func describePlan(st wire.AddonStatus) string {
-	if st.PlanHash == "" {
+// approvalCommand returns the command that approves the waiting plan, in Markdown, or "" if no plan waits.
+func (r *run) approvalCommand(ctx workflow.Context) string {
+	st := r.state.Stored
+	if st.PlanHash == "" || (st.Phase != wire.AddonOutOfSync && st.Hold.Reason != "Follow") {
 		return ""
 	}
-	c := st.Counts
-	return fmt.Sprintf("%d to create, %d to update, %d to replace, %d to prune, %d unchanged (%s)", c.Create, c.Update, c.Replace, c.Prune, c.Unchanged, st.PlanHash)
+
+	const format = "\nReview the plan with `fairlead addon diff %s`. To approve it:\n\n" +
+		"```\ntemporal workflow signal -n %s -w %s --name %s -i '{\"plan\": \"%s\"}'\n```\n"
+
+	return fmt.Sprintf(format, r.addon, workflow.GetInfo(ctx).Namespace, wire.AddonID(r.addon), wire.SignalSync, st.PlanHash)
+}
+
+func describeCounts(c wire.AddonCounts) string {
+	return fmt.Sprintf("%d to create, %d to update, %d to replace, %d to prune, %d unchanged", c.Create, c.Update, c.Replace, c.Prune, c.Unchanged)
 }
 
 func (r *run) describeStep(s Step) string {

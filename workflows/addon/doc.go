@@ -6,3 +6,6 @@ package addon
 //
 // plan_sync.go, plan_rollback.go and plan_delete.go choose the steps of a sync, a rollback and a deletion. execute.go
 // runs each step, by calling an activity of activities/addon.
+//
+// The steps of a sync, a rollback or an uninstall run in a child workflow, with the same loop. plan_operation.go decides
+// where such an operation starts and ends, and operation.go passes the state to it and back.

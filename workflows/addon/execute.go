@@ -87,6 +87,7 @@ func (r *run) complete(ctx workflow.Context) {
 	}
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
+	r.setOperationFailure("")
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
 	// Preview again if Work.Defined was set, which means that the sync changed CRDs, found new warnings or skipped
 	// a failed object. Do so only once per workflow run, to avoid a loop with another writer that keeps reverting

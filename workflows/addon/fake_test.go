@@ -48,6 +48,8 @@ type fake struct {
 	removed  bool
 	released bool
 	kept     string
+	// inline stands for a worker that has not registered the operations.
+	inline bool
 	// fail, if set, is called before each activity. hook, if set, decides each hook's result.
 	fail func(name string) error
 	hook func(in wire.AddonHookInput) wire.AddonHookResult
@@ -153,8 +155,13 @@ func (o *fake) register(env registry) {
 		err := o.do(wire.ActivityAddonClaim)
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		return o.claim, err
+
+		claim := o.claim
+		claim.Operations = !o.inline
+
+		return claim, err
 	})
+	add(wire.ActivityWake, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityWake) })
 	add(wire.ActivityAddonPreview, func(_ context.Context, in wire.AddonPreviewInput) (wire.AddonPreview, error) {
 		if err := o.do(wire.ActivityAddonPreview); err != nil {
 			return wire.AddonPreview{}, err
@@ -220,6 +227,10 @@ func (o *fake) register(env registry) {
 	})
 	add(wire.ActivityAddonAsk, func(_ context.Context, in wire.SyncInput) error {
 		err := o.do(wire.ActivityAddonAsk)
+		if in.Refusal != "" {
+			return failure(wire.FailurePermanent)
+		}
+
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		if in.Plan == "" {
@@ -236,7 +247,7 @@ func (o *fake) approve(plan, who string) {
 	o.claim.Inputs = fmt.Sprintf("in%d", o.claim.Generation)
 }
 
-func (o *fake) publish(_ context.Context, in wire.AddonPublishInput) error {
+func (o *fake) publish(ctx context.Context, in wire.AddonPublishInput) error {
 	if err := o.do(wire.ActivityAddonPublish); err != nil {
 		return err
 	}
@@ -249,6 +260,11 @@ func (o *fake) publish(_ context.Context, in wire.AddonPublishInput) error {
 		return failure(wire.FailureSuperseded)
 	}
 	o.claim.Stored, o.statuses = in.Status, append(o.statuses, in.Status.Phase+": "+in.Status.Message)
+
+	if info := activity.GetInfo(ctx); wire.IsOperation(info.WorkflowType.Name) {
+		o.claim.Operation = info.WorkflowExecution.ID
+	}
+
 	o.hookRuns = append(o.hookRuns, in.Ran...)
 	if in.Ended != nil {
 		o.history = append(o.history, *in.Ended)

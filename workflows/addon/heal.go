@@ -11,8 +11,7 @@ import (
 // hasWork reports whether a signal is waiting to be acted on.
 func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 || r.healthChanged }
 
-// receiveChange receives one SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
-// that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
+// receiveChange receives one SignalChanged.
 func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	var drift wire.AddonDrift
 	if r.state.Version >= 3 {
@@ -20,6 +19,13 @@ func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	} else {
 		c.ReceiveAsync(nil)
 	}
+
+	r.onSignal(signal{Drift: drift})
+}
+
+// onChanged handles a SignalChanged. If the signal names drifted objects, it adds them to r.drifted, so
+// that only those objects are restored. Otherwise it sets r.dirty, which schedules a full reconcile.
+func (r *run) onChanged(drift wire.AddonDrift) {
 	if drift.Health && r.state.Version >= 7 {
 		r.healthChanged = true
 		return

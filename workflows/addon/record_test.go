@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/pkg/operationtest"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
 )
@@ -26,7 +27,16 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 // recordings are histories recorded on a real server. `make record` writes new ones.
 var recordings = historytest.Recordings{Dir: "../testdata/addon", Register: func(w sdkworker.WorkflowRegistry) {
 	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowAddon})
+	registerOperations(w)
 }}
+
+func registerOperations(w interface {
+	RegisterWorkflowWithOptions(fn any, options workflow.RegisterOptions)
+}) {
+	for _, name := range wire.AddonOperations() {
+		w.RegisterWorkflowWithOptions(Operation, workflow.RegisterOptions{Name: name})
+	}
+}
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
@@ -62,12 +72,20 @@ func TestRecordingsHaveEveryPhase(t *testing.T) {
 // histories.
 func TestRecord(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
-	for _, some := range []map[string]func(*player){scenarios, recoveryScenarios} {
+
+	for _, some := range []map[string]func(*player){scenarios, recoveryScenarios, operationScenarios} {
 		for name, play := range some {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				p := newPlayer(t, c, name)
 				play(p)
+
+				want, ok := wantOperations[name]
+				if !ok {
+					want = "sync Completed"
+				}
+
+				operationtest.Expect(t, c, name, want)
 				p.Keep(recordings, Version, *record)
 			})
 		}
@@ -96,7 +114,7 @@ func newPlayer(t *testing.T, c client.Client, name string) *player {
 
 func (p *player) start() {
 	p.T.Helper()
-	p.Start(wire.WorkflowAddon, Input{Addon: ref, Version: Version})
+	p.Start(wire.WorkflowAddon, Input{Addon: p.ref(), Version: Version})
 }
 
 // change edits the fake and signals the workflow, as the starter would.
@@ -126,4 +144,17 @@ func (p *player) until(what string, ok func(o *fake) bool) {
 		defer p.mu.Unlock()
 		return ok(p.fake), fmt.Sprintf("the status %+v, the calls %v", p.claim.Stored, p.calls)
 	})
+}
+
+// ref gives each scenario its own UID, and so its own operation IDs.
+func (p *player) ref() wire.AddonRef {
+	own := ref
+	own.UID = wire.HashMessage(p.Name)
+
+	return own
+}
+
+// operationID returns the ID of one of the scenario's operations.
+func (p *player) operationID(workflowType string, number int) string {
+	return wire.OperationID(wire.AddonID(p.ref()), workflowType, number)
 }

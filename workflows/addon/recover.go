@@ -5,6 +5,7 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/local"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // executeShort starts a claim or a publish.
@@ -32,6 +33,7 @@ func (r *run) executePublish(ctx workflow.Context, in wire.AddonPublishInput) wo
 // merge updates the state from a claim. A status that is ahead of the state was usually published by a workflow task
 // that was then lost, so merge also restores what that task did besides.
 func (r *run) merge(ctx workflow.Context, claim wire.AddonClaim) error {
+	r.claimed = claim
 	known := r.state.Stored.Sequence
 	r.state.merge(claim)
 	r.neverClaimed = false
@@ -39,6 +41,8 @@ func (r *run) merge(ctx workflow.Context, claim wire.AddonClaim) error {
 		return nil
 	}
 	r.overtaken = true
+	operation.Overtaken(ctx, r.op, claim.Operation, r.addon.UID)
+
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil // the status has them already
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
 	return r.index(ctx, r.state.Stored)

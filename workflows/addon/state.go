@@ -24,7 +24,9 @@ import (
 //	7: a followed cluster's hold names the rollback that also holds the plan. A plan can be
 //	   approved past a dependency's waiting change, which a new field of the preview triggers.
 //	   A signal reports a change of health, instead of a polling activity.
-const Version = 7
+//	8: syncs, rollbacks and uninstalls are child workflows. The claim's field Operations
+//	   triggers them, also in a run of version 7. A refused sync request is reported.
+const Version = 8
 
 // oldestVersion is the oldest plan version that still replays.
 const oldestVersion = 2
@@ -65,6 +67,9 @@ type State struct {
 	Holds *wire.AddonHolds `json:"holds,omitempty"`
 	// Retired is true if the prune of some objects is deferred until the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
+	// Operations is the number of the last operation. FailedSubject is its subject if it failed (see subjectOf).
+	Operations    int    `json:"operations,omitempty"`
+	FailedSubject string `json:"failedSubject,omitempty"`
 }
 
 // Work holds the results of one reconcile. Each time the workflow reads the Addon again, State.merge clears every

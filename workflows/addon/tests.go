@@ -93,5 +93,11 @@ func (r *run) test(ctx workflow.Context, claim wire.AddonClaim) error {
 		return r.handleFailure(ctx, err, claim)
 	}
 	r.state.Work.Tested = &tested
+	r.setOperationFailure("")
+
+	if tested.Failed != "" {
+		r.setOperationFailure("the tests failed: " + tested.Failed)
+	}
+
 	return nil
 }

@@ -1,8 +1,10 @@
 package addon
 
 import (
+	"errors"
 	"time"
 
+	"go.temporal.io/sdk/temporal"
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
@@ -142,7 +144,15 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 		}
 	}
 	r.dirty = r.dirty || healed // healing has made the preview out of date
-	return future.Get(ctx, out)
+
+	var failed *temporal.ApplicationError
+
+	err := future.Get(ctx, out)
+	if errors.As(err, &failed) && failed.Type() == wire.FailureStep {
+		return failed.Details(out)
+	}
+
+	return err
 }
 
 // claimOutdated reads the Addon again and compares it with `claim`, an earlier snapshot of the Addon. It returns

@@ -12,6 +12,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // reclaimDelay is how long reclaim waits before the Addon is read again.
@@ -28,13 +29,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		r.setDetails(ctx, Step{Kind: Park})
 	}
 	for {
-		if err := r.sleep(ctx); err != nil {
-			return err
-		}
-		if err := r.publishHealth(ctx); err != nil {
-			return err
-		}
-		done, err := r.reconcile(ctx)
+		done, err := r.awaitAndReconcile(ctx)
 		if err != nil {
 			return err
 		}
@@ -85,6 +80,18 @@ type run struct {
 	health *wire.AddonHealth
 	// healthChanged is true if a signal has reported a change in the objects' health, which is not read yet.
 	healthChanged bool
+	// claimed is the last claim.
+	claimed wire.AddonClaim
+	// parsesSyncs reports whether sync requests are read as in plan version 8.
+	parsesSyncs func() bool
+
+	// child is set in the object's workflow while an operation holds the state.
+	child *operation.Child[handover, signal]
+	// op is set if this run is an operation, and outcome once that has ended.
+	op      *operation.Record
+	outcome operation.Outcome
+	// interrupted names an operation that a user canceled or terminated, until the next claim.
+	interrupted *wire.AddonSyncEnd
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
@@ -97,7 +104,26 @@ func newRun(ctx workflow.Context, in Input) *run {
 	}
 	r.state.Version = max(in.Version, oldestVersion)
 	r.drifted = in.Drifted
+
+	// A plan may have been waiting since before the upgrade, in a run of an older version.
+	r.parsesSyncs = func() bool {
+		return r.state.Version >= 8 || workflow.GetVersion(ctx, "sync-requests", workflow.DefaultVersion, 1) == 1
+	}
+
 	return r
+}
+
+// awaitAndReconcile waits until there is work, and does it. It reports whether the workflow is done.
+func (r *run) awaitAndReconcile(ctx workflow.Context) (done bool, err error) {
+	if err := r.sleep(ctx); err != nil {
+		return false, err
+	}
+
+	if err := r.publishHealth(ctx); err != nil {
+		return false, err
+	}
+
+	return r.reconcile(ctx)
 }
 
 // reconcile claims the Addon and runs steps until none is left. It reports whether the workflow is done.
@@ -121,7 +147,10 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		if err := r.merge(ctx, claim); err != nil {
 			return false, err
 		}
-		if done, err := r.runSteps(ctx, claim); done || err != nil {
+
+		r.recordInterruption(ctx)
+
+		if done, err := r.runSteps(ctx); done || err != nil {
 			return done, err
 		}
 		r.dirty = r.dirty || r.reclaimLater
@@ -142,13 +171,26 @@ func (r *run) historyFull(ctx workflow.Context) bool {
 
 // runSteps runs steps until Next returns Park (there is nothing to do for now) or another claim is needed. It
 // reports whether the workflow is done.
-func (r *run) runSteps(ctx workflow.Context, claim wire.AddonClaim) (done bool, err error) {
+func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 	for !r.dirty {
 		if r.historyFull(ctx) {
 			r.dirty = true // the next run resumes the reconcile
 			break
 		}
-		step := Next(r.state, claim, workflow.Now(ctx))
+
+		step := Next(r.state, r.claimed, workflow.Now(ctx))
+		if r.operationEnds(ctx, step) {
+			return true, nil
+		}
+
+		if r.op == nil && r.claimed.Operations && r.state.Version >= 7 && needsOperation(step) {
+			if err := r.runOperation(ctx, step); err != nil {
+				return false, err
+			}
+
+			continue
+		}
+
 		r.setDetails(ctx, step)
 		switch step.Kind {
 		case Park:
@@ -160,7 +202,8 @@ func (r *run) runSteps(ctx workflow.Context, claim wire.AddonClaim) (done bool, 
 		case End:
 			return true, nil
 		}
-		if done, err := r.runStep(ctx, step, claim); done || err != nil {
+
+		if done, err := r.runStep(ctx, step, r.claimed); done || err != nil {
 			return done, err
 		}
 	}
@@ -217,6 +260,10 @@ func (r *run) begin(ctx workflow.Context, sync wire.AddonSync) {
 
 // recordFailure records a failed attempt, so that Next backs off or rolls back.
 func (r *run) recordFailure(ctx workflow.Context, message string, claim wire.AddonClaim) {
+	if r.state.Work.Preview != nil || claim.Deleting { // a failed preview may be that of a newer change
+		r.setOperationFailure(message)
+	}
+
 	now := workflow.Now(ctx)
 	if repeated := r.state.fail(message, claim.Inputs, now); repeated {
 		return // the sync history already has this failure

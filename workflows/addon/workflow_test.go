@@ -20,6 +20,12 @@ func environment() *testsuite.TestWorkflowEnvironment {
 	env := suite.NewTestWorkflowEnvironment()
 	env.SetTestTimeout(time.Minute) // the default mistakes a stalled process for a stuck workflow
 	env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
+	registerOperations(env)
+
+	const anything = "mock.Anything"
+
+	env.OnRequestCancelExternalWorkflow(anything, anything, anything).Return(nil).Maybe()
+
 	return env
 }
 

@@ -125,7 +125,7 @@ func (r *run) applyResult(ctx workflow.Context, s Step, seen wire.Instance, err 
 	rec := r.state.find(s.Entry)
 	switch s.Kind {
 	case Prepare:
-		rec.Prepared, rec.PreparedWith = true, r.providerConfig
+		rec.Prepared, rec.PreparedWith = true, r.claimed.ProviderConfig
 	case Create:
 		r.state.recordCreate(rec, seen, workflow.Now(ctx))
 		r.createEnded(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
@@ -170,7 +170,7 @@ func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 // recordFailure records a provider failure in the state, so that Next, the function that plans the workflow's next
 // step, reports it and decides whether to retry.
 func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
-	t.Config = r.providerConfig
+	t.Config = r.claimed.ProviderConfig
 	if (s.Kind == Prepare || s.Kind == Create) && !r.state.planAtMost4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
 		// After a failed Prepare, Next may assume that no Create was sent, and drop the instance's record without
 		// calling the provider. That could leak an instance if the workflow was reset (rewound to an earlier

@@ -1,16 +1,26 @@
 package proxy
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
-// index updates the workflow's search attributes from status.
+// index updates the search attributes of the object's workflow from status. An operation reports them before it waits.
 func (r *run) index(ctx workflow.Context, status wire.ProxyStatus) error {
+	if r.op != nil {
+		return nil
+	}
+
+	return upsert(ctx, progressOf(status))
+}
+
+func progressOf(status wire.ProxyStatus) operation.Progress {
 	reason, healthy := "", false
 	if c := condition(status.Conditions, wire.ConditionReady); c != nil {
 		reason = c.Reason
@@ -22,38 +32,53 @@ func (r *run) index(ctx workflow.Context, status wire.ProxyStatus) error {
 	if n := newest(status.Ledger); n != nil {
 		provider = n.Provider
 	}
+
+	return operation.Progress{Phase: status.Phase, Reason: reason, Provider: provider, Healthy: healthy}
+}
+
+func upsert(ctx workflow.Context, p operation.Progress) error {
 	return workflow.UpsertTypedSearchAttributes(ctx,
-		wire.KeyProxyPhase.ValueSet(status.Phase),
-		wire.KeyProvider.ValueSet(provider),
-		wire.KeyReason.ValueSet(reason),
-		wire.KeyHealthy.ValueSet(healthy))
+		wire.KeyProxyPhase.ValueSet(p.Phase),
+		wire.KeyProvider.ValueSet(p.Provider),
+		wire.KeyReason.ValueSet(p.Reason),
+		wire.KeyHealthy.ValueSet(p.Healthy))
 }
 
 // setDetails updates the workflow's current details in the Temporal UI.
 func (r *run) setDetails(ctx workflow.Context, next Step) {
 	st := r.state.Stored
-	var b strings.Builder
-	row := func(k, v string) {
-		if v != "" {
-			fmt.Fprintf(&b, "| %s | %s |\n", k, strings.NewReplacer("|", `\|`, "\n", " ").Replace(v))
-		}
-	}
-	b.WriteString("| Proxy | " + r.proxy.String() + " |\n|---|---|\n")
-	row("phase", st.Phase)
+	facts := operation.Facts{"Proxy: " + r.proxy.String()}
+	facts.Add("phase", st.Phase)
+
 	if n := newest(st.Ledger); n != nil {
-		row("instance", n.Name+" on "+location(*n))
+		facts.Add("instance", n.Name+" on "+location(*n))
 	}
-	if st.Host != "" {
-		row("address", fmt.Sprintf("%s:%d", st.Host, st.Port))
-	}
+
+	facts.Add("address", addressOf(st))
+
 	if c := condition(st.Conditions, wire.ConditionReady); c != nil {
-		row("reason", strings.TrimSuffix(c.Reason+": "+c.Message, ": "))
+		facts.Add("reason", strings.TrimSuffix(c.Reason+": "+c.Message, ": "))
 	}
+
 	if t := r.state.Trouble; t != nil {
-		row("last error", t.Type+": "+t.Message)
+		facts.Add("last error", t.Type+": "+t.Message)
 	}
-	row("next", describeStep(next))
-	workflow.SetCurrentDetails(ctx, b.String())
+
+	facts.Add("next", describeStep(next))
+	workflow.SetCurrentDetails(ctx, facts.Table())
+}
+
+// addressOf returns the proxy's address, or "". It adds the exit address if that is known to differ.
+func addressOf(st wire.ProxyStatus) string {
+	if st.Host == "" {
+		return ""
+	}
+
+	if exit := cmp.Or(st.ExitIP, st.ProviderExitIP, st.Host); exit != st.Host {
+		return fmt.Sprintf("%s:%d (exit %s)", st.Host, st.Port, exit)
+	}
+
+	return fmt.Sprintf("%s:%d", st.Host, st.Port)
 }
 
 func describeStep(s Step) string {

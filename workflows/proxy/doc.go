@@ -16,6 +16,9 @@
 // A replacement (replace.go, rollout.go) takes AwaitTurn, Drain, Delete and Vanish, and then starts again at Enter. A
 // deletion ends with Release, once the ledger is empty.
 //
+// The steps of a creation, a replacement or a deletion run in a child workflow, with the same loop. plan_operation.go
+// decides where such an operation starts and ends, and operation.go passes the state to it and back.
+//
 // Reading the Proxy and writing its status are local activities, which skip the task queue. If one fails or takes over
 // 4 s, the regular activity takes over.
 //

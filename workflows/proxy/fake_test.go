@@ -33,6 +33,8 @@ type fake struct {
 	booting bool
 	// retains makes the provider report that it retains a deleted instance's resources.
 	retains bool
+	// inline stands for a worker that has not registered the operations.
+	inline bool
 	// fail, if set, is called before each activity.
 	fail func(activity string) error
 }
@@ -64,9 +66,14 @@ func (o *fake) register(env registry) {
 		err := o.do(wire.ActivityClaim)
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		return o.claim, err
+
+		claim := o.claim
+		claim.Operations = !o.inline
+
+		return claim, err
 	})
-	add(wire.ActivityPublish, func(_ context.Context, in wire.PublishInput) error {
+	add(wire.ActivityWake, func(context.Context, wire.ProxyRef) error { return o.do(wire.ActivityWake) })
+	add(wire.ActivityPublish, func(ctx context.Context, in wire.PublishInput) error {
 		if err := o.do(wire.ActivityPublish); err != nil {
 			return err
 		}
@@ -77,6 +84,11 @@ func (o *fake) register(env registry) {
 			return failure(wire.FailureSuperseded, true)
 		}
 		o.claim.Stored, o.phases = in.Status, append(o.phases, in.Status.Phase)
+
+		if info := activity.GetInfo(ctx); wire.IsOperation(info.WorkflowType.Name) {
+			o.claim.Operation = info.WorkflowExecution.ID
+		}
+
 		return nil
 	})
 	add(wire.ActivityRelease, func(_ context.Context, in wire.ReleaseInput) error {

@@ -52,6 +52,7 @@ const (
 	msgRetryAt          messageID = "retry-at"
 	msgNoAddress        messageID = "no-address"
 	msgNeverHealthy     messageID = "never-healthy"
+	msgInterrupted      messageID = "interrupted"
 )
 
 // wording holds the format string of each message. It may be edited without raising Version.
@@ -86,6 +87,7 @@ var wording = map[messageID]string{
 	msgTimeout:          "%s of %s in %s timed out",
 	msgUnresponsive:     "the instance did not respond to probes for %s (replacement.unhealthyAfter)",
 	msgAwaitingTurn:     "waiting for other replacements to become Ready (maxUnavailable of provider %s)",
+	msgInterrupted:      "%s; the work resumes at %s UTC",
 	msgRetryAt:          "retrying at %s UTC",
 	msgNoAddress:        "the instance got no address within %s",
 	msgNeverHealthy:     "no new instance has passed a probe, so replacement has stopped; check the firewall between the worker and the proxy's port, and the instance's boot log; to try another instance, set the annotation " + wire.AnnotationReplace,

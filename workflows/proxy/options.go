@@ -10,6 +10,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
+// A wait polls within its first attempt for up to pollAttempt, and then through retries.
+const (
+	pollAttempt   = 15 * time.Minute
+	pollHeartbeat = 30 * time.Second
+)
+
 // withObjectOptions configures an activity that reads or writes the Proxy object.
 func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
@@ -34,7 +40,8 @@ func withReplaceOptions(ctx workflow.Context) workflow.Context {
 // withDrainOptions configures the activity that waits until the proxy's last active lease has ended.
 func withDrainOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
-		StartToCloseTimeout:    15 * time.Second,
+		StartToCloseTimeout:    pollAttempt,
+		HeartbeatTimeout:       pollHeartbeat,
 		ScheduleToCloseTimeout: max(remaining, time.Second),
 		RetryPolicy:            quietRetry(),
 		Summary:                "wait for active leases to end",
@@ -77,6 +84,8 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		o.HeartbeatTimeout = 20 * time.Second // detects a dead worker before the attempt times out
 		o.WaitForCancellation = true
 	case Settle, Vanish:
+		o.StartToCloseTimeout = pollAttempt
+		o.HeartbeatTimeout = pollHeartbeat
 		o.ScheduleToCloseTimeout = quietWindow
 		o.RetryPolicy = quietRetry()
 	}

@@ -27,7 +27,8 @@ func Next(s State, want wire.Claim, now time.Time) Step {
 		// then finds the remaining instances and deletes them, subject to its limit on deletions.
 		return Step{Kind: End}
 	}
-	v := decide(s, want, now)
+
+	v := s.withResumeDelay(decide(s, want, now), now)
 	if s.precedesStatus(v.step) {
 		return v.step
 	}

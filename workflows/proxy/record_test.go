@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/pkg/operationtest"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
 )
@@ -26,12 +27,18 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 // histories.
 func TestRecord(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
-	for _, some := range []map[string]func(*player){scenarios, failureScenarios, banScenarios, rolloutScenarios, startupScenarios, recoveryScenarios} {
+
+	for _, some := range []map[string]func(*player){scenarios, failureScenarios, banScenarios, rolloutScenarios, startupScenarios, recoveryScenarios, operationScenarios} {
 		for name, play := range some {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				p := newPlayer(t, c, name)
 				play(p)
+
+				if want, ok := wantOperations[name]; ok {
+					operationtest.Expect(t, c, name, want)
+				}
+
 				p.Keep(recordings, Version, *record)
 			})
 		}
@@ -64,7 +71,7 @@ func newPlayer(t *testing.T, c client.Client, name string) *player {
 // start starts the workflow with the state of a previous run, or nil for a new Proxy.
 func (p *player) start(state *State) {
 	p.T.Helper()
-	p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: Version, State: state})
+	p.Start(wire.WorkflowProxy, Input{Proxy: p.ref(), Version: Version, State: state})
 }
 
 // change edits the fake and signals the workflow, as the starter would.
@@ -86,6 +93,10 @@ func (p *player) interrupt() {
 	// This runs in an activity's goroutine, where eventually.Until must not fail the test.
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		answer, err := p.Client.DescribeWorkflow(p.T.Context(), p.Name, "")
+		if err == nil && len(answer.RawResponse.GetPendingChildren()) > 0 {
+			answer, err = p.Client.DescribeWorkflow(p.T.Context(), answer.RawResponse.GetPendingChildren()[0].GetWorkflowId(), "")
+		}
+
 		if err != nil {
 			p.T.Error(err)
 			return
@@ -157,4 +168,17 @@ func failure(kind string, nonRetryable bool) error {
 	return temporal.NewApplicationErrorWithOptions("why: "+kind, kind, temporal.ApplicationErrorOptions{
 		NonRetryable: nonRetryable, NextRetryDelay: 200 * time.Millisecond, Details: []any{wire.FailureDetail{Attempt: 1}},
 	})
+}
+
+// ref gives each scenario its own UID, and so its own operation IDs.
+func (p *player) ref() wire.ProxyRef {
+	own := ref
+	own.UID = wire.HashMessage(p.Name)
+
+	return own
+}
+
+// operationID returns the ID of one of the scenario's operations.
+func (p *player) operationID(workflowType string, number int) string {
+	return wire.OperationID(wire.ProxyID(p.ref()), workflowType, number)
 }

@@ -5,6 +5,7 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/local"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // planAtLeast7 reports whether the run follows plan version 7 or later. Such a run claims and publishes with local
@@ -25,12 +26,15 @@ func executeShort[In any](ctx workflow.Context, r *run, name string, in In) work
 // merge updates the state from a claim. A status that is ahead of the state was usually published by a workflow task
 // that was then lost, together with its update of the search attributes.
 func (r *run) merge(ctx workflow.Context, claim wire.Claim) error {
+	r.claimed = claim
 	known := r.state.Stored.Sequence
 	r.state.merge(claim, workflow.Now(ctx))
 	if !r.state.planAtLeast7() || r.state.Stored.Sequence == known {
 		return nil
 	}
 	r.overtaken = true
+	operation.Overtaken(ctx, r.op, claim.Operation, r.proxy.UID)
+
 	return r.index(ctx, r.state.Stored)
 }
 

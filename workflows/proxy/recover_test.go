@@ -17,6 +17,7 @@ var recoveryScenarios = map[string]func(p *player){
 	"kubernetes-refuses": func(p *player) {
 		failActivities(map[string]error{wire.ActivityPublish: failure(wire.FailureTransient, false)})(p.fake)
 		p.start(nil)
+		p.until("the first attempt", func(o *fake) bool { return slices.Contains(o.calls, wire.ActivityPublish) })
 		before := p.awaitRegularActivity()
 		p.mu.Lock()
 		seen := len(p.calls)
@@ -101,10 +102,10 @@ func (p *player) awaitRegularActivity() (events []enumspb.EventType) {
 	return events
 }
 
-// events returns the types of the current run's events.
+// events returns the types of the creation's events.
 func (p *player) events() (types []enumspb.EventType) {
 	p.T.Helper()
-	h, err := historytest.Read(p.T.Context(), p.Client, p.Name, "")
+	h, err := historytest.Read(p.T.Context(), p.Client, p.operationID(wire.WorkflowProxyCreate, 1), "")
 	if err != nil {
 		p.T.Fatal(err)
 	}

@@ -25,7 +25,16 @@ import (
 // recordings are histories recorded with real servers and providers. `make record` writes new ones.
 var recordings = historytest.Recordings{Dir: "../testdata/proxy", Register: func(w worker.WorkflowRegistry) {
 	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowProxy})
+	registerOperations(w)
 }}
+
+func registerOperations(w interface {
+	RegisterWorkflowWithOptions(fn any, options workflow.RegisterOptions)
+}) {
+	for _, name := range wire.ProxyOperations() {
+		w.RegisterWorkflowWithOptions(Operation, workflow.RegisterOptions{Name: name})
+	}
+}
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 

@@ -56,7 +56,8 @@ func TestReset(t *testing.T) {
 			o.fail = func(name string) error {
 				if name == wire.ActivityPublish && !o.claim.Deleting { // reset just before the Create
 					o.claim.Run, o.claim.Deleting, o.claim.Inputs = "after", true, "in2"
-					env.SignalWorkflow(wire.SignalChanged, nil)
+
+					return env.SignalWorkflowByID(wire.OperationID(wire.ProxyID(ref), wire.WorkflowProxyCreate, 1), wire.SignalChanged, nil)
 				}
 				return nil
 			}

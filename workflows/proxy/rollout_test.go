@@ -27,7 +27,7 @@ var rolloutScenarios = map[string]func(p *player){
 		w := newProxyWorld().withInstance(wire.StateRunning, func(r *Record) { r.Provider = p.Name }).healthy(true)
 		w.claim.Provider, w.state.Version = p.Name, 4
 		p.claim.Stored, p.claim.Rolling, p.busy = w.published().state.Stored, true, true
-		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: 4, State: &w.state})
+		p.Start(wire.WorkflowProxy, Input{Proxy: p.ref(), Version: 4, State: &w.state})
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:bb", "in2" })
 		p.awaitStatus(wire.PhaseReady, wire.ReasonReplacementPending)
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:aa", "in3" })

@@ -7,6 +7,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // inbox holds the signal channels. Only health signals carry data. The others set run.dirty, which triggers a
@@ -16,6 +17,7 @@ type inbox struct {
 	observations workflow.ReceiveChannel
 	changes      workflow.ReceiveChannel
 	leases       workflow.ReceiveChannel
+	forwarded    workflow.ReceiveChannel
 }
 
 func newInbox(ctx workflow.Context) inbox {
@@ -24,6 +26,7 @@ func newInbox(ctx workflow.Context) inbox {
 		observations: workflow.GetSignalChannel(ctx, wire.SignalObserved),
 		changes:      workflow.GetSignalChannel(ctx, wire.SignalChanged),
 		leases:       workflow.GetSignalChannel(ctx, wire.SignalLease),
+		forwarded:    operation.Forwarded(ctx),
 	}
 }
 
@@ -45,6 +48,8 @@ func (in inbox) drain(r *run) {
 	for in.leases.ReceiveAsync(nil) {
 		r.onLease()
 	}
+
+	operation.Receive(r.op, in.forwarded, r.onSignal)
 }
 
 // wait blocks until a signal arrives or the workflow is cancelled.
@@ -60,22 +65,46 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	s.AddReceive(in.health, func(c workflow.ReceiveChannel, _ bool) {
 		var h wire.Health
 		if c.ReceiveAsync(&h) {
-			r.onHealth(h)
+			r.onSignal(signal{wire.SignalHealth, h})
 		}
 	})
 	s.AddReceive(in.observations, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
-		r.onObserved()
+		r.onSignal(signal{Name: wire.SignalObserved})
 	})
 	s.AddReceive(in.changes, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
-		r.dirty = true
+		r.onSignal(signal{Name: wire.SignalChanged})
 	})
 	s.AddReceive(in.leases, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
-		r.onLease()
+		r.onSignal(signal{Name: wire.SignalLease})
 	})
+	s.AddReceive(in.forwarded, func(c workflow.ReceiveChannel, _ bool) { operation.Receive(r.op, c, r.onSignal) })
+
 	return s
+}
+
+// signal is a signal's name and payload.
+type signal struct {
+	Name   string      `json:"name"`
+	Health wire.Health `json:"health,omitzero"`
+}
+
+// onSignal handles a signal, or forwards it to the running operation.
+func (r *run) onSignal(s signal) {
+	switch {
+	case r.child != nil:
+		r.child.Signals = append(r.child.Signals, s)
+	case s.Name == wire.SignalHealth:
+		r.onHealth(s.Health)
+	case s.Name == wire.SignalObserved:
+		r.onObserved()
+	case s.Name == wire.SignalLease:
+		r.onLease()
+	default:
+		r.dirty = true
+	}
 }
 
 // onHealth records a probe result and triggers a reconcile. It ignores a result that is not for the newest

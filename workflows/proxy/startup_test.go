@@ -27,7 +27,7 @@ var startupScenarios = map[string]func(p *player){
 		w := newProxyWorld().withInstance(wire.StateProvisioning, func(r *Record) { r.Provider, r.BootingSince = p.Name, now })
 		p.instance = &wire.Instance{State: wire.StateRunning, Host: "127.64.0.1", Port: 3128}
 		failActivities(map[string]error{wire.ActivitySettle: failure(wire.FailureNotYet, false)})(p.fake)
-		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: Version, State: &w.state, Dirty: true})
+		p.Start(wire.WorkflowProxy, Input{Proxy: p.ref(), Version: Version, State: &w.state, Dirty: true})
 		p.awaitStatus(wire.PhaseWaiting, wire.ReasonNoAddress)
 		p.change(failActivities(nil))
 		p.makeReady()

@@ -11,7 +11,10 @@ import (
 // run replays with the version that it started with. So any change to the steps, or to when a status is published,
 // must be conditional on State.Version. Rewording a status message needs no such condition, because the workflow
 // compares messages by key instead of by text (see the type `message`).
-const Version = 7
+//
+// Version 8 runs creations, replacements and deletions as child workflows. The claim's field Operations triggers them,
+// also in a run of version 7.
+const Version = 8
 
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
 type Input struct {
@@ -61,6 +64,8 @@ type State struct {
 	DeadSince time.Time `json:"deadSince,omitzero"`
 	// Unproven counts the consecutive instances that have not passed a probe.
 	Unproven int32 `json:"unproven,omitempty"`
+	// Operations tracks the child workflows.
+	Operations operations `json:"operations,omitzero"`
 	// Turn records whether the provider's maxUnavailable allows this Proxy to replace its instance. It is not
 	// carried between runs, because the next run can safely request that permission again.
 	Turn turn `json:"-"`

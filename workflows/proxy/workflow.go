@@ -8,6 +8,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
 )
 
 // Workflow manages one Proxy until its finalizer is removed. Each run waits for a
@@ -54,8 +55,8 @@ type run struct {
 	inbox inbox
 	// dirty means that the Proxy must be claimed (read) again before the next step.
 	dirty bool
-	// providerConfig is the hash of the provider's settings in the last claim.
-	providerConfig string
+	// claimed is the last claim.
+	claimed wire.Claim
 	// claimedBy is the ID of the run that made the last claim. If the next claim has a different run ID, the
 	// workflow was reset in Temporal.
 	claimedBy string
@@ -68,6 +69,12 @@ type run struct {
 	// allowed only before the run's first reconcile. It is never allowed if the run started dirty, or with an
 	// Input.Version below oldestVersion.
 	upgradable bool
+
+	// child is set in the object's workflow while an operation holds the state.
+	child *operation.Child[handover, signal]
+	// op is set if this run is an operation, and outcome once that has ended.
+	op      *operation.Record
+	outcome operation.Outcome
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
@@ -103,7 +110,6 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		r.providerConfig = claim.ProviderConfig
 		if r.claimedBy != "" && claim.Run != r.claimedBy { // After a reset, the original run's activities may still be running.
 			r.state.loseAttempts(workflow.Now(ctx))
 		}
@@ -111,7 +117,8 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		if err := r.merge(ctx, claim); err != nil {
 			return false, err
 		}
-		if done, err := r.runSteps(ctx, claim); done || err != nil {
+
+		if done, err := r.runSteps(ctx); done || err != nil {
 			return done, err
 		}
 	}
@@ -125,22 +132,40 @@ func (r *run) historyFull(ctx workflow.Context) bool {
 
 // runSteps runs steps until Next returns Park or a signal requires a new claim. It reports whether the workflow
 // is done.
-func (r *run) runSteps(ctx workflow.Context, claim wire.Claim) (done bool, err error) {
+func (r *run) runSteps(ctx workflow.Context) (done bool, err error) {
 	for !r.dirty {
 		if r.historyFull(ctx) {
 			r.dirty = true // the next run resumes the reconcile
 			break
 		}
-		step := Next(r.state, claim, workflow.Now(ctx))
+
+		step := Next(r.state, r.claimed, workflow.Now(ctx))
+		if r.operationEnds(ctx, step) {
+			return true, nil
+		}
+
+		if op, due := dueOperation(&r.state, r.proxy, r.claimed, step, workflow.Now(ctx)); due && r.op == nil {
+			if err := r.runOperation(ctx, op); err != nil {
+				return false, err
+			}
+
+			r.inbox.drain(r)
+
+			continue
+		}
+
 		r.setDetails(ctx, step)
 		switch step.Kind {
 		case Park:
 			r.state.Drain = nil
+			r.state.Operations = operations{Count: r.state.Operations.Count}
+
 			return false, nil
 		case End:
 			return true, nil
 		}
-		if done, err := r.runStep(ctx, step, claim); done || err != nil {
+
+		if done, err := r.runStep(ctx, step, r.claimed); done || err != nil {
 			return done, err
 		}
 		r.inbox.drain(r)

@@ -26,6 +26,12 @@ func environment() *testsuite.TestWorkflowEnvironment {
 	// The defaults mistake a stalled process for a stuck workflow.
 	env.SetTestTimeout(time.Minute)
 	env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
+	registerOperations(env)
+
+	const anything = "mock.Anything"
+
+	env.OnRequestCancelExternalWorkflow(anything, anything, anything).Return(nil).Maybe()
+
 	return env
 }
 

@@ -85,7 +85,7 @@ func (s *signalTracing) withSignalSpan(ctx workflow.Context) workflow.Context {
 	return workflow.WithValue(ctx, s.tracer.Options().SpanContextKey, s.signal)
 }
 
-// activityTracing attributes activities and log records to the latest signal.
+// activityTracing attributes activities, operations and log records to the latest signal.
 type activityTracing struct {
 	interceptor.WorkflowOutboundInterceptor
 	inbound *signalTracing
@@ -97,6 +97,14 @@ func (a *activityTracing) ExecuteActivity(ctx workflow.Context, name string, arg
 
 func (a *activityTracing) ExecuteLocalActivity(ctx workflow.Context, name string, args ...any) workflow.Future {
 	return a.WorkflowOutboundInterceptor.ExecuteLocalActivity(a.inbound.withSignalSpan(ctx), name, args...)
+}
+
+func (a *activityTracing) ExecuteChildWorkflow(ctx workflow.Context, name string, args ...any) workflow.ChildWorkflowFuture {
+	return a.WorkflowOutboundInterceptor.ExecuteChildWorkflow(a.inbound.withSignalSpan(ctx), name, args...)
+}
+
+func (a *activityTracing) SignalChildWorkflow(ctx workflow.Context, id, name string, arg any) workflow.Future {
+	return a.WorkflowOutboundInterceptor.SignalChildWorkflow(a.inbound.withSignalSpan(ctx), id, name, arg)
 }
 
 func (a *activityTracing) GetLogger(ctx workflow.Context) log.Logger {

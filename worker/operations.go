@@ -1,0 +1,71 @@
+package worker
+
+import (
+	"context"
+
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/temporal"
+	sdkworker "go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/object"
+	"example.com/fairlead/internal/pkg/text"
+	"example.com/fairlead/starter"
+	"example.com/fairlead/temporal/conn"
+	"example.com/fairlead/temporal/wire"
+	addonworkflows "example.com/fairlead/workflows/addon"
+	"example.com/fairlead/workflows/proxy"
+)
+
+// registerProxyOperations registers the operations of Proxies, and a claim that says so. A program that registers only
+// proxy.Workflow and the plain claim gets no child workflows, which it could not run.
+func registerProxyOperations(w sdkworker.Worker, o Options, objects *object.Activities) {
+	for _, name := range wire.ProxyOperations() {
+		w.RegisterWorkflowWithOptions(proxy.Operation, workflow.RegisterOptions{Name: name})
+	}
+
+	register(w, wire.ActivityWake, (&starter.Signaller{Temporal: o.Temporal}).Changed)
+	register(w, wire.ActivityClaim, func(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
+		claim, err := objects.Claim(ctx, ref)
+		claim.Operations = true
+
+		return claim, err
+	})
+}
+
+// registerAddonOperations is registerProxyOperations for Addons.
+func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activities) {
+	for _, name := range wire.AddonOperations() {
+		w.RegisterWorkflowWithOptions(addonworkflows.Operation, workflow.RegisterOptions{Name: name})
+	}
+
+	register(w, wire.ActivityWake, (&starter.Signaller{Temporal: o.Temporal}).AddonChanged)
+	register(w, wire.ActivityAddonClaim, func(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
+		claim, err := acts.Claim(ctx, ref)
+		claim.Operations = true
+
+		return claim, err
+	})
+}
+
+// registerStep registers an activity whose result can describe a failure. In an operation, such a result fails the
+// activity, so that the Temporal UI draws it red. The workflow reads the result from the error.
+func registerStep[In, Out any](w sdkworker.Worker, name string, run func(context.Context, In) (Out, error), failure func(Out) string) {
+	register(w, name, func(ctx context.Context, in In) (Out, error) {
+		out, err := run(ctx, in)
+		if err != nil || failure(out) == "" || !wire.IsOperation(activity.GetInfo(ctx).WorkflowType.Name) {
+			return out, err
+		}
+
+		return out, temporal.NewNonRetryableApplicationError(conn.Scrub(failure(out)), wire.FailureStep, nil, out)
+	})
+}
+
+func unhealthy(h wire.AddonHealth) string {
+	if h.Status == wire.Healthy {
+		return ""
+	}
+
+	return text.Joined("not healthy in time: "+h.Status, h.Message)
+}

@@ -1,0 +1,168 @@
+package addon
+
+import (
+	"cmp"
+
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
+)
+
+// handover is the part of a run that passes to an operation and back. The type run describes the fields.
+type handover struct {
+	// Input is what would also pass to the next run.
+	Input
+	Claim         wire.AddonClaim `json:"claim"`
+	ReclaimLater  bool            `json:"reclaimLater,omitempty"`
+	Replanned     bool            `json:"replanned,omitempty"`
+	Superseded    bool            `json:"superseded,omitempty"`
+	HealthChanged bool            `json:"healthChanged,omitempty"`
+}
+
+// Operation is the workflow of one sync, rollback or uninstall. Workflow starts it as a child if the claim has
+// Operations set. Register it under each name in wire.AddonOperations.
+func Operation(ctx workflow.Context, in operation.Handover[handover]) (operation.Handover[handover], error) {
+	r := newRun(ctx, in.Run.Input)
+	r.op = &in.Record
+	r.takeOver(in.Run)
+
+	done, err := r.runSteps(ctx)
+	for !done && err == nil && !r.historyFull(ctx) {
+		r.dirty = r.dirty || r.reclaimLater
+		done, err = r.awaitAndReconcile(ctx)
+	}
+
+	if err != nil && ctx.Err() == nil {
+		return in, err
+	}
+
+	r.inbox.drain(r)
+	r.dirty = r.dirty || !done // a continued run starts with a claim
+	in.Run = r.handOver()
+
+	return operation.Close(ctx, r.addon, in, r.outcome)
+}
+
+// runOperation runs the given step, and those that follow it, in a child workflow.
+func (r *run) runOperation(ctx workflow.Context, first Step) error {
+	op := newOperation(&r.state, r.addon, r.claimed, first)
+	r.state.Operations = max(r.state.Operations, wire.OperationNumber(r.claimed.Operation)) + 1
+	id := wire.OperationID(wire.AddonID(r.addon), op.Type, r.state.Operations)
+	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Table())
+
+	child := &operation.Child[handover, signal]{
+		ID:     id,
+		Listen: func(s workflow.Selector) { r.inbox.add(s, r) },
+		Show:   func(p operation.Progress) { _ = upsert(ctx, p) }, // the attributes are valid
+		AfterEvent: func() {
+			if len(r.syncRequests) > 0 && r.writeSyncRequests(ctx) == nil {
+				r.onSignal(signal{})
+			}
+		},
+	}
+
+	r.child = child
+	out := child.Execute(ctx, operation.Handover[handover]{Record: op, Run: r.handOver()})
+
+	// An update without a hash must be written before the next plan is published (see requestedPlan).
+	if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	r.child = nil
+	r.dirty = true
+
+	switch {
+	case out != nil:
+		r.takeOver(out.Run)
+		r.state.recordOperation(id, out.Record)
+	case child.Interrupted != "":
+		r.interrupted = &wire.AddonSyncEnd{Operation: id, Message: child.Interrupted}
+	}
+
+	for _, s := range child.Signals {
+		r.onSignal(s)
+	}
+
+	return r.index(ctx, r.state.Stored)
+}
+
+// operationEnds reports whether this run is an operation that ends before the given step.
+func (r *run) operationEnds(ctx workflow.Context, next Step) bool {
+	if r.op == nil {
+		return false
+	}
+
+	r.outcome = outcomeOf(r.op, &r.state, r.claimed, next)
+	if r.outcome.Status == "" && next.Kind != Publish {
+		r.op.Report(ctx, progressOf(r.state.Stored))
+	}
+
+	return r.outcome.Status != ""
+}
+
+// setOperationFailure records the result of an attempt of the current operation, if any. "" is a success.
+func (r *run) setOperationFailure(message string) {
+	if r.op != nil {
+		r.op.Failure = clip(message)
+		r.op.Retry = r.op.Retry && message != ""
+	}
+}
+
+// recordOperation notes how an operation has ended.
+func (s *State) recordOperation(id string, op operation.Record) {
+	s.FailedSubject = ""
+	if op.Failure != "" {
+		s.FailedSubject = op.Subject
+	}
+
+	if end := s.Work.Ended; end != nil { // the parent publishes this entry
+		end.Operation = cmp.Or(end.Operation, id)
+	}
+}
+
+// recordInterruption reports an operation that a user canceled or terminated, once a claim has shown how far it got.
+// The desired state is unchanged, so the work resumes after the first retry delay. That leaves time to suspend the add-on.
+func (r *run) recordInterruption(ctx workflow.Context) {
+	interrupted := r.interrupted
+	r.interrupted = nil
+
+	unfinished := r.state.Sync != nil || r.state.Stored.Tests.Result == wire.TestsPending
+	if interrupted == nil || !unfinished {
+		return
+	}
+
+	end := r.state.historyEntry(wire.OutcomeStopped, interrupted.Message, workflow.Now(ctx))
+	end.Revision = r.state.Stored.Revision
+	end.Operation = interrupted.Operation
+	r.state.Work.Ended = &end
+
+	remedy := "to stop it: kubectl annotate addon " + r.addon.Name + " rendimiento.ai/paused=true"
+	if r.claimed.Deleting {
+		remedy = cancelUninstallHint(r.addon)
+	}
+
+	r.state.Failure = nil
+	r.state.FailedSubject = ""
+	r.state.fail(interrupted.Message+"; the work resumes in a minute; "+remedy, r.claimed.Inputs, workflow.Now(ctx))
+}
+
+func (r *run) handOver() handover {
+	return handover{
+		Input: Input{Addon: r.addon, Version: r.state.Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted},
+		Claim: r.claimed, ReclaimLater: r.reclaimLater, Replanned: r.replanned, Superseded: r.superseded, HealthChanged: r.healthChanged,
+	}
+}
+
+func (r *run) takeOver(h handover) {
+	r.state = *h.State
+	r.dirty = h.Dirty
+	r.syncRequests = h.Asks
+	r.drifted = h.Drifted
+	r.claimed = h.Claim
+	r.reclaimLater = h.ReclaimLater
+	r.replanned = h.Replanned
+	r.superseded = h.Superseded
+	r.healthChanged = h.HealthChanged
+}

@@ -1,0 +1,229 @@
+package addon
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"go.temporal.io/sdk/activity"
+
+	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/pkg/operationtest"
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/workflows/internal/operation"
+)
+
+// wantOperations has the operations of the scenarios. Any other scenario has one completed sync.
+var wantOperations = map[string]string{
+	"synced-healed-released":             "sync Completed, sync Completed",
+	"hooks":                              "sync Completed, sync Completed",
+	"hook-failed-and-mended":             "sync Failed, sync Completed",
+	"deletion-during-a-hook":             "sync Canceled",
+	"reviewed-by-hash-update-and-signal": "sync Completed, sync Completed",
+	"uninstall-waits-for-a-dependent":    "sync Completed, uninstall Completed",
+	"failed-and-source-moved":            "sync Failed, sync Completed",
+	"unhealthy-upgrade-rolled-back":      "sync Completed, sync Failed, rollback Completed, sync Completed",
+	"tested-failed-and-rolled-back":      "sync Failed, sync Completed, sync Failed, rollback Completed",
+	"requested-rollback-failed":          "sync Completed, rollback Failed",
+	"uninstalled":                        "sync Completed, uninstall Completed",
+	"uninstall-stopped-and-called-off":   "sync Completed, uninstall Failed",
+	"retries-share-an-operation":         "sync Failed, sync Completed",
+	"retries-end-with-a-new-revision":    "sync Failed, sync Failed, sync Failed",
+	"operation-canceled":                 "sync Canceled, sync Completed",
+	"operation-terminated":               "sync Terminated, sync Completed",
+	"parent-terminated":                  "sync Canceled, sync Completed",
+	"parent-canceled":                    "sync Canceled, sync Completed",
+	"suspended-during-a-hook":            "sync Canceled",
+	"worker-without-operations":          "",
+}
+
+var operationScenarios = map[string]func(p *player){
+	"retries-share-an-operation": func(p *player) {
+		p.failApplies(4)
+		operationtest.Expect(p.T, p.Client, p.Name, "sync Failed, sync Running")
+		eventually.Until(p.T, "the parent's search attribute is Error", func() bool {
+			d, err := p.Client.DescribeWorkflow(p.T.Context(), p.Name, "")
+			p.must(err)
+
+			phase, _ := d.TypedSearchAttributes.GetKeyword(wire.KeyAddonPhase)
+
+			return phase == wire.AddonError
+		})
+
+		p.Signal(wire.SignalChanged, wire.AddonDrift{Objects: []string{"ConfigMap a"}})
+		p.until("a heal between the retries", func(o *fake) bool { return len(o.history) == 2 })
+		p.moveSource(func(o *fake) { o.apply = nil })
+		p.awaitPhase(wire.AddonSynced)
+	},
+	"retries-end-with-a-new-revision": func(p *player) {
+		p.failApplies(2)
+		p.moveSource(func(o *fake) { o.content = "v2" })
+	},
+	"tests-wait-for-health": func(p *player) {
+		p.claim.Test = true
+		p.health.Status = "Progressing"
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+		p.Idle()
+		operationtest.Expect(p.T, p.Client, p.Name, "sync Running")
+
+		p.mu.Lock()
+		p.health.Status = wire.Healthy
+		p.mu.Unlock()
+		p.Signal(wire.SignalChanged, wire.AddonDrift{Health: true})
+		p.until("the tests", func(o *fake) bool { return o.claim.Stored.Tests.Result == wire.TestsPassed })
+	},
+	"operation-canceled": func(p *player) {
+		p.must(p.Client.CancelWorkflow(p.T.Context(), p.startSlowHook(), ""))
+		p.resumeOperation("canceled")
+	},
+	"operation-terminated": func(p *player) {
+		p.must(p.Client.TerminateWorkflow(p.T.Context(), p.startSlowHook(), "", "test"))
+		p.resumeOperation("terminated")
+	},
+	"parent-terminated": func(p *player) {
+		p.startSlowHook()
+		p.must(p.Client.TerminateWorkflow(p.T.Context(), p.Name, "", "test"))
+		p.restartParent()
+	},
+	"parent-canceled": func(p *player) {
+		p.startSlowHook()
+		p.must(p.Client.CancelWorkflow(p.T.Context(), p.Name, ""))
+		p.restartParent()
+	},
+	"suspended-during-a-hook": func(p *player) {
+		p.startSlowHook()
+		p.change(func(o *fake) { o.claim.Suspended = true })
+		p.awaitPhase(wire.AddonSuspended)
+	},
+	"worker-without-operations": func(p *player) {
+		p.inline = true
+		p.start()
+		p.awaitPhase(wire.AddonSynced)
+	},
+}
+
+func TestOperationSaysWhatWhyAndWho(t *testing.T) {
+	s := State{
+		Stored: wire.AddonStatus{Adopted: true},
+		Sync:   &wire.AddonSync{Approver: wire.Approver{Name: "![x](y)|\nz"}},
+		Work: Work{Preview: &wire.AddonPreview{
+			Hash: "v2", Previous: "demo-1", Revision: "demo-2", PlanHash: "abc", Counts: wire.AddonCounts{Update: 2}, Cause: "commit 1234 by ann: Upgrade",
+		}},
+	}
+	want := `| Add-on | demo |
+|---|---|
+| trigger | commit 1234 by ann: Upgrade |
+| approver | !\[x\](y)\| z (unverified) |
+| from | demo-1 |
+| to | demo-2 |
+| objects | 0 to create, 2 to update, 0 to replace, 0 to prune, 0 unchanged |
+| plan | abc |
+`
+
+	if diff := cmp.Diff(want, newOperation(&s, ref, wire.AddonClaim{}, Step{Kind: Apply}).Facts.Table()); diff != "" {
+		t.Errorf("details (-want +got):\n%s", diff)
+	}
+}
+
+// A sync request without a hash relies on this: see requestedPlan.
+func TestOperationPublishesNoPlanThatWaits(t *testing.T) {
+	op := operation.Record{Type: wire.WorkflowAddonSync, Subject: "v2"}
+	s := State{Sync: &wire.AddonSync{Hash: "v2"}, Work: Work{Preview: &wire.AddonPreview{Hash: "v2"}}}
+
+	for _, phase := range []string{wire.AddonOutOfSync, wire.AddonPending, wire.AddonBlocked} {
+		got := outcomeOf(&op, &s, wire.AddonClaim{}, Step{Kind: Publish, Status: wire.AddonStatus{Phase: phase, Message: "waits"}})
+		if want := (operation.Outcome{Status: operation.Canceled, Message: "waits"}); got != want {
+			t.Errorf("%s: outcome = %v, want %v", phase, got, want)
+		}
+	}
+}
+
+// failApplies starts the workflow, and returns when its sync has failed n times.
+func (p *player) failApplies(n int) {
+	attempts := 0
+	p.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
+		attempts++
+
+		return &wire.AddonApplied{Failed: "a webhook refuses"}
+	}
+	p.start()
+
+	for i := range n {
+		if i > 0 {
+			p.Signal(wire.SignalMoved, nil)
+		}
+
+		p.until("a failure", func(o *fake) bool { return attempts > i && o.claim.Stored.Phase == wire.AddonError })
+		p.Idle()
+	}
+}
+
+func (p *player) moveSource(how func(o *fake)) {
+	p.mu.Lock()
+	how(p.fake)
+	p.mu.Unlock()
+	p.Signal(wire.SignalMoved, nil)
+}
+
+// startSlowHook starts a sync whose second Job runs until it is canceled, and returns the sync's ID once it does.
+func (p *player) startSlowHook() string {
+	var once sync.Once
+
+	running := make(chan struct{})
+	p.hooks = jobs
+	p.slow = func(ctx context.Context, name string) {
+		if name != hooked+"pre-install/2" {
+			return
+		}
+
+		once.Do(func() {
+			close(running)
+
+			for ticks := time.Tick(50 * time.Millisecond); ctx.Err() == nil; <-ticks {
+				activity.RecordHeartbeat(ctx)
+			}
+		})
+	}
+	p.start()
+	<-running
+
+	return p.operationID(wire.WorkflowAddonSync, 1)
+}
+
+func (p *player) resumeOperation(how string) {
+	id := p.operationID(wire.WorkflowAddonSync, 1)
+	p.until("the status says what happens next", func(o *fake) bool {
+		return strings.Contains(o.claim.Stored.Message, id+" was "+how+" in Temporal; the work resumes") &&
+			o.history[0].Outcome == wire.OutcomeStopped && o.history[0].Operation == id
+	})
+	p.Idle()
+	p.Signal(wire.SignalMoved, nil)
+	p.awaitJobsOnce()
+}
+
+// restartParent starts the workflow again once its child has asked for that.
+func (p *player) restartParent() {
+	p.until("the child's request", func(o *fake) bool { return slices.Contains(o.calls, wire.ActivityWake) })
+	p.start()
+	p.awaitJobsOnce()
+}
+
+func (p *player) awaitJobsOnce() {
+	p.awaitPhase(wire.AddonSynced)
+	p.until("one run of each Job", func(o *fake) bool {
+		return len(slices.DeleteFunc(slices.Clone(o.ran), func(run string) bool { return strings.Contains(run, "/pre-install/0/") })) == len(jobs)-1
+	})
+}
+
+func (p *player) must(err error) {
+	p.T.Helper()
+
+	if err != nil {
+		p.T.Fatal(err)
+	}
+}
