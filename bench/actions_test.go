@@ -37,7 +37,7 @@ func actionsOfEvents(events []*historypb.HistoryEvent) (n int) {
 
 func actionsOfEvent(e *historypb.HistoryEvent) int {
 	switch e.GetEventType() {
-	case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_STARTED, // by a client, a Schedule, or Continue-As-New
+	case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_STARTED, // by a client, a Schedule, a parent, or Continue-As-New
 		enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_SIGNALED,
 		enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_UPDATE_ACCEPTED,
 		enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_OPTIONS_UPDATED,
@@ -91,6 +91,7 @@ func TestActionsOf(t *testing.T) {
 		{"SignalWithStart is one Action", []*historypb.HistoryEvent{started, signalled, task}, 1},
 		{"a start and a signal are two", []*historypb.HistoryEvent{started, task, signalled}, 2},
 		{"a signal to a continued run counts separately", []*historypb.HistoryEvent{continued, signalled, task}, 2},
+		{"a child is its request and its start", []*historypb.HistoryEvent{started, task, event(enumspb.EVENT_TYPE_START_CHILD_WORKFLOW_EXECUTION_INITIATED), event(enumspb.EVENT_TYPE_CHILD_WORKFLOW_EXECUTION_STARTED), started, task}, 3},
 		{"each attempt of an activity", []*historypb.HistoryEvent{started, task, attempt(3)}, 4},
 		{"the local activities of a workflow task are one", []*historypb.HistoryEvent{started, task, completed, local, local, task, completed, local}, 3},
 		{"timers and search attributes", []*historypb.HistoryEvent{started, task, event(enumspb.EVENT_TYPE_TIMER_STARTED), event(enumspb.EVENT_TYPE_UPSERT_WORKFLOW_SEARCH_ATTRIBUTES)}, 3},

@@ -149,7 +149,7 @@ func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name
 
 // firstSyncStats summarizes the add-ons' first syncs from their workflow histories.
 type firstSyncStats struct {
-	// These are totals of the first runs. activities excludes local ones.
+	// These are totals of the first runs and their children. activities excludes local ones.
 	activities, localActivities, workflowTasks int
 	// largest is the size in bytes of the largest event in any run.
 	largest int

@@ -118,6 +118,7 @@ func (w *world) newCloudFleet() (*fleet, *corev1.Secret) {
 		}
 		f.poll("the VM runs", func() bool { return f.get(p).Status.IP != "" })
 		err := f.signalHealth(p, wire.Health{Healthy: true, Verdict: string(probe.Healthy)})
+		f.poll("the creation has ended", func() bool { return f.isParked(ref.Of(p)) })
 		f.proxies[i] = f.get(p)
 		return err
 	})
@@ -233,12 +234,12 @@ func noisyDay(ctx context.Context, n int) [][]probe.Transition {
 	return reports
 }
 
-// skippingClock is a Temporal interceptor that counts the activity attempts of Proxy workflows. It also skips
-// the retry delays of wire.ActivityTurn, with which a Proxy waits for its turn to be replaced.
+// skippingClock is a Temporal interceptor that counts the activity attempts of Proxy workflows and their children. It
+// also skips the retry delays of wire.ActivityTurn, with which a Proxy waits for its turn to be replaced.
 type skippingClock struct {
 	interceptor.InterceptorBase
 	attempts atomic.Int64
-	waits    sync.Map // *turnWait by workflow ID
+	waits    sync.Map // *turnWait by proxy/NAMESPACE/NAME
 }
 
 // turnWait holds the simulated time of one workflow. Each denied attempt of wire.ActivityTurn sends its retry
@@ -249,8 +250,10 @@ type turnWait struct {
 	retry  chan bool
 }
 
+// of returns the same turnWait for the workflow of a Proxy and for its children.
 func (c *skippingClock) of(workflowID string) *turnWait {
-	w, _ := c.waits.LoadOrStore(workflowID, &turnWait{delays: make(chan time.Duration), retry: make(chan bool)})
+	proxy := strings.Join(strings.Split(workflowID, "/")[:3], "/")
+	w, _ := c.waits.LoadOrStore(proxy, &turnWait{delays: make(chan time.Duration), retry: make(chan bool)})
 	return w.(*turnWait)
 }
 
@@ -278,7 +281,7 @@ type skippingActivity struct {
 
 func (a *skippingActivity) ExecuteActivity(ctx context.Context, in *interceptor.ExecuteActivityInput) (any, error) {
 	info := activity.GetInfo(ctx)
-	if info.WorkflowType.Name == wire.WorkflowProxy {
+	if info.WorkflowType.Name == wire.WorkflowProxy || wire.IsOperation(info.WorkflowType.Name) {
 		a.clock.attempts.Add(1)
 	}
 	result, err := a.ActivityInboundInterceptor.ExecuteActivity(ctx, in)

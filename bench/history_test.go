@@ -38,7 +38,8 @@ func markOf(ctx context.Context, c temporalclient.Client, id string) (mark, erro
 	return mark{run: info.GetExecution().GetRunId(), events: info.GetHistoryLength()}, nil
 }
 
-// historySince returns a workflow's events after m, following Continue-As-New.
+// historySince returns a workflow's events after m, following Continue-As-New. The events of each child that started
+// after m follow the event that records its start.
 func historySince(ctx context.Context, c temporalclient.Client, id string, m mark) ([]*historypb.HistoryEvent, error) {
 	var all []*historypb.HistoryEvent
 	for run := m.run; run != ""; {
@@ -53,8 +54,35 @@ func historySince(ctx context.Context, c temporalclient.Client, id string, m mar
 		if run == m.run {
 			events = events[min(int(m.events), len(events)):]
 		}
-		all, run = append(all, events...), next
+
+		events, err = withChildren(ctx, c, events)
+		if err != nil {
+			return nil, err
+		}
+
+		all = append(all, events...)
+		run = next
 	}
+	return all, nil
+}
+
+func withChildren(ctx context.Context, c temporalclient.Client, events []*historypb.HistoryEvent) (all []*historypb.HistoryEvent, err error) {
+	for _, e := range events {
+		all = append(all, e)
+
+		child := e.GetChildWorkflowExecutionStartedEventAttributes().GetWorkflowExecution()
+		if child == nil {
+			continue
+		}
+
+		ofChild, err := historySince(ctx, c, child.GetWorkflowId(), mark{run: child.GetRunId()})
+		if err != nil {
+			return nil, err
+		}
+
+		all = append(all, ofChild...)
+	}
+
 	return all, nil
 }
 
@@ -94,12 +122,14 @@ func activityOf(e *historypb.HistoryEvent) string {
 // events of one workflow task. Temporal may delay that task by a second in a continued run.
 const parkedEvents = 4
 
-// isParked reports whether a Proxy's workflow is idle, with no pending task or activity.
+// isParked reports whether a Proxy's workflow is idle, with no pending task, activity or child.
 func (w *world) isParked(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
 	w.must("describe a workflow", err)
-	return d.GetWorkflowExecutionInfo().GetHistoryLength() >= parkedEvents && d.GetPendingWorkflowTask() == nil && len(d.GetPendingActivities()) == 0
+	busy := d.GetPendingWorkflowTask() != nil || len(d.GetPendingActivities()) > 0 || len(d.GetPendingChildren()) > 0
+
+	return d.GetWorkflowExecutionInfo().GetHistoryLength() >= parkedEvents && !busy
 }
 
 // firstMark returns the position before the first event of a workflow's first run.
