@@ -40,6 +40,7 @@ func (l *lifecycle) check(ctx context.Context, st addons.AddonStatus) error {
 
 // checkHistory verifies that status.history lists each sync once, as succeeded.
 func (l *lifecycle) checkHistory(history []addons.HistoryEntry) error {
+	history = l.finishedSyncs(history)
 	if len(history) != l.syncs {
 		return violated(otherViolation, "status.history lists %d syncs, want %d: %v", len(history), l.syncs, history)
 	}

@@ -106,6 +106,7 @@ func TestHistoryListsEachSyncOnce(t *testing.T) {
 		{"each", []addons.HistoryEntry{install, healed}, ""},
 		{"one twice", []addons.HistoryEntry{install, healed, healed}, otherViolation},
 		{"a failed one", []addons.HistoryEntry{failed, healed}, otherViolation},
+		{"a stopped one without an interruption", []addons.HistoryEntry{{Outcome: addons.OutcomeStopped}, install, healed}, otherViolation},
 		{"no drift correction", []addons.HistoryEntry{install, install}, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

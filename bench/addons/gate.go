@@ -37,6 +37,8 @@ type gate struct {
 	killedWrite string
 	killedAt    time.Time
 	recovery    time.Duration
+	// beforeWrite, if set, is called with the number and description of each write before it is forwarded.
+	beforeWrite func(n int, write string)
 }
 
 // errKilled is the result of the request at which the worker was killed.
@@ -75,6 +77,9 @@ func (g *gate) RoundTrip(r *http.Request) (*http.Response, error) {
 		g.killWorker()
 		return nil, errKilled
 	}
+
+	g.announce(r)
+
 	reply, err := g.upstream.RoundTrip(r)
 	if kill {
 		if err == nil {
@@ -104,6 +109,25 @@ func (g *gate) count(r *http.Request) (now, after bool) {
 	}
 	g.killedWrite = write
 	return true, g.point.after
+}
+
+// announce calls g.beforeWrite for a write that has been counted. Concurrent writes may get the same number.
+func (g *gate) announce(r *http.Request) {
+	g.mu.Lock()
+	n := len(g.writes)
+	beforeWrite := g.beforeWrite
+	g.mu.Unlock()
+
+	if write := writeOf(r); write != "" && beforeWrite != nil {
+		beforeWrite(n, write)
+	}
+}
+
+func (g *gate) setBeforeWrite(f func(n int, write string)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+
+	g.beforeWrite = f
 }
 
 func (g *gate) killWorker() {

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"go.temporal.io/api/enums/v1"
@@ -36,24 +39,43 @@ type lifecycle struct {
 	syncs int
 	// version is the chart version that should be installed.
 	version string
+
+	fault      fault
+	operations operationLog
 }
 
-// runLifecycle runs one lifecycle. s.gate, a proxy between the worker and the Kubernetes API server, kills the
-// worker at the API write that `point` selects.
-func (s *slot) runLifecycle(ctx context.Context, number int, point killPoint) error {
-	l := &lifecycle{slot: s, name: fmt.Sprintf("addon-%04d", number), version: firstVersion}
-	s.gate.arm(point)
+func (s *slot) newLifecycle(number int, f fault) *lifecycle {
+	return &lifecycle{slot: s, name: fmt.Sprintf("addon-%04d", number), version: firstVersion, fault: f}
+}
+
+// execute runs the lifecycle. l.gate, a proxy between the worker and the Kubernetes API server, injects the fault at
+// one of the worker's writes.
+func (l *lifecycle) execute(ctx context.Context) error {
+	defer l.operations.sweeps.Wait()
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	l.gate.setBeforeWrite(func(n int, write string) {
+		if err := l.beforeWrite(ctx, n, write); err != nil && ctx.Err() == nil {
+			l.stop(fmt.Errorf("interrupt an operation of %s: %w", l.name, err))
+		}
+	})
+	l.gate.arm(l.fault.kill)
+
 	err := l.runSteps(ctx)
-	t := s.gate.stats()
-	s.count(point, t)
+	t := l.gate.stats()
+	l.count(l.fault.kill, t)
+
 	// Another lifecycle may have stopped the whole run by violating an invariant. In that case err may be that
 	// same violation, so return early instead of recording it against this lifecycle too.
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
 	if v := new(violation); errors.As(err, &v) {
-		v.what = fmt.Sprintf("%s in %s, killed %s: %s", l.name, s.name, point.describe(t.killedWrite), v.what)
-		s.fail(v)
+		injected := cmp.Or(l.operations.snapshot().interrupted, "killed "+l.fault.kill.describe(t.killedWrite))
+		v.what = fmt.Sprintf("%s in %s, %s: %s", l.name, l.slot.name, injected, v.what)
+		l.fail(v)
 	}
 	return err
 }
@@ -153,7 +175,8 @@ func (l *lifecycle) waitSynced(ctx context.Context, generation int64) error {
 			return false, v
 		}
 		last = a.Status
-		return last.Phase == addons.PhaseSynced && last.ObservedGeneration >= generation && len(last.History) >= l.syncs &&
+
+		return last.Phase == addons.PhaseSynced && last.ObservedGeneration >= generation && len(l.finishedSyncs(last.History)) >= l.syncs &&
 			last.Health != nil && last.Health.Status == addons.HealthHealthy, nil
 	})
 	if errors.Is(err, errTimeout) {
@@ -186,7 +209,7 @@ func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	a := &addons.Addon{}
 	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
 		err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a)
-		return a.Status.Phase == addons.PhaseError || apierrors.IsNotFound(err), client.IgnoreNotFound(err)
+		return reportsFailedHook(&a.Status) || apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
 	if errors.Is(err, errTimeout) {
 		return violated(otherViolation, "the hook failure was not reported within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
@@ -205,6 +228,13 @@ func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	}
 	again := client.RawPatch(mergePatch, []byte(`{"spec":{"description":"try again"}}`))
 	return client.IgnoreNotFound(l.client.Patch(ctx, a, again))
+}
+
+// reportsFailedHook tells the hook's failure from an interruption, which has the same phase.
+func reportsFailedHook(s *addons.AddonStatus) bool {
+	named := func(h hookSpec) bool { return h.failsOnce && strings.Contains(s.Message, h.name) }
+
+	return s.Phase == addons.PhaseError && slices.ContainsFunc(hookJobs, named)
 }
 
 // waitDeleted waits for the Addon's deletion and verifies the uninstall.

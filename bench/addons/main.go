@@ -26,6 +26,7 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos-addon", flag.ExitOnError)
 	f.IntVar(&o.lifecycles, "lives", 0, "number of lifecycles with a kill; 0 kills once before and once after every write")
+	f.IntVar(&o.interruptions, "interruptions", 0, "number of lifecycles that terminate or cancel a workflow, at least 4; 0 means half of -lives, or one for each write")
 	f.IntVar(&o.slots, "slots", 12, "number of concurrent lifecycles")
 	f.Uint64Var(&o.seed, "seed", 0, "random seed; 0 picks one")
 	f.StringVar(&o.binDir, "bin-dir", ".bin", "`directory` of etcd, kube-apiserver, temporal-devserver and fairlead, which make builds")

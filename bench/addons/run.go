@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/bench/internal/dice"
 	"example.com/fairlead/bench/internal/history"
+	"example.com/fairlead/bench/internal/interrupt"
 )
 
 type options struct {
@@ -26,6 +28,9 @@ type options struct {
 	// is killed once, at a kill point: just before or just after one of its Kubernetes API writes. 0 means one
 	// lifecycle for every kill point.
 	lifecycles int
+	// interruptions is the number of further lifecycles, in which an operation or its parent is terminated or
+	// canceled. 0 means half of lifecycles or, if that is 0 too, one for every write of an operation.
+	interruptions int
 	// slots is the number of concurrent lifecycles.
 	slots int
 	seed  uint64
@@ -50,6 +55,7 @@ type run struct {
 	objects metadata.Interface
 	cluster *cluster
 	stop    func(error)
+	hits    interrupt.Tally
 
 	mu           sync.Mutex
 	result       *result
@@ -114,7 +120,7 @@ func (r *run) connect() error {
 	return nil
 }
 
-// runSlots runs one lifecycle without a kill to count its writes, and then the lifecycles with kills.
+// runSlots opens the slots, and runs all lifecycles in them.
 func (r *run) runSlots(ctx context.Context) (err error) {
 	var slots []*slot
 	ctx, end := context.WithCancel(ctx)
@@ -131,22 +137,55 @@ func (r *run) runSlots(ctx context.Context) (err error) {
 		}
 		slots = append(slots, s)
 	}
-	if err := slots[0].runLifecycle(ctx, 0, killPoint{}); err != nil {
+
+	faults, err := r.drawFaults(ctx, slots[0])
+	if err != nil {
 		return err
 	}
-	writes := slots[0].gate.stats().writes
-	points := drawKillPoints(r.seed, len(writes), r.lifecycles)
-	r.printf("a lifecycle has %d writes; running %d lifecycles with one kill each, %d at a time", len(writes), len(points), len(slots))
-	return r.runKillPoints(ctx, slots, points)
+
+	if err := r.runFaults(ctx, slots, faults); err != nil {
+		return err
+	}
+
+	if missing := r.hits.Missing(); len(missing) > 0 {
+		return fmt.Errorf("interruptions that never hit: %s", strings.Join(missing, "; "))
+	}
+
+	return nil
 }
 
-func (r *run) runKillPoints(ctx context.Context, slots []*slot, points []killPoint) error {
+// drawFaults runs one lifecycle without a fault to count its writes, and returns the faults of the others.
+func (r *run) drawFaults(ctx context.Context, s *slot) ([]fault, error) {
+	first := s.newLifecycle(0, fault{})
+	if err := first.execute(ctx); err != nil {
+		return nil, err
+	}
+
+	inOperations := first.operations.snapshot().writes
+	if len(inOperations) == 0 {
+		return nil, errors.New("no write came from a child workflow; is the fairlead in -bin-dir up to date?")
+	}
+
+	writes := len(s.gate.stats().writes)
+	points := drawKillPoints(r.seed, writes, r.lifecycles)
+	faults := drawInterruptions(r.seed, inOperations, cmp.Or(r.interruptions, (r.lifecycles+1)/2))
+	r.printf("a lifecycle has %d writes, %d of them in operations; running %d lifecycles with one interruption each and %d with one kill, %d at a time",
+		writes, len(inOperations), len(faults), len(points), r.slots)
+
+	for _, point := range points {
+		faults = append(faults, fault{kill: point})
+	}
+
+	return faults, nil
+}
+
+func (r *run) runFaults(ctx context.Context, slots []*slot, faults []fault) error {
 	next := make(chan int)
 	var working sync.WaitGroup
 	for _, s := range slots {
 		working.Go(func() {
 			for i := range next {
-				if err := s.runLifecycle(ctx, i+1, points[i]); err != nil {
+				if err := s.newLifecycle(i+1, faults[i]).execute(ctx); err != nil {
 					r.stop(err)
 					return
 				}
@@ -155,7 +194,8 @@ func (r *run) runKillPoints(ctx context.Context, slots []*slot, points []killPoi
 	}
 	defer working.Wait()
 	defer close(next)
-	for i := range points {
+
+	for i := range faults {
 		select {
 		case next <- i:
 		case <-ctx.Done():
@@ -218,7 +258,7 @@ func (r *run) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.out, "%6.1fs  %s\n", time.Since(r.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// summarize prints how often the worker was killed at each kind of write.
+// summarize prints how often the worker was killed at each kind of write, and the interruptions that hit.
 func (r *run) summarize() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -229,4 +269,6 @@ func (r *run) summarize() {
 	if len(parts) > 0 {
 		r.printf("kills at: %s", strings.Join(parts, ", "))
 	}
+
+	r.printf("%s", &r.hits)
 }

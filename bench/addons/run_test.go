@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/bench/internal/interrupt"
 )
 
 func TestKillPointsSurroundEachWrite(t *testing.T) {
@@ -24,6 +26,26 @@ func TestKillPointsSurroundEachWrite(t *testing.T) {
 	}
 	if more := drawKillPoints(7, 3, 8); !cmp.Equal(more[6:], all[:2], cmp.AllowUnexported(killPoint{})) {
 		t.Errorf("a longer run repeats with %v, want %v", more[6:], all[:2])
+	}
+}
+
+func TestInterruptionsCoverEachWriteAndKind(t *testing.T) {
+	writes := map[int]int{}
+	for _, f := range drawInterruptions(7, []int{3, 4, 5, 8, 9}, 0) {
+		writes[f.from]++
+	}
+
+	if diff := cmp.Diff(map[int]int{3: 1, 4: 1, 5: 1, 8: 1, 9: 1}, writes); diff != "" {
+		t.Errorf("interruptions by write (-want +got):\n%s", diff)
+	}
+
+	var kinds []interrupt.Kind
+	for _, f := range drawInterruptions(7, []int{3}, 1) {
+		kinds = append(kinds, f.interruption)
+	}
+
+	if diff := cmp.Diff(interrupt.Kinds(), kinds); diff != "" {
+		t.Errorf("kinds in the shortest run (-want +got):\n%s", diff)
 	}
 }
 

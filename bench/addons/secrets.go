@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 
-	enumspb "go.temporal.io/api/enums/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -48,48 +47,52 @@ func (l *lifecycle) searchSecrets(ctx context.Context) error {
 	return nil
 }
 
-// searchHistories searches every run of the add-on's workflow. Temporal's list of runs is eventually consistent,
-// so the search is repeated until the list is complete. A history links to other runs through continue-as-new or a
-// reset, and the list is incomplete if it lacks a linked run.
+// searchHistories searches every run of the add-on's workflow and of its children.
 func (l *lifecycle) searchHistories(ctx context.Context) error {
-	id := wire.AddonID(l.ref)
-	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
-		runs, err := history.Runs(ctx, l.temporal, l.slot.name, id)
-		if err != nil {
-			return false, nil //nolint:nilerr // the list is not up to date yet; retry
+	runs, err := l.searchWorkflow(ctx, wire.AddonID(l.ref), l.operations.snapshot().parentRuns)
+	if err != nil {
+		return err
+	}
+
+	for _, id := range history.Children(runs) {
+		if _, err := l.searchWorkflow(ctx, id, nil); err != nil {
+			return err
 		}
-		for run := range runs {
-			links, err := l.searchHistory(ctx, id, run)
-			if err != nil {
-				return false, err
-			}
-			for _, link := range links {
-				if !runs[link] {
-					return false, nil
+	}
+
+	return nil
+}
+
+// searchWorkflow waits until a workflow has closed, and checks and returns its runs. They must include the known ones.
+func (l *lifecycle) searchWorkflow(ctx context.Context, id string, known []string) (runs history.ByRun, err error) {
+	var last error
+
+	// The export does not use the poll's context, whose deadline would replace the last error.
+	err = l.poll(ctx, func(context.Context) (bool, error) {
+		runs, last = history.Export(ctx, l.temporal, l.slot.name, id, known)
+		return last == nil, nil
+	})
+
+	switch {
+	case errors.Is(last, history.ErrOpen):
+		return nil, violated(leftBehind, "workflow %s is still open", id)
+	case err != nil:
+		return nil, fmt.Errorf("export the histories of %s: %w (last: %w)", id, err, last)
+	}
+
+	for run, events := range runs {
+		l.hits.Add(events)
+
+		for _, e := range events {
+			for kind, problem := range map[verdict]string{secretLeaked: history.Problem(e, l.secrets), otherViolation: history.FailedTask(e)} {
+				if problem != "" {
+					return nil, violated(kind, "event %d (%s) of run %s of %s %s", e.GetEventId(), e.GetEventType(), run, id, problem)
 				}
 			}
 		}
-		return true, nil
-	})
-	if errors.Is(err, errTimeout) {
-		return fmt.Errorf("the list of runs of %s is still incomplete", id)
 	}
-	return err
-}
 
-func (l *lifecycle) searchHistory(ctx context.Context, id, run string) (links []string, err error) {
-	events := l.temporal.GetWorkflowHistory(ctx, id, run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
-	for events.HasNext() {
-		e, err := events.Next()
-		if err != nil {
-			return nil, fmt.Errorf("read run %s of %s: %w", run, id, err)
-		}
-		links = append(links, history.Links(e)...)
-		if problem := history.Problem(e, l.secrets); problem != "" {
-			return nil, violated(secretLeaked, "event %d (%s) of run %s of %s %s", e.GetEventId(), e.GetEventType(), run, id, problem)
-		}
-	}
-	return links, nil
+	return runs, nil
 }
 
 // checkNoSecret returns a violation if the JSON encoding of o contains a secret.

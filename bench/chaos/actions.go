@@ -44,6 +44,8 @@ func (a *actor) do(ctx context.Context, st step) error {
 	switch st.do {
 	case actTerminate, actCancel, actReset:
 		return a.disturb(ctx, st)
+	case actTerminateChild, actCancelChild, actTerminateParent, actCancelParent:
+		return a.interruptOperation(ctx, st)
 	case actRotate:
 		return a.writeSecrets(ctx, st.roll)
 	case actRemoveInputs:

@@ -19,6 +19,7 @@ import (
 
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/bench/internal/history"
+	"example.com/fairlead/bench/internal/interrupt"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
@@ -84,6 +85,7 @@ type run struct {
 	signaller *starter.Signaller
 	observer  *observer
 	progress  *progress
+	hits      interrupt.Tally
 	worker    *program
 	starter   *program
 
@@ -162,7 +164,7 @@ const allFaultsThreshold = 100
 
 // checkFaultCoverage fails the run if a fault never fired, because that fault was not tested. If the run has fewer
 // than allFaultsThreshold lifecycles, it only prints such faults. With fake clouds, it checks
-// their faults instead of allFaults.
+// their faults instead of allFaults. Each kind of interruption must also have hit an operation.
 func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {
@@ -173,6 +175,8 @@ func (r *run) checkFaultCoverage() error {
 	if r.cloud != "" {
 		missing = r.progress.missingFaults(cloudKinds[r.cloud].faults)
 	}
+
+	missing = append(missing, r.hits.Missing()...)
 	if len(missing) == 0 {
 		return nil
 	}

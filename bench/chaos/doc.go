@@ -19,6 +19,8 @@
 //     Secrets; reuse the name. Delete immediately, when Ready, when idle, or with skip-cleanup.
 //   - Instance: Kill the process; simulate a reboot.
 //   - Workflow: Terminate, cancel, reset.
+//   - Operation: Terminate or cancel the child workflow of a creation, replacement or deletion, or its parent. The
+//     summary counts the requests that the histories show during an operation.
 //   - Provider call: Worker crash after Create; lost reply; lost request that lands within its deadline; slow, busy,
 //     quota, permanent and refused responses; false not-found; late or ignored deletion; stale or partial list.
 //   - Component: Kill and restart the worker, the starter, the API server with etcd, or Temporal; run a second
@@ -31,7 +33,8 @@
 //     100 s late, stockouts, power-offs and reused addresses.
 //
 // Actions overlap and come in any order. A run of 100 or more lifecycles fails unless every provider fault fired; a
-// run on a cloud's stand-in requires that cloud's faults instead.
+// run on a cloud's stand-in requires that cloud's faults instead. Both require a hit by each of the four ways
+// to interrupt an operation.
 //
 // The harness requests a replacement of a stalled proxy only after an injected permanent error or a spent creation
 // budget, where an operator would have to. Every other recovery is Fairlead's own. Orphan deletion is off (--orphans
@@ -52,4 +55,6 @@
 //   - Deletions finish, proxies that should become Ready do, and a workflow completes only with its object.
 //   - When idle, each object has exactly one instance, which serves requests.
 //   - No history event exceeds 64 KiB, and no Secret value appears in a log or in any run's decoded history.
+//   - No workflow task fails by a panic, nondeterminism or an invalid command.
+//   - Those checks of histories include every child workflow, and no child stays open after its object is deleted.
 package main

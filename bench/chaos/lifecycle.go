@@ -170,6 +170,11 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 			return err
 		}
 	}
+
+	if l.whileDeleting != "" {
+		a.interruptNext(ctx, l.whileDeleting)
+	}
+
 	if err := a.awaitOrFail(ctx, deleteLimit+cloudKinds[a.cloud].hides, "the object is not deleted", func(s *subject) bool { return s.deleted }); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ const (
 	lifecyclesStarted = "lifecycles started"
 	objectsCreated    = "objects created"
 	objectsFinished   = "objects finished"
+	childrenRead      = "children read"
 	runsRead          = "runs read"
 	eventsRead        = "events read"
 )

@@ -25,6 +25,7 @@ const lastEvents = 40
 func (r *run) report(ctx context.Context, scripts []script) {
 	r.progress.printf("%s", r.progress.line(r))
 	_, _ = fmt.Fprintln(r.out, r.progress.summary(r.observer))
+	_, _ = fmt.Fprintln(r.out, r.hits.String())
 	r.mu.Lock()
 	violations := r.violations
 	r.mu.Unlock()
@@ -49,14 +50,19 @@ func (r *run) reportSubject(ctx context.Context, s subject, scripts []script) {
 		_, _ = fmt.Fprintf(r.out, "--- status, as last seen\n%s", status)
 	}
 	_, _ = fmt.Fprintf(r.out, "--- observations, in seconds since the start\n%s\n--- last events of its workflow\n", strings.Join(s.log, "\n"))
-	for _, line := range r.lastEvents(ctx, s.ref) {
+
+	for _, line := range r.lastEvents(ctx, wire.ProxyID(s.ref)) {
 		_, _ = fmt.Fprintln(r.out, line)
+	}
+
+	if id := s.latest.Status.Operation; id != "" {
+		_, _ = fmt.Fprintf(r.out, "--- last events of %s\n%s\n", id, strings.Join(r.lastEvents(ctx, id), "\n"))
 	}
 }
 
 // lastEvents returns the final events of the workflow's newest run.
-func (r *run) lastEvents(ctx context.Context, ref wire.ProxyRef) (lines []string) {
-	events := r.temporal.GetWorkflowHistory(ctx, wire.ProxyID(ref), "", false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
+func (r *run) lastEvents(ctx context.Context, id string) (lines []string) {
+	events := r.temporal.GetWorkflowHistory(ctx, id, "", false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for events.HasNext() {
 		e, err := events.Next()
 		if err != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/bench/internal/interrupt"
 )
 
 // action is an operation on an object, its instance or its workflow.
@@ -26,12 +27,19 @@ const (
 	actTerminate      action = "terminate the workflow"
 	actCancel         action = "cancel the workflow"
 	actReset          action = "reset the workflow"
+
+	// These wait for an open child workflow.
+	actTerminateChild  = action(interrupt.TerminateChild)
+	actCancelChild     = action(interrupt.CancelChild)
+	actTerminateParent = action(interrupt.TerminateParent)
+	actCancelParent    = action(interrupt.CancelParent)
 )
 
 var actions = []weighted[action]{
 	{16, actEditPort}, {8, actEditCloudInit}, {8, actEditAuth}, {5, actEditAttributes}, {8, actEditProvider},
 	{9, actRotate}, {4, actRemoveInputs}, {8, actPause}, {10, actReplace}, {7, actKillProcess}, {14, actReboot},
 	{10, actTerminate}, {7, actCancel}, {10, actReset},
+	{8, actTerminateChild}, {8, actCancelChild}, {6, actTerminateParent}, {6, actCancelParent},
 }
 
 // precondition is the state of the Proxy that a step waits for.
@@ -78,6 +86,8 @@ type objectScript struct {
 	drain                       time.Duration
 	steps                       []step
 	ending                      ending
+	// whileDeleting, if set, interrupts the operation that is open after the deletion.
+	whileDeleting interrupt.Kind
 }
 
 // script describes one lifecycle: a sequence of Proxy objects that are created and deleted in turn under the same
@@ -120,6 +130,11 @@ func newObjectScript(d *dice.Dice, last bool) objectScript {
 		endings = append(endings, weighted[ending]{5, deletedWhenIdle})
 	}
 	l.ending = draw(d, endings)
+
+	if kinds := interrupt.Kinds(); d.Chance(25) {
+		l.whileDeleting = kinds[d.Below(len(kinds))]
+	}
+
 	return l
 }
 
@@ -147,6 +162,10 @@ func (s script) String() string {
 			fmt.Fprintf(&b, "  %s\n", st)
 		}
 		fmt.Fprintf(&b, "  then %s\n", l.ending)
+
+		if l.whileDeleting != "" {
+			fmt.Fprintf(&b, "  and %s\n", l.whileDeleting)
+		}
 	}
 	return b.String()
 }

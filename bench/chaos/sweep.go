@@ -11,6 +11,7 @@ import (
 	temporalclient "go.temporal.io/sdk/client"
 	"go.temporal.io/sdk/temporal"
 
+	"example.com/fairlead/bench/internal/history"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -59,8 +60,14 @@ func (r *run) sweepOnce(ctx context.Context, o temporalclient.StartWorkflowOptio
 	if failed != nil {
 		workflow += " failed"
 	}
-	if _, err = r.readHistory(ctx, o.ID, sweep.GetRunID(), ""); err == nil {
-		r.progress.event(workflow)
+
+	events, err := history.Events(ctx, r.temporal, o.ID, sweep.GetRunID())
+	if err != nil {
+		return err
 	}
-	return err
+
+	r.checkHistory(o.ID, sweep.GetRunID(), "", events)
+	r.progress.event(workflow)
+
+	return nil
 }

@@ -1,5 +1,5 @@
-// Package history exports workflow histories and checks them for secrets and oversized
-// events.
+// Package history exports workflow histories and checks them for secrets, oversized
+// events and failed workflow tasks.
 package history
 
 import (
@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
+	enumspb "go.temporal.io/api/enums/v1"
 	historypb "go.temporal.io/api/history/v1"
 	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/api/workflowservice/v1"
@@ -20,18 +22,89 @@ import (
 // maxEvent is the size limit of a history event, in bytes.
 const maxEvent = 64 << 10
 
-// Runs returns the run IDs of a workflow, or nil if the workflow does not exist. Temporal's list is eventually
-// consistent, so Runs fails if the newest run is missing. To detect other gaps, check that the result includes
-// every run that Links returns.
-func Runs(ctx context.Context, c client.Client, namespace, id string) (map[string]bool, error) {
+// ErrOpen means that a workflow is still running.
+var ErrOpen = errors.New("the workflow is still open")
+
+// ByRun holds the events of a workflow by run ID.
+type ByRun map[string][]*historypb.HistoryEvent
+
+// Export returns every run of a closed workflow, or none if the workflow does not exist. Temporal's list of runs is
+// eventually consistent, so Export fails while the list lacks a run that a history links to, or a known one. Pass the
+// runs that were terminated, canceled or reset as known, because they may have no link.
+func Export(ctx context.Context, c client.Client, namespace, id string, known []string) (ByRun, error) {
+	listed, err := listRuns(ctx, c, namespace, id)
+	if err != nil {
+		return nil, err
+	}
+
+	runs := ByRun{}
+	known = slices.Clone(known)
+
+	for runID := range listed {
+		runs[runID], err = Events(ctx, c, id, runID)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, e := range runs[runID] {
+			known = append(known, Links(e)...)
+		}
+	}
+
+	for _, runID := range known {
+		if !listed[runID] {
+			return nil, fmt.Errorf("the list of runs is incomplete: it lacks %s", runID)
+		}
+	}
+
+	return runs, nil
+}
+
+// Events returns the history of one run.
+func Events(ctx context.Context, c client.Client, id, runID string) (all []*historypb.HistoryEvent, err error) {
+	for events := c.GetWorkflowHistory(ctx, id, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT); events.HasNext(); {
+		e, err := events.Next()
+		if err != nil {
+			return nil, fmt.Errorf("read run %s of %s: %w", runID, id, err)
+		}
+
+		all = append(all, e)
+	}
+
+	return all, nil
+}
+
+// Children returns the distinct IDs of the child workflows that the runs have requested. A parent that is terminated
+// may never record that its child started.
+func Children(runs ByRun) (ids []string) {
+	for _, events := range runs {
+		for _, e := range events {
+			if child := e.GetStartChildWorkflowExecutionInitiatedEventAttributes(); child != nil {
+				ids = append(ids, child.GetWorkflowId())
+			}
+		}
+	}
+
+	slices.Sort(ids)
+
+	return slices.Compact(ids)
+}
+
+// listRuns returns the run IDs of a closed workflow, or nil if it does not exist. It fails if the newest run is missing.
+func listRuns(ctx context.Context, c client.Client, namespace, id string) (map[string]bool, error) {
 	desc, err := c.DescribeWorkflow(ctx, id, "")
 	var notFound *serviceerror.NotFound
-	if errors.As(err, &notFound) { // the Kubernetes object was deleted before its workflow was started
+	if errors.As(err, &notFound) { // its object was deleted, or its parent closed, before it was started
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
+
+	if desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
+		return nil, ErrOpen
+	}
+
 	runs := map[string]bool{}
 	req := &workflowservice.ListWorkflowExecutionsRequest{Namespace: namespace, Query: "WorkflowId = '" + id + "'", PageSize: 1000}
 	for {
@@ -79,6 +152,24 @@ func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 			return "contains a secret"
 		}
 	}
+	return ""
+}
+
+// FailedTask describes a workflow task that the workflow's code failed: by a panic, nondeterminism or an invalid
+// command. It returns "" for other events, including the tasks that a reset, a termination or a late signal fails.
+func FailedTask(e *historypb.HistoryEvent) string {
+	// The SDK reports a task that gets no CPU for a second as a panic with this code.
+	const deadlock = "TMPRL1101"
+
+	task := e.GetWorkflowTaskFailedEventAttributes()
+	message := task.GetFailure().GetMessage()
+	panicked := task.GetFailure().GetApplicationFailureInfo().GetType() == "PanicError" && !strings.Contains(message, deadlock)
+	invalid := strings.HasPrefix(task.GetCause().String(), "Bad")
+
+	if panicked || invalid || task.GetCause() == enumspb.WORKFLOW_TASK_FAILED_CAUSE_NON_DETERMINISTIC_ERROR {
+		return fmt.Sprintf("has the cause %s: %s", task.GetCause(), message)
+	}
+
 	return ""
 }
 

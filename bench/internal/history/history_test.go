@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 	commonpb "go.temporal.io/api/common/v1"
+	enumspb "go.temporal.io/api/enums/v1"
 	failurepb "go.temporal.io/api/failure/v1"
 	historypb "go.temporal.io/api/history/v1"
 )
@@ -47,6 +48,32 @@ func TestProblem(t *testing.T) {
 				t.Errorf("the verdict is %q, want %q", got, tt.says)
 			}
 		})
+	}
+}
+
+func TestOnlyTasksThatTheCodeFailedAreReported(t *testing.T) {
+	const unhandled = enumspb.WORKFLOW_TASK_FAILED_CAUSE_WORKFLOW_WORKER_UNHANDLED_FAILURE
+
+	for _, tt := range []struct {
+		cause         enumspb.WorkflowTaskFailedCause
+		kind, message string
+		reported      bool
+	}{
+		{enumspb.WORKFLOW_TASK_FAILED_CAUSE_NON_DETERMINISTIC_ERROR, "", "", true},
+		{enumspb.WORKFLOW_TASK_FAILED_CAUSE_BAD_START_CHILD_EXECUTION_ATTRIBUTES, "", "", true},
+		{unhandled, "PanicError", "index out of range", true},
+		{unhandled, "PanicError", "[TMPRL1101] Potential deadlock detected", false},
+		{unhandled, "Unavailable", "connection refused", false},
+		{enumspb.WORKFLOW_TASK_FAILED_CAUSE_UNHANDLED_COMMAND, "", "", false},
+		{enumspb.WORKFLOW_TASK_FAILED_CAUSE_RESET_WORKFLOW, "", "", false},
+	} {
+		info := &failurepb.Failure_ApplicationFailureInfo{ApplicationFailureInfo: &failurepb.ApplicationFailureInfo{Type: tt.kind}}
+		task := &historypb.WorkflowTaskFailedEventAttributes{Cause: tt.cause, Failure: &failurepb.Failure{Message: tt.message, FailureInfo: info}}
+		e := &historypb.HistoryEvent{Attributes: &historypb.HistoryEvent_WorkflowTaskFailedEventAttributes{WorkflowTaskFailedEventAttributes: task}}
+
+		if got := FailedTask(e); (got != "") != tt.reported {
+			t.Errorf("FailedTask(%s, %q) = %q, want a report: %t", tt.cause, tt.message, got, tt.reported)
+		}
 	}
 }
 
