@@ -12,6 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
@@ -68,6 +69,72 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 	p.commit()
 	p.production.awaitTag("shop", "two")
 	p.checkSoaked("shop")
+}
+
+// TestSoakCompatStalledAndRejectedHolds upgrades production, and then staging, during the holds whose causes release
+// c43d644b began to store.
+func TestSoakCompatStalledAndRejectedHolds(t *testing.T) {
+	for _, release := range []string{"c43d644b"} {
+		t.Run(release, func(t *testing.T) { checkHoldCausesFrom(t, release) })
+	}
+}
+
+func checkHoldCausesFrom(t *testing.T, release string) {
+	const input = "staging-override-hides-rejection"
+
+	released := localtest.Program(t, "fairlead-"+release)
+	p := connect(t, newStage(t, released, "24h"), newStage(t, released, "24h"), time.Second, time.Minute)
+	rejected := p.install(t, "rejected", readCase(t, input, "rejected"))
+	stalled := p.install(t, "stalled", readCase(t, input, "stalled"))
+
+	// Staging recovers by an override, so only its records show the failure.
+	bad := rejected.replace("values/common.yaml", "port: 5432", "port: 9")
+	rejected.awaitCause(addons.HoldRejected, bad, "is not healthy")
+	rejected.replace("values/staging.yaml", "host:", "port: 5432\nhost:")
+
+	// Production asks for a value that staging has tried and reverted.
+	tried := stalled.replace("values/staging.yaml", "host:", "workers: 4\nhost:")
+	stalled.outlastSoak()
+	stalled.replace("values/staging.yaml", "workers: 4\n", "")
+	stalled.outlastSoak()
+	stalled.replace("values/production.yaml", "host:", "workers: 4\nhost:")
+
+	// held makes production judge both plans again, and returns what an upgrade must not change.
+	held := func() (state []string) {
+		rejected.awaitCause(addons.HoldRejected, bad, "failed in staging")
+		stalled.awaitCause(addons.HoldStalled, tried)
+
+		for _, c := range []promotedCase{rejected, stalled} {
+			s := p.production.subtest(t, c.name).refresh(addons.PhasePending)
+			if s.Hold == nil {
+				t.Fatalf("%s has no hold: %s", c.name, s.Message)
+			}
+
+			state = append(state, fmt.Sprint(s.Hold.Cause, s.Hold.Since, s.Plan.Hash, s.History, c.data()))
+		}
+
+		return state
+	}
+	before := held()
+
+	for i, s := range []*stage{p.production, p.staging} {
+		s.upgrade()
+		eventually.Within(t, "the API answers", timeout, func() bool {
+			_, err := s.tryFairlead("addon", "list")
+			return err == nil
+		})
+
+		if diff := cmp.Diff(before, held()); diff != "" {
+			t.Errorf("upgrade %d changed the holds (-before +after):\n%s", i+1, diff)
+		}
+	}
+
+	// An approval ends the one hold, and a fix the other.
+	p.production.fairlead("addon", "sync", stalled.name)
+	stalled.awaitData("workers", "4")
+	rejected.replace("values/common.yaml", "port: 9", "port: 5432")
+	rejected.replace("values/common.yaml", "workers: 2", "workers: 4")
+	rejected.awaitData("workers", "4")
 }
 
 // upgradeWithoutChanges upgrades a cluster, and checks that a git sync and a reconcile then change nothing.

@@ -26,7 +26,7 @@ const (
 
 // TestSoakCompatGatewayAndAPIOneReleaseApart covers both orders of an upgrade. Only the latest release must pass.
 func TestSoakCompatGatewayAndAPIOneReleaseApart(t *testing.T) {
-	const release = "b3c5607e"
+	const release = "c43d644b"
 	t.Run(release, func(t *testing.T) {
 		released := localtest.Program(t, "fairlead-"+release)
 		t.Run("released gateway", func(t *testing.T) { checkGatewayWithAPI(t, released, program) })
@@ -49,7 +49,8 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", mixedProxies))
 	s.awaitPool("demo", fmt.Sprintf("Ready ready=%d updated=%[1]d draining=0", mixedProxies))
 	exits := s.members("demo", "{.status.ip}")
-	address := s.startGateway(gatewayProgram, w.caFile)
+	calls := watchPaceCalls(t, s.http)
+	address := s.startGateway(gatewayProgram, calls.url, w.caFile)
 
 	for i, mode := range []struct {
 		name, user string
@@ -110,13 +111,15 @@ func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
 			}
 		})
 	}
+
+	t.Run("limits that the gateways find", func(t *testing.T) { s.checkPacing(t, address, calls) })
 }
 
 // startGateway runs a further gateway for the stack's API until the test ends, and returns its address.
-func (s *stack) startGateway(binary, targetCA string) string {
+func (s *stack) startGateway(binary, apiURL, targetCA string) string {
 	s.t.Helper()
 	free := porttest.Addresses(s.t, 2)
-	cmd := exec.CommandContext(s.t.Context(), binary, "gateway", "--api-url", s.http, // #nosec G204 -- the program under test
+	cmd := exec.CommandContext(s.t.Context(), binary, "gateway", "--api-url", apiURL, // #nosec G204 -- the program under test
 		"--gateway-address", free[0], "--health-address", free[1], "--gateway-wait=5s", "--gateway-target-ca", targetCA,
 		"--gateway-ca-cert", filepath.Join(s.dir, "gateway-ca.crt"), "--gateway-ca-key", filepath.Join(s.dir, "gateway-ca.key"))
 	cmd.Stderr = s.t.Output()

@@ -1,0 +1,135 @@
+//go:build soak
+
+package addons_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	temporalclient "go.temporal.io/sdk/client"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/temporal/wire"
+)
+
+// TestSoakCompatUpgradeDuringHookAndApproval upgrades the worker while one add-on runs a hook, and another waits for
+// approval.
+func TestSoakCompatUpgradeDuringHookAndApproval(t *testing.T) {
+	for _, release := range []string{"c43d644b"} {
+		t.Run(release, func(t *testing.T) {
+			address, namespace := localtest.Temporal(t)
+			temporal := localtest.DialTemporal(t, address, namespace)
+			root := clusterEnv(t, localtest.ControlPlane(t)).withTemporal(address, namespace)
+			stop := root.start(localtest.Program(t, "fairlead-"+release))
+
+			finishApproval := root.subtest(t, "approval-"+release).beginApproval(temporal)
+			finishHook := root.subtest(t, "hook-"+release).beginHook(temporal)
+
+			stop()
+			root.start(localtest.Fairlead(t))
+
+			finishApproval()
+			finishHook()
+		})
+	}
+}
+
+// beginHook leaves an add-on waiting for its hook. finish checks that this Job is the only one of that sync.
+func (e env) beginHook(temporal temporalclient.Client) (finish func()) {
+	spec := e.repository("argo-hooks")
+	created := e.create(spec)
+	key := client.ObjectKey{Namespace: e.name, Name: "migrate"}
+
+	var job batchv1.Job
+
+	eventually.Within(e, "the hook runs", timeout, func() bool { return e.client.Get(e.Context(), key, &job) == nil })
+
+	return func() {
+		var now batchv1.Job
+
+		e.must(e.client.Get(e.Context(), key, &now))
+
+		if now.UID != job.UID {
+			e.Fatalf("the hook's Job has the UID %s, want %s", now.UID, job.UID)
+		}
+
+		ran := e.completeJobs()
+		s := e.reconciled(created, addons.PhaseSynced)
+
+		if jobs := ran(); jobs != "migrate" || len(s.HookRuns) != 1 || len(s.History) != 1 {
+			e.Errorf("Jobs = %q, hooks = %v, history = %v; want one of each", jobs, s.HookRuns, s.History)
+		}
+
+		e.commitValue(spec, "next")
+		e.wantSyncChild(temporal, e.refresh(addons.PhaseSynced))
+		e.remove(false)
+	}
+}
+
+// beginApproval leaves an add-on waiting for the approval of its second plan. finish signals the hash of each plan.
+func (e env) beginApproval(temporal temporalclient.Client) (finish func()) {
+	spec := e.repository("web")
+	spec.ManualSync = true
+	created := e.create(spec)
+	old := e.reconciled(created, addons.PhaseOutOfSync).Plan.Hash
+	e.commitValue(spec, "unread")
+	pending := e.refresh(addons.PhaseOutOfSync).Plan.Hash
+
+	signal := func(hash string) {
+		id := wire.AddonID(wire.AddonRef{Name: e.name, UID: string(created.UID)})
+		e.must(temporal.SignalWorkflow(e.Context(), id, "", wire.SignalSync, map[string]string{"planHash": hash}))
+	}
+
+	return func() {
+		signal(old)
+		eventually.Within(e, "a Warning Event reports the refusal", timeout, func() bool {
+			var all corev1.EventList
+
+			e.must(e.client.List(e.Context(), &all, client.MatchingFields{"involvedObject.name": e.name, "type": "Warning"}))
+
+			return slices.ContainsFunc(all.Items, func(event corev1.Event) bool { return event.Reason == "SyncRefused" })
+		})
+
+		if s := e.refresh(addons.PhaseOutOfSync); s.Plan.Hash != pending || len(s.History) > 0 {
+			e.Fatalf("plan = %s, history = %v; want plan %s and no sync", s.Plan.Hash, s.History, pending)
+		}
+
+		e.equal("after the signal with the old hash", snapshot{}, e.versions(nil))
+
+		signal(pending)
+		e.wantSyncChild(temporal, e.await("the plan is applied", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced }))
+		e.wantFields(snapshot{"ConfigMap added .data.value": "unread"})
+		e.remove(false)
+	}
+}
+
+// commitValue commits a ConfigMap with the given value to an add-on's repository.
+func (e env) commitValue(spec addons.AddonSpec, value string) {
+	manifest := fmt.Appendf(nil, "{apiVersion: v1, kind: ConfigMap, metadata: {name: added}, data: {value: %s}}", value)
+	e.must(os.WriteFile(filepath.Join(spec.Source.Git.Repo, "added.yaml"), manifest, 0o600))
+	e.commit(spec.Source.Git.Repo)
+}
+
+// wantSyncChild checks that a child workflow did the last sync, and completes.
+func (e env) wantSyncChild(temporal temporalclient.Client, s addons.AddonStatus) {
+	e.Helper()
+
+	id := s.History[len(s.History)-1].Workflow
+	described, err := temporal.DescribeWorkflow(e.Context(), id, "")
+	e.must(err)
+
+	info := described.RawResponse.GetWorkflowExecutionInfo()
+	if got := info.GetType().GetName(); got != wire.WorkflowAddonSync || info.GetParentExecution() == nil {
+		e.Fatalf("workflow %s is a %s with the parent %v, want a child of type %s", id, got, info.GetParentExecution(), wire.WorkflowAddonSync)
+	}
+
+	e.must(temporal.GetWorkflow(e.Context(), id, "").Get(e.Context(), nil))
+}
