@@ -5,6 +5,7 @@ package source_test
 import (
 	"cmp"
 	"fmt"
+	"os/exec"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
 )
 
 // numbered returns the awkward strings by the keys v0, v1 and so on, and as a YAML map in flow style.
@@ -81,10 +83,20 @@ func TestVariablesInOtherFieldsMatchFluxBuild(t *testing.T) {
 		name, variable := fmt.Sprintf("app/%d.yaml", i), fmt.Sprintf("V%d: %q", i, s)
 		text := fmt.Sprintf("apiVersion: a.test/v1\nkind: Thing\nmetadata: {name: t%d}\nspec: {v: \"${V%[1]d}\"}\n", i)
 		out, err := (&source.Offline{}).Render(t.Context(), parseAddon(t, "git: {path: app}\nsubstitute: {values: {"+variable+"}}"), filesOf(map[string]string{name: text}))
-		// One error would fail Flux's whole build. The flux program also rounds integers beyond 2^53.
-		if err != nil || s == "9007199254740993" {
+		// One error would fail Flux's whole build, so a rejected value gets a build of its own.
+		if err != nil {
+			if output := fluxBuild(t, text, variable); !strings.Contains(output, "var substitution failed") {
+				t.Errorf("%q was rejected: %v\nFlux does not reject it:\n%s", s, err, output)
+			}
+
 			continue
 		}
+
+		// The flux program rounds integers beyond 2^53.
+		if s == "9007199254740993" {
+			continue
+		}
+
 		got, _, _ := unstructured.NestedFieldNoCopy(out.Set.Objects[0].Object, "spec", "v")
 		if _, isList := got.([]any); (fmt.Sprint(got) != s || isList) != (len(out.Warnings) > 0) {
 			t.Errorf("%q became %q, with the warnings %q", s, got, out.Warnings)
@@ -92,7 +104,27 @@ func TestVariablesInOtherFieldsMatchFluxBuild(t *testing.T) {
 		files[name], values = text, values+variable+", "
 		ours = append(ours, out.Set.Objects[0].WithMetadata(map[string]string{"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"}, nil))
 	}
-	files["ks.yaml"] = "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: shop, namespace: flux-system}\nspec: {path: ./app, postBuild: {substitute: {" + values + "}}}\n"
+
+	files["ks.yaml"] = kustomizationWith(values)
 	r.commit(files)
 	sameObjects(t, r.runTool("flux", "build", "kustomization", "shop", "--dry-run", "--path=app", "--kustomization-file=ks.yaml"), ours)
+}
+
+// fluxBuild returns what Flux prints for one object and one variable, which may be an error.
+func fluxBuild(t *testing.T, object, variable string) string {
+	r := newRepo(t)
+	r.commit(map[string]string{"app/a.yaml": object, "ks.yaml": kustomizationWith(variable)})
+
+	args := []string{"build", "kustomization", "shop", "--dry-run", "--path=app", "--kustomization-file=ks.yaml"}
+	cmd := exec.CommandContext(t.Context(), localtest.Program(t, "flux"), args...) // #nosec G204 -- a test tool
+	cmd.Dir = r.dir
+	cmd.Env = []string{"HOME=" + t.TempDir(), "KUBECONFIG=/dev/null"}
+	output, _ := cmd.CombinedOutput() // the exit code does not give the cause
+
+	return string(output)
+}
+
+func kustomizationWith(variables string) string {
+	return "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: shop, namespace: flux-system}\n" +
+		"spec: {path: ./app, postBuild: {substitute: {" + variables + "}}}\n"
 }
