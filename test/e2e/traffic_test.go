@@ -25,6 +25,9 @@ import (
 // served counts the pages that a site served to an address, and those that it refused.
 type served struct{ Pages, Refused int64 }
 
+// counted holds the gateway's counts for an address. It tells bans from rate limits, which the site answers alike.
+type counted struct{ Pages, Banned, RateLimited int64 }
+
 // log returns the site's own counts by address.
 func (s *shop) log() map[string]served {
 	s.mu.Lock()
@@ -55,34 +58,51 @@ func (s *stack) checkStatistics(host string, site *shop, intercepted bool) {
 		if err := json.Unmarshal([]byte(s.fairlead("sites", host, "-o", "json")), &details); err != nil {
 			s.t.Fatal(err)
 		}
+
 		got := map[string]served{}
+		byResult := map[string]counted{}
+
 		for _, p := range details.Proxies {
 			got[p.ExitIP] = served{p.Succeeded + p.Tunnels, p.Requests - p.Succeeded}
+			byResult[p.ExitIP] = counted{Pages: p.Succeeded + p.Tunnels, Banned: p.Banned, RateLimited: p.RateLimited}
 		}
-		diff := cmp.Diff(want, got) + cmp.Diff(want, s.accessLog(host))
+
+		diff := cmp.Diff(want, got) + cmp.Diff(byResult, s.accessLog(host))
+
 		return diff == "", diff
 	})
+
+	if n := s.accessLog(host)[site.banned]; site.banned != "" && n.Banned == 0 {
+		s.t.Errorf("the banned address has the counts %+v, want at least one ban", n)
+	}
 }
 
 func (s *stack) accessLogFile() string { return filepath.Join(s.dir, "access.log") }
 
-func (s *stack) accessLog(host string) map[string]served {
+func (s *stack) accessLog(host string) map[string]counted {
 	text, err := os.ReadFile(s.accessLogFile())
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	log := map[string]served{}
+
+	log := map[string]counted{}
+
 	for line := range strings.Lines(string(text)) {
 		var e struct{ Event, ExitIP, Host, Result string }
 		if json.Unmarshal([]byte(line), &e) != nil || e.Host != host || e.Event != "request" && e.Event != "tunnel" { // the last line may be incomplete
 			continue
 		}
 		n := log[e.ExitIP]
-		if e.Result == "banned" || e.Result == "rate_limited" {
-			n.Refused++
-		} else {
+
+		switch e.Result {
+		case "banned":
+			n.Banned++
+		case "rate_limited":
+			n.RateLimited++
+		default:
 			n.Pages++
 		}
+
 		log[e.ExitIP] = n
 	}
 	return log
@@ -117,16 +137,19 @@ func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
 	b.checkLayout("sites")
 	b.click(fmt.Sprintf(`[href^="/sites/%s?"]`, host), "1 failing", "Banned", "since", "cooldown ends")
 	b.checkLayout("site")
+
+	logged := s.accessLog(host)
+
 	want := map[string]string{}
 	for address, n := range site.log() {
-		want[address] = fmt.Sprint("OK ", n.Pages+n.Refused, " ", n.Refused)
+		want[address] = fmt.Sprint("OK ", n.Pages+n.Refused, " ", logged[address].Banned, " ", logged[address].RateLimited)
 	}
 	want[site.banned] = strings.Replace(want[site.banned], "OK", "Banned", 1)
 	got := browse(b, chromedp.Evaluate[map[string]string](`Object.fromEntries([...document.querySelectorAll("#proxies tbody tr")].map(row =>
 		[row.querySelector(".name").innerText, [row.querySelector(".badge").innerText.trim(), row.cells[2].innerText.trim(),
-			Number(row.cells[4].innerText) + Number(row.cells[5].innerText)].join(" ")]))`))
+			Number(row.cells[4].innerText), Number(row.cells[5].innerText)].join(" ")]))`))
 	if diff := cmp.Diff(want, got); diff != "" {
-		s.t.Errorf("state, requests and refusals by address (-site +page):\n%s", diff)
+		s.t.Errorf("state, requests, bans and rate limits by address (-logs +page):\n%s", diff)
 	}
 	b.click("#proxies .name", name, "Cooldowns", "Mean latency")
 	b.click("#day", "Bars are per 60 minutes")
