@@ -25,6 +25,8 @@ const (
 	abandonAt = 5
 	// longCrawl is the number of pages from which the share of refused requests is judged.
 	longCrawl = 1000
+	// maxMedian bounds the median of the crawls' times over their best.
+	maxMedian = 1.25
 )
 
 var traced = flag.Bool("trace", false, "print each request as the site sees it")
@@ -192,21 +194,15 @@ func (s score) String() string {
 		s.lossless, s.crawls, s.median, s.p95, s.overRefused, s.long, s.banning, s.strict)
 }
 
-// runSeeds crawls the first n scenarios from a seed on that `wanted` accepts, and logs the results.
-func runSeeds(t *testing.T, first, n uint64, wanted func(*scenario) bool) score {
+// runSeeds crawls the scenario of each seed, and logs the results.
+func runSeeds(t *testing.T, seeds []uint64) []result {
 	var (
 		mu      sync.Mutex
 		results []result
 	)
 
 	t.Run("seed", func(t *testing.T) {
-		for seed := first; n > 0; seed++ {
-			if !wanted(generate(seed)) {
-				continue
-			}
-
-			n--
-
+		for _, seed := range seeds {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 
@@ -221,8 +217,5 @@ func runSeeds(t *testing.T, first, n uint64, wanted func(*scenario) bool) score 
 		}
 	})
 
-	s := scoreOf(results)
-	t.Log(s)
-
-	return s
+	return results
 }

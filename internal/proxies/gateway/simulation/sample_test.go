@@ -1,20 +1,41 @@
 package simulation_test
 
 import (
+	"maps"
+	"slices"
 	"testing"
-	"time"
 )
 
-// The order of goroutines differs from run to run, so the gate crawls only scenarios whose result does not hang on it.
-// TestSoakGeneratedCrawls judges them all.
+// maxSlowdown bounds a crawl's time over its recorded time. The order of goroutines differs from run to run.
+const maxSlowdown = 1.4
+
+// recordedRatios holds each seed of the gate's sample, with its usual time over the best. The sample has only crawls that
+// the gateway finishes reliably; TestSoakGeneratedCrawls includes the other kinds. Lower a ratio when it improves.
+var recordedRatios = map[uint64]float64{
+	5: 1.82, 13: 1.02, 23: 1.04, 25: 1.04, 27: 1.15, 30: 1.02, 47: 1.40, 53: 1.03,
+	54: 1.06, 97: 1.13, 103: 1.17, 109: 1.04, 110: 1.26, 111: 1.63, 118: 1.22, 119: 1.57,
+
+	// These crawls are long.
+	3: 1.02, 7: 1.07, 18: 1.09, 24: 1.07,
+}
+
 func TestGeneratedCrawls(t *testing.T) {
-	const crawls = 16
+	results := runSeeds(t, slices.Sorted(maps.Keys(recordedRatios)))
 
-	s := runSeeds(t, 1, crawls, func(s *scenario) bool {
-		return s.pages <= 1000 && (!s.strict || len(s.exits) >= 10) && s.best().longestWait <= 20*time.Second
-	})
+	for _, r := range results {
+		if limit := maxSlowdown * recordedRatios[r.seed]; r.ratio > limit {
+			t.Errorf("want a ratio of at most %.2f: %s", limit, r)
+		}
+	}
 
-	if s.lossless < crawls || s.median > 1.25 || s.banning > 0 {
-		t.Error(s)
+	s := scoreOf(results)
+	t.Log(s)
+
+	if s.lossless < s.crawls || s.median > maxMedian || s.overRefused > 0 || s.banning > 0 {
+		t.Errorf("want no lost page, no ban, a median of at most %v, and under 5 %% refused in each long crawl: %s", maxMedian, s)
+	}
+
+	if s.crawls == len(recordedRatios) && s.long == 0 {
+		t.Error("the sample has no long crawl, so the share of refused requests is not checked")
 	}
 }
