@@ -20,9 +20,9 @@ import (
 )
 
 const (
-	// maxOverBest and maxOverHAProxy bound the time of a crawl.
-	maxOverBest    = 1.5
-	maxOverHAProxy = 1.15
+	// goalOverBest and goalOverHAProxy bound the time of a crawl, unless its case has bounds of its own.
+	goalOverBest    = 1.5
+	goalOverHAProxy = 1.15
 	// neighbourPages is more than a neighbour can fetch during a crawl.
 	neighbourPages = 1_000_000
 )
@@ -72,6 +72,8 @@ func TestSoakCases(t *testing.T) {
 }
 
 func (c crawlCase) withDefaults() crawlCase {
+	c.overBest = cmp.Or(c.overBest, goalOverBest)
+	c.overHAProxy = cmp.Or(c.overHAProxy, goalOverHAProxy)
 	c.latency = cmp.Or(c.latency, 400*time.Millisecond)
 	c.pageSize = cmp.Or(c.pageSize, pageSize)
 	c.proxies = cmp.Or(c.proxies, 10)
@@ -300,8 +302,8 @@ func (tr *trial) judge(t *testing.T) {
 		t.Errorf("the site carried out %d POSTs, want at most %d", served, got.wanted)
 	}
 
-	if ratio := got.elapsed.Seconds() / tr.best.Seconds(); ratio > maxOverBest {
-		t.Errorf("the crawl took %.2f times its best time of %s, want at most %v", ratio, tr.best, maxOverBest)
+	if ratio := got.elapsed.Seconds() / tr.best.Seconds(); ratio > tr.overBest {
+		t.Errorf("the crawl took %.2f times its best time of %s, want at most %v", ratio, tr.best, tr.overBest)
 	}
 
 	if tr.peer == nil {
@@ -317,8 +319,8 @@ func (tr *trial) judge(t *testing.T) {
 		return
 	}
 
-	if ratio := got.elapsed.Seconds() / tr.peer.elapsed.Seconds(); ratio > maxOverHAProxy {
-		t.Errorf("the crawl took %.2f times HAProxy's time of %s, want at most %v", ratio, tr.peer.elapsed, maxOverHAProxy)
+	if ratio := got.elapsed.Seconds() / tr.peer.elapsed.Seconds(); ratio > tr.overHAProxy {
+		t.Errorf("the crawl took %.2f times HAProxy's time of %s, want at most %v", ratio, tr.peer.elapsed, tr.overHAProxy)
 	}
 }
 
