@@ -12,11 +12,14 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/shorttest"
 )
 
 // push commits a file to the repository in dir, which it initializes if necessary.
 func push(t *testing.T, dir, name, content string) {
 	t.Helper()
+	shorttest.Needs(t, "git")
+
 	file := filepath.Join(dir, name)
 	if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil {
 		t.Fatal(err)

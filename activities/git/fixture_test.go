@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/git"
+	"example.com/fairlead/internal/pkg/shorttest"
 )
 
 // repo is a repository created and served with the git CLI.
@@ -29,6 +30,8 @@ func newRepo(t *testing.T) *repo {
 
 func (r *repo) git(args ...string) string {
 	r.t.Helper()
+	shorttest.Needs(r.t, "git")
+
 	cmd := exec.Command("git", args...) // #nosec G204 -- of the test
 	cmd.Dir = r.dir
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null",

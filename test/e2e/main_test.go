@@ -2,6 +2,7 @@
 package e2e
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -22,6 +23,14 @@ func TestMain(m *testing.M) {
 	if err := os.Chdir("../.."); err != nil {
 		panic(err)
 	}
+
+	flag.Parse()
+
+	// With -short, no test starts the binary.
+	if testing.Short() {
+		os.Exit(localtest.Main(m))
+	}
+
 	// `make test` has already built the binary.
 	if program = os.Getenv("FAIRLEAD_BINARY"); program != "" && len(buildFlags) == 0 {
 		os.Exit(localtest.Main(m))

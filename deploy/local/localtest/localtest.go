@@ -1,5 +1,6 @@
 // Package localtest starts real servers for tests: a control plane, Temporal and a node.
 // Each starts on first use and is shared by the tests of a package.
+// With -short, a test that asks for a server or a program is skipped.
 package localtest
 
 import (
@@ -35,6 +36,9 @@ type environment struct {
 	dir   string // set by Main; empty if TestMain does not call it
 	stops []func(context.Context) error
 
+	installer installer
+
+	bin          lazy[string]
 	controlPlane lazy[*rest.Config]
 	temporal     lazy[*temporalServer]
 	node         lazy[*local.Cluster]
@@ -42,7 +46,7 @@ type environment struct {
 }
 
 // shared is global because TestMain has no other way to pass state to the tests.
-var shared environment
+var shared = environment{installer: newInstaller()}
 
 // Main runs the tests and then stops the servers that they started. A package whose tests call ControlPlane,
 // Temporal, Node or Fairlead must declare
@@ -68,27 +72,25 @@ func Main(m *testing.M) int {
 	return code
 }
 
-// Dir returns the directory of server executables. It is $FAIRLEAD_BIN if that is set. Otherwise it is
-// .bin/prebuilt in the module root, or .bin if .bin/prebuilt does not exist.
+// Dir returns the directory of server executables. It is $FAIRLEAD_BIN if that is set. Otherwise Dir installs the
+// servers as `make test` does, in .bin/prebuilt or .bin in the module root.
 func Dir(t testing.TB) string {
 	t.Helper()
+	skipIfShort(t)
+
 	if dir := os.Getenv(binEnv); dir != "" {
 		return dir
 	}
-	dir, err := os.Getwd()
-	if err != nil {
-		t.Fatalf("find the programs: %v", err)
+
+	return shared.bin.get(t, func() (string, error) { return shared.installer.install("servers") })
+}
+
+func skipIfShort(t testing.TB) {
+	t.Helper()
+
+	if testing.Short() {
+		t.Skip("-short: the test needs a server or an installed tool")
 	}
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if exists(filepath.Join(dir, "go.mod")) {
-			if prebuilt := filepath.Join(dir, ".bin", "prebuilt"); exists(prebuilt) {
-				return prebuilt
-			}
-			return filepath.Join(dir, ".bin")
-		}
-	}
-	t.Fatalf("no go.mod above the working directory: set %s to the directory of the programs", binEnv)
-	return ""
 }
 
 func exists(path string) bool {

@@ -9,9 +9,18 @@ import (
 )
 
 // Program returns the path of an executable in Dir or on PATH. It fails the test if there is none.
+// Unless $FAIRLEAD_BIN is set, it installs Helm, Flux and SOPS on first use.
 func Program(t testing.TB, name string) string {
 	t.Helper()
-	for _, candidate := range []string{filepath.Join(Dir(t), name), name} {
+
+	installed := filepath.Join(Dir(t), name)
+	if os.Getenv(binEnv) == "" && !exists(installed) {
+		if _, err := shared.installer.install(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, candidate := range []string{installed, name} {
 		if path, err := exec.LookPath(candidate); err == nil {
 			return path
 		}
@@ -24,6 +33,8 @@ func Program(t testing.TB, name string) string {
 // or one that is built once for the package.
 func Fairlead(t testing.TB) string {
 	t.Helper()
+	skipIfShort(t)
+
 	if path := os.Getenv("FAIRLEAD_BINARY"); path != "" {
 		return path
 	}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"example.com/fairlead/internal/pkg/shorttest"
 )
 
 // Repo is a remote repository and a clone of it.
@@ -46,6 +48,8 @@ func Clone(t testing.TB, remote string) *Repo {
 // Git runs git in the clone and returns its trimmed output.
 func (r *Repo) Git(args ...string) string {
 	r.t.Helper()
+	shorttest.Needs(r.t, "git")
+
 	cmd := exec.Command("git", args...) // #nosec G204 -- arguments of a test
 	cmd.Dir = r.clone
 	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null", "GIT_TERMINAL_PROMPT=0",

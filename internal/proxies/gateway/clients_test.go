@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"example.com/fairlead/internal/pkg/shorttest"
 )
 
 func TestMessagesPassAsSent(t *testing.T) {
@@ -34,6 +36,8 @@ func TestMessagesPassAsSent(t *testing.T) {
 }
 
 func TestTruncatedBodyIsAnError(t *testing.T) {
+	shorttest.Needs(t, "curl")
+
 	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
 		_, _ = io.WriteString(r.conn, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npart\r\n")
@@ -59,6 +63,8 @@ func TestConnectionClosedByTheProxyIsReplaced(t *testing.T) {
 }
 
 func TestSOCKSClientsLogIn(t *testing.T) {
+	shorttest.Needs(t, "curl")
+
 	w := newTestEnv(t)
 	w.add("a", tunnelTo(t, serve(t, echo).Listener.Addr().String(), "127.0.0.1", new(atomic.Int32)), 10)
 	for login, works := range map[string]bool{"name=a:crawler-token@": true, "name=b:crawler-token@": false, "any:wrong@": false, "": false} {

@@ -9,9 +9,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"example.com/fairlead/internal/pkg/shorttest"
 )
 
 func TestVendorsEchoOfItsLoginIsWithheld(t *testing.T) {
+	shorttest.Needs(t, "curl")
+
 	logFile := must(os.Create(writeFile(t, "log", "")))
 	t.Cleanup(func() { _ = logFile.Close() })
 	w := newTestEnv(t, func(o *Options) { o.Log = slog.New(slog.NewTextHandler(logFile, nil)) })

@@ -1,0 +1,20 @@
+// Package shorttest lets `go test -short` pass on a machine that has only Go.
+package shorttest
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// Needs skips the test if -short is set and the program is not on PATH. Without -short, it does nothing.
+func Needs(t testing.TB, program string) {
+	t.Helper()
+
+	if !testing.Short() {
+		return
+	}
+
+	if _, err := exec.LookPath(program); err != nil {
+		t.Skipf("-short: %v", err)
+	}
+}
