@@ -9,11 +9,15 @@ import (
 // routine, and are reported in the object's status and Events.
 const activityFailed = "Activity error."
 
-// demotingHandler lowers activityFailed to the info level.
+// heartbeatFailed is the SDK's warning for a heartbeat that fails. That is how an interrupted wait learns that its
+// operation has ended. An outage of Temporal is logged by the pollers.
+const heartbeatFailed = "RecordActivityHeartbeat with error"
+
+// demotingHandler lowers those two messages to the info level.
 type demotingHandler struct{ slog.Handler }
 
 func (h demotingHandler) Handle(ctx context.Context, r slog.Record) error {
-	if r.Message == activityFailed {
+	if r.Message == activityFailed || r.Message == heartbeatFailed {
 		if r.Level = slog.LevelInfo; !h.Enabled(ctx, r.Level) {
 			return nil
 		}

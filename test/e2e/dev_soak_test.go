@@ -4,9 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"net/url"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,11 +11,9 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/temporal/wire"
 )
 
 // TestSoakDevRestartsAServerThatDies kills etcd while activities are running, so their requests to the API
@@ -150,31 +145,3 @@ func TestSoakKillDuringReplacementAndDeletion(t *testing.T) {
 }
 
 func TestSoakTwoWorkersDoNothingTwice(t *testing.T) { killOneOfTwoWorkers(t, 20) }
-
-func TestSoakTemporalUIShowsTheHistory(t *testing.T) {
-	s := newStack(t)
-	s.start()
-	s.kubectl("apply", "-f", s.example("proxy-process.yaml"))
-	s.kubectl("wait", "--for=condition=Ready", "proxy/demo", "--timeout=60s")
-	s.checkTemporalUI(t)
-}
-
-// checkTemporalUI opens two pages of the Temporal UI in a browser: the workflow list, and the run that created
-// the Proxy "demo". It saves screenshots to $FAIRLEAD_SCREENSHOTS if that is set.
-func (s *stack) checkTemporalUI(t *testing.T) {
-	dir := os.Getenv("FAIRLEAD_SCREENSHOTS")
-	if dir == "" {
-		dir = t.TempDir()
-	}
-	var p crawl.Proxy
-	if err := s.client().Get(t.Context(), types.NamespacedName{Namespace: "default", Name: "demo"}, &p); err != nil {
-		t.Fatal(err)
-	}
-	uid := string(p.UID)
-	id := "proxy/default/demo/" + uid
-	page := s.ui + "/namespaces/default/workflows"
-	b := newBrowser(t)
-	b.capture(page, filepath.Join(dir, "workflows.png"), id)
-	b.capture(page+"/"+url.PathEscape(id)+"/"+s.firstRun(uid)+"/history", filepath.Join(dir, "history.png"),
-		wire.ActivityClaim, wire.ActivityPublish, wire.ActivityCreate, "Continued As New")
-}

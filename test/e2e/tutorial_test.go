@@ -107,7 +107,7 @@ func (s *stack) tutorialShell(dir, script string) *exec.Cmd {
 	cmd := exec.CommandContext(s.t.Context(), "bash", "-ec", script) // #nosec G204 -- commands of the manual
 	cmd.Dir = dir
 	cmd.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "FAIRLEAD_API_URL=" + s.http,
+		"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "FAIRLEAD_API_URL=" + s.http, "TEMPORAL_ADDRESS=" + s.temporalAddress,
 		"GIT_AUTHOR_NAME=developer", "GIT_AUTHOR_EMAIL=developer@localhost", "GIT_COMMITTER_NAME=developer", "GIT_COMMITTER_EMAIL=developer@localhost",
 	}
 	return cmd

@@ -46,7 +46,7 @@ func (r *run) setDetails(ctx workflow.Context, next Step) {
 	}
 
 	facts.Add("next", r.describeStep(next))
-	workflow.SetCurrentDetails(ctx, facts.Table()+r.approvalCommand(ctx))
+	workflow.SetCurrentDetails(ctx, facts.Markdown()+r.approvalCommand(ctx))
 }
 
 // approvalCommand returns the command that approves the waiting plan, in Markdown, or "" if no plan waits.

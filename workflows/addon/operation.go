@@ -49,7 +49,7 @@ func (r *run) runOperation(ctx workflow.Context, first Step) error {
 	op := newOperation(&r.state, r.addon, r.claimed, first)
 	r.state.Operations = max(r.state.Operations, wire.OperationNumber(r.claimed.Operation)) + 1
 	id := wire.OperationID(wire.AddonID(r.addon), op.Type, r.state.Operations)
-	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Table())
+	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Markdown())
 
 	child := &operation.Child[handover, signal]{
 		ID:     id,

@@ -115,17 +115,16 @@ func TestOperationSaysWhatWhyAndWho(t *testing.T) {
 			Hash: "v2", Previous: "demo-1", Revision: "demo-2", PlanHash: "abc", Counts: wire.AddonCounts{Update: 2}, Cause: "commit 1234 by ann: Upgrade",
 		}},
 	}
-	want := `| Add-on | demo |
-|---|---|
-| trigger | commit 1234 by ann: Upgrade |
-| approver | !\[x\](y)\| z (unverified) |
-| from | demo-1 |
-| to | demo-2 |
-| objects | 0 to create, 2 to update, 0 to replace, 0 to prune, 0 unchanged |
-| plan | abc |
+	want := `- **Add-on:** demo
+- **trigger:** commit 1234 by ann: Upgrade
+- **approver:** !\[x\](y)\| z (unverified)
+- **from:** demo-1
+- **to:** demo-2
+- **objects:** 0 to create, 2 to update, 0 to replace, 0 to prune, 0 unchanged
+- **plan:** abc
 `
 
-	if diff := cmp.Diff(want, newOperation(&s, ref, wire.AddonClaim{}, Step{Kind: Apply}).Facts.Table()); diff != "" {
+	if diff := cmp.Diff(want, newOperation(&s, ref, wire.AddonClaim{}, Step{Kind: Apply}).Facts.Markdown()); diff != "" {
 		t.Errorf("details (-want +got):\n%s", diff)
 	}
 }

@@ -65,7 +65,7 @@ func (r *run) setDetails(ctx workflow.Context, next Step) {
 	}
 
 	facts.Add("next", describeStep(next))
-	workflow.SetCurrentDetails(ctx, facts.Table())
+	workflow.SetCurrentDetails(ctx, facts.Markdown())
 }
 
 // addressOf returns the proxy's address, or "". It adds the exit address if that is known to differ.

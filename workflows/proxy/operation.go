@@ -67,7 +67,7 @@ func (r *run) runOperation(ctx workflow.Context, op operation.Record) error {
 	number := max(r.state.Operations.Count, wire.OperationNumber(r.claimed.Operation)) + 1
 	r.state.Operations = operations{Count: number}
 	id := wire.OperationID(wire.ProxyID(r.proxy), op.Type, number)
-	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Table())
+	workflow.SetCurrentDetails(ctx, append(op.Facts, "running: "+id).Markdown())
 
 	child := &operation.Child[handover, signal]{
 		ID:         id,

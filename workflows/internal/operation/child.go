@@ -69,7 +69,7 @@ func (op *Record) Report(ctx workflow.Context, progress Progress) {
 func Close[Run any, Ref wire.AddonRef | wire.ProxyRef](ctx workflow.Context, object Ref, out Handover[Run], outcome Outcome) (Handover[Run], error) {
 	out.Result = outcome.Message
 	out.Facts.Add("result", outcome.Message)
-	workflow.SetCurrentDetails(ctx, out.Facts.Table())
+	workflow.SetCurrentDetails(ctx, out.Facts.Markdown())
 
 	// The parent may have closed, and would otherwise leave the work half done until the next sweep.
 	if ctx.Err() != nil {

@@ -74,17 +74,13 @@ func (f *Facts) Add(name, value string) {
 	}
 }
 
-// Table renders the facts in Markdown. The first is the heading.
-func (f Facts) Table() string {
+// Markdown renders the facts as a list. The Temporal UI leaves no space between the columns of a table.
+func (f Facts) Markdown() string {
 	var b strings.Builder
 
-	for i, fact := range f {
+	for _, fact := range f {
 		name, value, _ := strings.Cut(fact, ": ")
-		fmt.Fprintf(&b, "| %s | %s |\n", name, escape(value))
-
-		if i == 0 {
-			b.WriteString("|---|---|\n")
-		}
+		fmt.Fprintf(&b, "- **%s:** %s\n", name, escape(value))
 	}
 
 	return b.String()
@@ -99,7 +95,7 @@ func escape(text string) string {
 			b.WriteByte('\\')
 		}
 
-		b.WriteRune(max(r, ' ')) // a line break would end the table's row
+		b.WriteRune(max(r, ' ')) // a line break would end the list item
 	}
 
 	return b.String()

@@ -100,7 +100,7 @@ func (c *Child[Run, Signal]) options(ctx workflow.Context, op Record) workflow.C
 		WorkflowIDReusePolicy: enumspb.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE,
 		ParentClosePolicy:     enumspb.PARENT_CLOSE_POLICY_REQUEST_CANCEL,
 		StaticSummary:         wire.Summary(escape(op.Summary)),
-		StaticDetails:         op.Facts.Table(),
+		StaticDetails:         op.Facts.Markdown(),
 		TypedSearchAttributes: temporal.NewSearchAttributes(attributes...),
 	}
 }

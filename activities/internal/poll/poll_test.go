@@ -1,0 +1,49 @@
+package poll
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/testsuite"
+	"go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/activities/outcome"
+)
+
+func TestHealthyWaitNeedsNoRetry(t *testing.T) {
+	for name, tt := range map[string]struct {
+		options  workflow.ActivityOptions
+		attempts int32
+	}{
+		"with heartbeats":            {workflow.ActivityOptions{StartToCloseTimeout: time.Hour, HeartbeatTimeout: time.Minute}, 1},
+		"as release 0.7.0 schedules": {workflow.ActivityOptions{StartToCloseTimeout: time.Hour}, 3},
+		"close to the deadline":      {workflow.ActivityOptions{StartToCloseTimeout: checkTimeout, HeartbeatTimeout: time.Minute}, 3},
+	} {
+		var checks, attempts int32
+
+		check := func(ctx context.Context) error {
+			attempts = activity.GetInfo(ctx).Attempt
+			checks++
+
+			if checks < 3 {
+				return &outcome.NotYet{After: time.Millisecond}
+			}
+
+			return nil
+		}
+
+		env := new(testsuite.WorkflowTestSuite).NewTestWorkflowEnvironment()
+		env.SetTestTimeout(time.Minute).SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
+		env.RegisterActivityWithOptions(func(ctx context.Context) error { return Until(ctx, check) }, activity.RegisterOptions{Name: "wait"})
+		env.ExecuteWorkflow(func(ctx workflow.Context) error {
+			return workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, tt.options), "wait").Get(ctx, nil)
+		})
+
+		if err := env.GetWorkflowError(); err != nil || attempts != tt.attempts {
+			t.Errorf("%s: %d attempts (%v), want %d", name, attempts, err, tt.attempts)
+		}
+	}
+}

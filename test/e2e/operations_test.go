@@ -1,0 +1,146 @@
+//go:build verify
+
+package e2e
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+
+	"example.com/fairlead/api/crawl/ref"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/pkg/operationtest"
+	"example.com/fairlead/temporal/historytest"
+	"example.com/fairlead/temporal/wire"
+)
+
+// TestHistoryShowsEachOperation runs the README's commands, breaks its add-on and replaces its proxy. It then reads
+// what happened in the Temporal UI.
+func TestHistoryShowsEachOperation(t *testing.T) {
+	t.Parallel()
+
+	s := newStack(t)
+	s.start()
+	s.followReadme()
+
+	temporal := s.temporal()
+	addon := "addon/hello/" + s.helloField(".metadata.uid")
+	proxy := wire.ProxyID(ref.Of(s.proxy("demo")))
+
+	operationtest.Expect(t, temporal, addon, "sync Completed")
+
+	signal := func(input map[string]string) {
+		if err := temporal.SignalWorkflow(t.Context(), addon, "", wire.SignalSync, input); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	t.Log("an upgrade that stays unhealthy is a failed sync, followed by a rollback")
+	s.kubectl("wait", "--for=condition=Ready", "radd/hello", "--timeout=2m")
+
+	broken := s.planOfHello(`{"remediation": {"rollback": true, "timeout": "10s"},
+		"patches": [{"target": {"kind": "Service"}, "patch": "[{op: add, path: /spec/type, value: LoadBalancer}]"}]}`)
+	signal(map[string]string{"plan": broken})
+
+	t.Log("a replacement waits for the README's lease")
+	s.kubectl("annotate", "proxy/demo", "crawl.example.com/replace=1 blocked")
+	operationtest.Expect(t, temporal, proxy, "create Completed, replace Running")
+	operationtest.Expect(t, temporal, addon, "sync Completed, sync Failed, rollback Completed")
+	s.kubectl("patch", "proxy/demo", "--type=merge", "-p", `{"spec": {"replacement": {"drainTimeout": "1s"}}}`)
+	operationtest.Expect(t, temporal, proxy, "create Completed, replace Completed")
+
+	t.Log("an old hash under a mistaken key approves nothing")
+
+	fixed := s.planOfHello(`{"remediation": null, "patches": null, "values": "greeting: Good evening"}`)
+
+	signal(map[string]string{"planHash": broken, "who": "mistaken"})
+	eventually.Sees(t, "the warnings", time.Minute, func() (bool, string) {
+		out := s.kubectl("events", "--for=radd/hello", "--types=Warning")
+
+		return strings.Contains(out, "SyncRefused") && strings.Contains(out, "unknown keys: planHash"), out
+	})
+	signal(map[string]string{"planHash": fixed, "who": "on-call"})
+	operationtest.Expect(t, temporal, addon, "sync Completed, sync Failed, rollback Completed, sync Completed")
+
+	syncs := strings.Fields(s.helloField(".status.history[*].workflow"))
+	if len(syncs) != 4 {
+		t.Fatalf("status.history names the workflows %v, want four", syncs)
+	}
+
+	if failed := s.failedSteps(syncs[1]); !slices.Equal(failed, []string{wire.ActivityAddonVerify}) {
+		t.Errorf("the failed steps of %s are %v, want only the health check", syncs[1], failed)
+	}
+
+	b := newBrowser(t)
+	replaced := s.proxy("demo").Status
+	s.readOperation(b, "failed", syncs[1], "not healthy within 10s", "its load balancer has no address")
+	s.readOperation(b, "approved", syncs[3], "approved by on-call", "1 to update")
+	s.readOperation(b, "replaced", replaced.Current().Workflow, "requested by kubectl-annotate: blocked", "old address", "new address "+replaced.IP)
+	s.kubectl("delete", "proxy/demo", "--timeout=3m")
+	operationtest.Expect(t, temporal, proxy, "create Completed, replace Completed, delete Completed")
+}
+
+// followReadme runs the console blocks of the README as printed, with only the ports replaced.
+func (s *stack) followReadme() {
+	dir := s.tutorialCheckout()
+	if err := os.Symlink(localtest.Program(s.t, "temporal"), filepath.Join(dir, ".bin", "temporal")); err != nil {
+		s.t.Fatal(err)
+	}
+
+	s.follow(dir, "", s.stepsOf("README.md", "http://127.0.0.1:8090", s.http))
+}
+
+func (s *stack) helloField(path string) string {
+	return s.kubectl("get", "radd/hello", "-o", "jsonpath={"+path+"}")
+}
+
+// planOfHello changes the spec of the add-on hello, and returns the hash of the plan that then waits.
+func (s *stack) planOfHello(spec string) string {
+	generation := s.kubectl("patch", "radd/hello", "--type=merge", "-p", `{"spec": `+spec+`}`, "-o", "jsonpath={.metadata.generation}")
+	s.kubectl("wait", "radd/hello", "--for=jsonpath={.status.observedGeneration}="+generation, "--timeout=2m")
+
+	return s.helloField(".status.plan.hash")
+}
+
+// failedSteps returns the activities of an operation that ended in a failure.
+func (s *stack) failedSteps(id string) (names []string) {
+	history, err := historytest.Read(s.t.Context(), s.temporal(), id, "")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	for _, e := range history.GetEvents() {
+		if failed := e.GetActivityTaskFailedEventAttributes(); failed != nil {
+			scheduled := history.GetEvents()[failed.GetScheduledEventId()-1]
+			names = append(names, scheduled.GetActivityTaskScheduledEventAttributes().GetActivityType().GetName())
+		}
+	}
+
+	return names
+}
+
+// readOperation opens the banner's list of operations, clicks one, and waits until its page shows the words. It saves
+// both pages in $FAIRLEAD_SCREENSHOTS, if that is set.
+func (s *stack) readOperation(b *browser, picture, id string, words ...string) {
+	save := func(name string) {
+		if dir := os.Getenv("FAIRLEAD_SCREENSHOTS"); dir != "" {
+			b.screenshot(filepath.Join(dir, name+".png"))
+		}
+	}
+
+	b.open(regexp.MustCompile(`http\S+/workflows\?query=\S+`).FindString(s.out.String()), "6 Workflows", id)
+	save("operations")
+
+	browse(b, chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector('a[href*=%q]').click()`, url.PathEscape(id))))
+	b.await(words...)
+	save("operation-" + picture)
+}
