@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestResetDoesNotRepeatFinishedSync resets the workflow to just before each hook and apply activity
-// of a sync whose approval has been used.
+// TestResetDoesNotRepeatFinishedSync resets a sync whose approval has been used to just before each hook and apply
+// activity. It also resets the Addon's workflow to just before the start of that sync.
 func TestResetDoesNotRepeatFinishedSync(t *testing.T) {
 	t.Parallel()
 	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
@@ -28,12 +28,21 @@ func TestResetDoesNotRepeatFinishedSync(t *testing.T) {
 	w.must(err)
 	run := now.WorkflowExecution.RunID
 	w.completeJob(o, "first")
-	w.await(o, "it is Synced", synced)
+	sync := w.await(o, "it is Synced", synced).Status.Operation
+	child, err := w.temporal.DescribeWorkflow(t.Context(), sync, "")
+	w.must(err)
 	w.must(w.live.Delete(t.Context(), w.configMap(o, "shop"))) // restores the state that the approved plan was computed for
 	w.wake(o)
 	w.await(o, "a different plan is pending", awaitingApproval)
-	for _, at := range w.schedulingTasks(o, run, wire.ActivityAddonHook, wire.ActivityAddonApply) {
-		w.must(w.reset(wire.AddonID(addonRef(o)), run, at))
+
+	points := append(w.resetPoints(sync, child.WorkflowExecution.RunID), w.resetPoints(wire.AddonID(addonRef(o)), run)...)
+	if len(points) < 4 {
+		t.Errorf("reset points = %v, want three activities and the start of the sync", points)
+	}
+
+	for at, point := range points {
+		w.must(w.reset(point.id, point.run, point.task))
+		_ = w.temporal.GetWorkflow(t.Context(), sync, "").Get(t.Context(), nil) // the sync must end, with any outcome
 		w.patchAndReconcile(o, fmt.Sprintf(`{"metadata":{"annotations":{"rendimiento.ai/note":"reset to %d"}}}`, at))
 		w.await(o, "a plan is pending after the reset", awaitingApproval)
 		if got := created.count(o.Name); got != 1 || w.configMap(o, "shop").Name != "" {
@@ -42,21 +51,31 @@ func TestResetDoesNotRepeatFinishedSync(t *testing.T) {
 	}
 }
 
-// schedulingTasks returns the event IDs of the workflow tasks that scheduled activities of these types.
-func (w *addonWorld) schedulingTasks(o *addons.Addon, run string, types ...string) (tasks []int64) {
+type resetPoint struct {
+	id, run string
+	task    int64
+}
+
+// resetPoints returns the workflow tasks of a run that scheduled a hook, an apply or an operation.
+func (w *addonWorld) resetPoints(id, run string) (points []resetPoint) {
 	w.t.Helper()
-	history := w.temporal.GetWorkflowHistory(w.t.Context(), wire.AddonID(addonRef(o)), run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
+
+	types := []string{wire.ActivityAddonHook, wire.ActivityAddonApply}
+
+	history := w.temporal.GetWorkflowHistory(w.t.Context(), id, run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for history.HasNext() {
 		event, err := history.Next()
 		w.must(err)
 		if s := event.GetActivityTaskScheduledEventAttributes(); s != nil && slices.Contains(types, s.ActivityType.Name) {
-			tasks = append(tasks, s.WorkflowTaskCompletedEventId)
+			points = append(points, resetPoint{id, run, s.WorkflowTaskCompletedEventId})
+		}
+
+		if s := event.GetStartChildWorkflowExecutionInitiatedEventAttributes(); s != nil {
+			points = append(points, resetPoint{id, run, s.WorkflowTaskCompletedEventId})
 		}
 	}
-	if len(tasks) < 3 {
-		w.t.Errorf("the run has %d such activities, want 3", len(tasks))
-	}
-	return tasks
+
+	return points
 }
 
 // reset resets a workflow to a workflow task of the given run.

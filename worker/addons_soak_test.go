@@ -17,9 +17,10 @@ func TestSoakHangingHookIsCancelledPromptly(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(job("first", "pre-install"))
+	sync := w.await(o, "the sync runs", func(o *addons.Addon) bool { return o.Status.Operation != "" }).Status.Operation
 	var last time.Time
 	eventually.Until(t, "two heartbeats arrive within 10 s", func() bool {
-		now, err := w.temporal.DescribeWorkflow(t.Context(), wire.AddonID(addonRef(o)), "")
+		now, err := w.temporal.DescribeWorkflow(t.Context(), sync, "")
 		w.must(err)
 		for _, a := range now.RawResponse.PendingActivities {
 			if a.ActivityType.Name != wire.ActivityAddonHook || a.HeartbeatDetails == nil {

@@ -204,7 +204,8 @@ func (w *addonWorld) awaitIdle(o *addons.Addon) {
 			return false
 		}
 		run := described.RawResponse
-		return len(run.PendingActivities) == 0 && run.PendingWorkflowTask == nil && run.WorkflowExecutionInfo.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING
+
+		return len(run.PendingActivities)+len(run.PendingChildren) == 0 && run.PendingWorkflowTask == nil && run.WorkflowExecutionInfo.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING
 	})
 }
 

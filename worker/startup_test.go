@@ -80,18 +80,22 @@ func TestEditsKeepAVMAndABanChangesItsStaticAddress(t *testing.T) {
 	// A signal that races with the end of a run makes Temporal drop the task that published. The workflow then
 	// finds a status that it has no record of, and must check for inserts that another workflow may have sent.
 	calls := cloud.Calls()
-	if calls["zoneOperations.list"]+calls["regionOperations.list"] > 0 && !f.lostWorkflowTask(p) {
+	if calls["zoneOperations.list"]+calls["regionOperations.list"] > 0 && !f.lostWorkflowTask(wire.ProxyID(ref.Of(p))) {
 		t.Errorf("calls = %v, want no operation lists", calls)
 	}
 }
 
-// lostWorkflowTask reports whether a workflow task of p failed or timed out, in any run.
-func (f *fleet) lostWorkflowTask(p *crawl.Proxy) bool {
+// lostWorkflowTask reports whether a workflow task failed or timed out, in any run of a workflow or of its children.
+func (f *fleet) lostWorkflowTask(id string) bool {
 	for run := ""; ; {
-		history, err := historytest.Read(f.t.Context(), f.temporal, wire.ProxyID(ref.Of(p)), run)
+		history, err := historytest.Read(f.t.Context(), f.temporal, id, run)
 		f.must(err)
 		for _, e := range history.GetEvents() {
 			if e.GetWorkflowTaskFailedEventAttributes() != nil || e.GetWorkflowTaskTimedOutEventAttributes() != nil {
+				return true
+			}
+
+			if child := e.GetChildWorkflowExecutionStartedEventAttributes(); child != nil && f.lostWorkflowTask(child.GetWorkflowExecution().GetWorkflowId()) {
 				return true
 			}
 		}
