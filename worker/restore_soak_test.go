@@ -56,6 +56,10 @@ func TestSoakRestoredProxyKeepsItsInstance(t *testing.T) {
 		f.remove(clone)
 
 		p := restore(backup, backup.Name, withStatus)
+		if !withStatus { // only the status names the workflow
+			backup.Status.Instances[0].Workflow = ""
+		}
+
 		entry := p.Status.Current()
 		if p.Status.IP != backup.Status.IP || *entry != *backup.Status.Current() {
 			t.Fatalf("restored %+v\nfrom %+v", p.Status, backup.Status)

@@ -129,7 +129,7 @@ func (s *stage) awaitPolls(temporal temporalclient.Client, id string, n int32) (
 	return run, events
 }
 
-// scheduledSteps returns the name and summary of each activity that a run scheduled.
+// scheduledSteps returns the name and summary of each activity that a run and its operations scheduled.
 func (s *stage) scheduledSteps(temporal temporalclient.Client, id, run string) (steps []string) {
 	history := temporal.GetWorkflowHistory(s.Context(), id, run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for history.HasNext() {
@@ -139,6 +139,10 @@ func (s *stage) scheduledSteps(temporal temporalclient.Client, id, run string) (
 		if scheduled != nil {
 			summary := converter.GetDefaultDataConverter().ToString(event.GetUserMetadata().GetSummary())
 			steps = append(steps, scheduled.GetActivityType().GetName()+" "+summary)
+		}
+
+		if child := event.GetChildWorkflowExecutionStartedEventAttributes().GetWorkflowExecution(); child != nil {
+			steps = append(steps, s.scheduledSteps(temporal, child.GetWorkflowId(), child.GetRunId())...)
 		}
 	}
 	return steps
