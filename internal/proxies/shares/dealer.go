@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 const (
@@ -21,6 +22,9 @@ const (
 	// rotateEvery is how often the next token is dealt first. The first bit holds all of a very small limit.
 	rotateEvery = 10 * time.Minute
 
+	// maxLeft bounds the gateways whose last heartbeat is remembered.
+	maxLeft = 256
+
 	never Instant = math.MinInt64 / 2
 )
 
@@ -33,6 +37,8 @@ type Instant = time.Duration
 // of the gateway's tokens: each token gets an equal turn, within its quota and its namespaces.
 type Dealer struct {
 	gateways map[string]*gateway
+	// left holds the responses with which gateways have left. An earlier heartbeat may arrive afterwards.
+	left recent.Map[string, response]
 	// contenders holds when each client last waited for a site's limits.
 	contenders map[string]Instant
 	// recalls counts the recalls so far.
@@ -95,7 +101,10 @@ type response struct {
 
 // NewDealer returns a Dealer without gateways.
 func NewDealer() *Dealer {
-	return &Dealer{gateways: map[string]*gateway{}, contenders: map[string]Instant{}, changes: Changes{LostLeases: map[string]Instant{}}}
+	d := &Dealer{gateways: map[string]*gateway{}, contenders: map[string]Instant{}, changes: Changes{LostLeases: map[string]Instant{}}}
+	d.left.Limit = maxLeft
+
+	return d
 }
 
 // Restore adds a stored gateway. It gets a whole grace period, because the time of its last heartbeat is not stored.
@@ -136,6 +145,13 @@ func (d *Dealer) Heartbeat(h Heartbeat, t Token, now Instant) (share Share, ok b
 	if h.Sequence <= g.sent.sequence {
 		return 0, false
 	}
+
+	if last := d.left.Peek(g.id); h.Sequence <= last.sequence && now-last.at < UsageWindow {
+		delete(d.gateways, g.id) // Admit took it for a new gateway
+
+		return 0, false
+	}
+
 	g.tokens[t.Client] = usedToken{t, now}
 	if h.Confirms > 0 && h.Confirms == g.sent.sequence {
 		g.confirmed = g.sent
@@ -171,6 +187,7 @@ func (d *Dealer) Heartbeat(h Heartbeat, t Token, now Instant) (share Share, ok b
 		d.changes.Records = append(d.changes.Records, Record{Gateway: g.id, Share: g.share, Grace: g.grace})
 	}
 	if h.Leave {
+		d.left.Set(g.id, g.sent)
 		d.end(g, now)
 	}
 	return share, true
