@@ -66,11 +66,9 @@ func (x *exchange) controlKeys() [2]controlKey {
 
 // recordControl stores the request of a served response, if repeating it is harmless and would reach the site.
 func (x *exchange) recordControl(r *response) {
-	age := r.head.Get("Age")
-	cached := age != "" && age != "0"
 	safe := (x.request.Method == http.MethodGet || x.request.Method == http.MethodHead) && x.request.Length == 0
 
-	if !safe || r.head.Status != http.StatusOK || cached || x.upgrade || x.tiedToAddress() {
+	if !safe || r.head.Status != http.StatusOK || isCached(&r.head) || x.upgrade || x.tiedToAddress() {
 		return
 	}
 

@@ -64,7 +64,8 @@ func allowanceOf(h *http1.Head) (remaining int, reset time.Duration) {
 		}
 	}
 
-	if resetText == "" {
+	// A cached response has the allowance of another time and client (draft-ietf-httpapi-ratelimit-headers, "Caching").
+	if resetText == "" || isCached(h) {
 		return 0, 0
 	}
 
@@ -75,6 +76,13 @@ func allowanceOf(h *http1.Head) (remaining int, reset time.Duration) {
 	}
 
 	return int(min(count, math.MaxInt32)), untilReset(resetText, h.Get("Date"))
+}
+
+// isCached reports whether a cache has served the response without asking the site.
+func isCached(h *http1.Head) bool {
+	age := h.Get("Age")
+
+	return age != "" && age != "0"
 }
 
 // untilReset parses a reset, which is a number of seconds or a time. The site's own clock counts if it has sent a date.
