@@ -17,6 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
+	"example.com/fairlead/activities/internal/caller"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -67,7 +68,7 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 
 // runHook runs h. A hook that fails is reported in the result, and an error means that the call should be retried.
 func (a *Activities) runHook(ctx context.Context, o *addons.Addon, e *hookEvent, h hooks.Ran, timeout time.Duration, report func(string)) (wire.AddonHookResult, error) {
-	e.runner.Stuck = func(why string) { a.Events.Tell(o, events.Warning(eventHookWaits, why)) }
+	e.runner.Stuck = func(why string) { a.Events.TellAbout(caller.Operation(ctx), o, events.Warning(eventHookWaits, why)) }
 	output, err := e.runner.Run(ctx, h, timeout, func(progress string) { report(e.secrets.Text(progress)) })
 	var failed *hooks.FailedError
 	switch {

@@ -80,7 +80,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		return err
 	}
 	// Record the Events only after the status is stored, so that a retry of Publish does not repeat them.
-	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
+	a.Events.TellAbout(operationOf(ctx, in.Ended), o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.warnOfDataLoss(o, old)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
 	// Evicting old sets is expensive: the API server filters the Secrets of all add-ons. Evict only if the new
@@ -112,6 +112,15 @@ func nameWorkflows(ctx context.Context, old, now *addons.AddonStatus, end *wire.
 	if entry.Workflow == "" {
 		entry.Workflow, entry.RunID = caller.Workflow(ctx)
 	}
+}
+
+// operationOf returns the operation that a publish reports on, or "". The Addon's own workflow reports a stopped one.
+func operationOf(ctx context.Context, end *wire.AddonSyncEnd) string {
+	if end != nil && end.Operation != "" {
+		return end.Operation
+	}
+
+	return caller.Operation(ctx)
 }
 
 // checkSequence reports whether the status in the input is already stored. It returns outcome.ErrSuperseded if

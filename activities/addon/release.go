@@ -15,6 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -109,7 +110,7 @@ func (a *Activities) removeFinalizer(ctx context.Context, o *addons.Addon, event
 	if err != nil {
 		return err
 	}
-	a.Events.Tell(o, event)
+	a.Events.TellAbout(temporalui.OperationIf(o.Status.Operation, "uninstall"), o, event)
 	a.handOver(ctx, o.Name)
 	a.resumePrunes(ctx)
 	return nil

@@ -14,6 +14,7 @@ import (
 	"k8s.io/client-go/tools/record"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -72,12 +73,28 @@ func spamKey(e *corev1.Event) string {
 
 // Tell queues events for o, in order, and returns without waiting for the writes. It truncates long messages.
 // Events are dropped if the queue is full or the rate limit is exceeded.
-func (r *Recorder) Tell(o client.Object, events ...Event) {
+func (r *Recorder) Tell(o client.Object, events ...Event) { r.TellAbout("", o, events...) }
+
+// TellAbout is Tell for the Events of an operation. Unless its workflow ID is empty, each Event has it in an annotation
+// and at the end of its message, even a truncated one. It names no run, so that the Events of retries aggregate.
+func (r *Recorder) TellAbout(operation string, o client.Object, events ...Event) {
 	if r == nil {
 		return
 	}
+
+	var (
+		suffix      string
+		annotations map[string]string
+	)
+
+	if operation != "" {
+		suffix = " (workflow " + operation + ")"
+		annotations = map[string]string{temporalui.AnnotationWorkflow: operation}
+	}
+
 	for _, e := range events {
-		r.recorder.Event(o, e.Kind, e.Reason, strings.ToValidUTF8(text.Head(e.Message, maxMessageBytes, ""), ""))
+		message := strings.ToValidUTF8(text.Head(e.Message, max(0, maxMessageBytes-len(suffix)), ""), "")
+		r.recorder.AnnotatedEventf(o, annotations, e.Kind, e.Reason, "%s%s", message, suffix)
 	}
 }
 

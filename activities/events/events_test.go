@@ -71,6 +71,23 @@ func TestEventsAreAggregatedAndTruncated(t *testing.T) {
 	}
 }
 
+func TestEventsOfAnOperationNameItAndAggregate(t *testing.T) {
+	const suffix = " (workflow addon/web/sync/7-a)"
+
+	c := localtest.Client(t, localtest.ControlPlane(t))
+	o := object(t, c)
+	r := events.NewRecorder(c, localtest.Quiet())
+
+	for range 2 {
+		r.TellAbout("addon/web/sync/7-a", o, events.Warning("Failed", strings.Repeat("%", 2000)))
+	}
+
+	want := []storedEvent{{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("%", 1024-len(suffix)) + suffix, 2}}
+	if diff := cmp.Diff(want, flushEvents(t, r, c, o.Namespace)); diff != "" {
+		t.Errorf("events (-want +got):\n%s", diff)
+	}
+}
+
 // Events are rate-limited per reason, so flapping must not suppress other reasons.
 func TestFlappingDoesNotSuppressTheDeletedEvent(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))

@@ -19,6 +19,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/pkg/extension"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -94,6 +95,6 @@ func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
 	if err != nil {
 		return fmt.Errorf("remove the finalizer from Proxy %s: %w", ref, err)
 	}
-	a.Events.Tell(p, releaseEvent(in.Left))
+	a.Events.TellAbout(temporalui.OperationIf(p.Status.Operation, "delete"), p, releaseEvent(in.Left))
 	return nil
 }

@@ -21,7 +21,8 @@ func (c commands) history() *cobra.Command {
 		Use:   "history NAME",
 		Short: "List an add-on's recent syncs",
 		Long: `Lists the last 10 syncs, newest first. An approver is marked "unverified" unless the approval
-was made with an API token, because anyone who can edit the Addon can write a name.`,
+was made with an API token, because anyone who can edit the Addon can write a name.
+WORKFLOW names the sync in Temporal, with a link if the API knows the UI's address.`,
 		Example: `  fairlead addon history longhorn
   fairlead addon history longhorn -o json`,
 		Args: requireName("history NAME"),
@@ -37,9 +38,10 @@ was made with an API token, because anyone who can edit the Addon can write a na
 				History []client.AddonSync `json:"history"`
 			}{a.History})
 		}
-		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE")
+		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE", "WORKFLOW")
 		for _, h := range a.History {
-			t.Row(formatTime(h.At), cell(a.Origin(h.Revision).ID), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(h.CommitURL))
+			t.Row(formatTime(h.At), cell(a.Origin(h.Revision).ID), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(h.CommitURL),
+				sanitize(h.Workflow)+linkOf(h.WorkflowURL))
 		}
 		return t.Flush()
 	})
@@ -52,5 +54,5 @@ func formatApprover(h client.AddonSync) string {
 	return cell(h.Who) + " (unverified)"
 }
 
-// linkOf returns the suffix that links a row's commit.
-func linkOf(commitURL string) string { return strings.TrimRight(" "+sanitize(commitURL), " ") }
+// linkOf returns the suffix that links a row's commit or workflow.
+func linkOf(url string) string { return strings.TrimRight(" "+sanitize(url), " ") }

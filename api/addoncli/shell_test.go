@@ -26,6 +26,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/outdated"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -72,7 +73,8 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	log := localtest.Quiet()
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
-		Workflows: noWorkflows{}, Addons: &server.Addons{
+		Installation: &server.Installation{TemporalUI: temporalui.UI{URL: "https://ui", Namespace: "prod"}},
+		Workflows:    noWorkflows{}, Addons: &server.Addons{
 			Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s, Inspector: worker{}, Charts: outdated.New(s.cluster, worker{}.newest, time.Now),
 			Live: s.cluster, Namespace: "fairlead-system",
 		},

@@ -112,15 +112,15 @@ func TestHistoryHasTheNewestFirst(t *testing.T) {
 	}
 	s := newShell(t, addon("demo", func(a *addons.Addon) {
 		a.Status.History = []addons.HistoryEntry{
-			entry(0, "storage-1.2.1", func(*addons.HistoryEntry) {}),
+			entry(0, "storage-1.2.1", func(h *addons.HistoryEntry) { h.Workflow = "addon/demo/sync/1-a" }),
 			entry(1, "storage-1.2.2", func(h *addons.HistoryEntry) { h.Who, h.Verified = "anna", true }),
 			entry(2, "storage-1.2.3", func(h *addons.HistoryEntry) { h.Who, h.Outcome, h.Message = "kubectl", addons.OutcomeStopped, "moved" }),
 		}
 	}))
-	want := `WHEN                   REVISION        PLAN            WHO                    OUTCOME     MESSAGE
-2026-03-01 14:00:00Z   storage-1.2.3   0123456789ab…   kubectl (unverified)   Stopped     moved
-2026-03-01 13:00:00Z   storage-1.2.2   0123456789ab…   anna                   Succeeded   3 created
-2026-03-01 12:00:00Z   storage-1.2.1   0123456789ab…   -                      Succeeded   3 created
+	want := `WHEN                   REVISION        PLAN            WHO                    OUTCOME     MESSAGE     WORKFLOW
+2026-03-01 14:00:00Z   storage-1.2.3   0123456789ab…   kubectl (unverified)   Stopped     moved       -
+2026-03-01 13:00:00Z   storage-1.2.2   0123456789ab…   anna                   Succeeded   3 created   -
+2026-03-01 12:00:00Z   storage-1.2.1   0123456789ab…   -                      Succeeded   3 created   addon/demo/sync/1-a https://ui/namespaces/prod/workflows/addon%2Fdemo%2Fsync%2F1-a
 `
 	if diff := cmp.Diff(want, s.mustRun("history", "demo")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

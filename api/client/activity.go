@@ -81,6 +81,11 @@ type Activity struct {
 	Subject string `json:"subject,omitempty"`
 	// CommitURL is the commit's page on its git host, if it has one.
 	CommitURL string `json:"commitURL,omitempty"`
+	// Workflow is the ID of the Temporal workflow that did the work. RunID is set if that is the add-on's own
+	// workflow and not an operation. WorkflowURL is its page in the Temporal UI, if the UI's address is known.
+	Workflow    string `json:"workflow,omitempty"`
+	RunID       string `json:"runID,omitempty"`
+	WorkflowURL string `json:"workflowURL,omitempty"`
 }
 
 // ActivityPage is a part of the timeline, newest first.

@@ -96,6 +96,10 @@ type AddonDetails struct {
 	LastSynced   *time.Time `json:"lastSynced"`
 	// History has the last syncs, the newest last.
 	History []AddonSync `json:"history"`
+	// Operation is the workflow ID of the current or last sync, rollback or uninstall. OperationURL is its page in
+	// the Temporal UI, if the UI's address is known.
+	Operation    string `json:"operation,omitempty"`
+	OperationURL string `json:"operationURL,omitempty"`
 
 	// Warning lists problems that did not prevent the last sync.
 	Warning string `json:"warning"`
@@ -152,6 +156,11 @@ type AddonSync struct {
 	Subject string `json:"subject,omitempty"`
 	// CommitURL is the commit's page on its git host, if it has one.
 	CommitURL string `json:"commitURL,omitempty"`
+	// Workflow is the ID of the Temporal workflow that did the work. RunID is set if that is the add-on's own
+	// workflow and not an operation. WorkflowURL is its page in the Temporal UI, if the UI's address is known.
+	Workflow    string `json:"workflow,omitempty"`
+	RunID       string `json:"runID,omitempty"`
+	WorkflowURL string `json:"workflowURL,omitempty"`
 }
 
 // Plan is what a sync of an add-on would do. It holds no secret.

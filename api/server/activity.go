@@ -50,6 +50,11 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request) {
 	}
 	page := filter.Page(all)
 	s.addons.LinkCommits(ctx, page.Entries)
+
+	for i, e := range page.Entries {
+		page.Entries[i].WorkflowURL = s.Installation.TemporalUI.Workflow(e.Workflow, e.RunID)
+	}
+
 	if err != nil {
 		page.Warning = "the timeline is incomplete: " + err.Error()
 	}

@@ -18,6 +18,7 @@ import (
 	"example.com/fairlead/internal/pkg/health"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/temporalui"
 )
 
 // carriedOutLater matches the paths at which a change is only stored, for a workflow to carry out.
@@ -46,6 +47,8 @@ type Installation struct {
 	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
 	Providers entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
 	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
+	// TemporalUI links workflows. Its zero value links none.
+	TemporalUI temporalui.UI
 }
 
 // Health returns the state of the components. reporter is false while another replica is the

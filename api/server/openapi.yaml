@@ -1996,6 +1996,8 @@ components:
             lastSynced: {type: string, format: date-time}
             sync: {type: object, description: Progress of the current sync or uninstall.}
             history: {type: array, items: {$ref: "#/components/schemas/AddonSync"}, description: "The last 10 syncs, oldest first."}
+            operation: {type: string, description: "The workflow ID of the current or last sync, rollback or uninstall."}
+            operationURL: {type: string, description: "Its page in the Temporal UI, if the UI's address is known."}
             conditions: {type: array, items: {type: object}}
             risk: {type: string, description: Why the pending plan needs approval even without manualSync.}
             rejected: {type: string, description: "The fields of the pending plan that a followed cluster has rejected, and its reason."}
@@ -2019,6 +2021,9 @@ components:
         author: {type: string}
         subject: {type: string}
         commitURL: {type: string}
+        workflow: {type: string, description: The ID of the Temporal workflow that did the work.}
+        runID: {type: string, description: "Its run, if it is the add-on's own workflow and not an operation."}
+        workflowURL: {type: string, description: "Its page in the Temporal UI, if the UI's address is known."}
     ActivityPage:
       type: object
       required: [entries, more]
@@ -2048,6 +2053,9 @@ components:
         author: {type: string}
         subject: {type: string}
         commitURL: {type: string}
+        workflow: {type: string, description: The ID of the Temporal workflow that did the work.}
+        runID: {type: string, description: "Its run, if it is the add-on's own workflow and not an operation."}
+        workflowURL: {type: string, description: "Its page in the Temporal UI, if the UI's address is known."}
     ObjectHealth:
       allOf:
         - $ref: "#/components/schemas/ObjectRef"

@@ -42,12 +42,14 @@ spec:
       type: date
     - jsonPath: .status.health.status
       name: Health
-      priority: 1
       type: string
     - jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
       type: string
+    - jsonPath: .status.rollback.revision
+      name: Rolled-Back-To
+      type: integer
     name: v1alpha1
     schema:
       openAPIV3Schema:

@@ -113,7 +113,7 @@ func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 	m := &notify.Monitor{
 		Objects:   r.observedObjects(),
 		State:     client.ObjectKey{Namespace: r.addons.system, Name: r.manager.electionID() + "-alerts"},
-		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: r.consoleURL(),
+		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: r.consoleURL(), TemporalUI: r.temporalUI(),
 		Start: signaller.Notify, Now: time.Now, Log: r.log,
 	}
 	if r.stateDir != "" {

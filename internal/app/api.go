@@ -104,7 +104,7 @@ func (r *runner) addAPI(context.Context) error {
 			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
 			OwnTokenFile: r.ownTokenFile(), Providers: r.providerManager(), Receivers: r.receivers(),
 			Findings: shared(findingsMaxAge, r.findings()), Certificates: shared(certificatesMaxAge, r.certificates),
-			GatewayURL: r.gatewayURL,
+			GatewayURL: r.gatewayURL, TemporalUI: r.temporalUI(),
 		},
 	})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
@@ -36,6 +37,8 @@ type settings struct {
 	stateDir string
 	// alone is true if no other process can run a component of this installation.
 	alone bool
+	// retention, if set, is how long the starter makes Temporal retain closed runs.
+	retention time.Duration
 
 	providersFile   string
 	defaultProbeURL string

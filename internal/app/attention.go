@@ -84,6 +84,12 @@ func (r *runner) addNextAttempts(ctx context.Context, seen attention.Observation
 			}
 			described++
 			run, err := r.temporal.DescribeWorkflow(ctx, f.Workflow, "")
+
+			// During an operation, the child runs the activities.
+			if err == nil && len(run.RawResponse.GetPendingChildren()) > 0 {
+				run, err = r.temporal.DescribeWorkflow(ctx, run.RawResponse.GetPendingChildren()[0].GetWorkflowId(), "")
+			}
+
 			if err != nil {
 				continue
 			}

@@ -8,6 +8,7 @@ import (
 	"net"
 	"path/filepath"
 	"sync/atomic"
+	"time"
 
 	"github.com/spf13/pflag"
 	"k8s.io/client-go/rest"
@@ -29,6 +30,8 @@ type Environment struct {
 	TemporalNamespace string
 	// TemporalTLS, if set, authenticates to the local Temporal server.
 	TemporalTLS *tls.Config
+	// TemporalRetention is the starter's --temporal-retention.
+	TemporalRetention time.Duration
 	// Alone means that no other process uses these servers, so the components need no election.
 	Alone bool
 	// StateDir holds the lease journal, the add-on cache and the gateway's default CA.
@@ -102,6 +105,7 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 	s.rest, s.providersFile, s.defaultProbeURL = env.REST, env.ProvidersFile, env.ProbeURL
 	s.stateDir = env.StateDir
 	s.alone = env.Alone
+	s.retention = env.TemporalRetention
 	s.addons.cacheDir = filepath.Join(env.StateDir, "addons")
 	s.api.address, s.api.tokensFile = env.HTTPAddress, env.TokensFile
 	s.api.tls.certFile, s.api.tls.keyFile, s.api.local = env.CertFile, env.KeyFile, env.LocalListener

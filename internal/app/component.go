@@ -45,6 +45,10 @@ func Starter(f *pflag.FlagSet) *Component {
 	s.manager.addElectionFlags(f)
 	s.addons.addSystemFlag(f)
 	s.notify.addFlags(f)
+	s.console.addTemporalUIFlag(f)
+	f.DurationVar(&s.retention, "temporal-retention", 0,
+		"raise the Temporal namespace's retention to this `duration`, and delete its oldest closed runs beyond a fixed number; only for a namespace that nothing else uses (default: neither)")
+
 	return c
 }
 
@@ -67,7 +71,7 @@ func API(f *pflag.FlagSet) *Component {
 // Run connects to Kubernetes and Temporal and runs the component until ctx is canceled.
 func (c *Component) Run(ctx context.Context) error {
 	s := c.settings
-	if err := errors.Join(s.manager.check(), checkHTTPURL(flagWorkerURL, s.addons.workerURL)); err != nil {
+	if err := errors.Join(s.manager.check(), checkHTTPURL(flagWorkerURL, s.addons.workerURL), checkHTTPURL("temporal-ui-url", s.console.TemporalUI)); err != nil {
 		return err
 	}
 	var err error

@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/internal/console"
 	"example.com/fairlead/internal/gitops/checkout"
 	"example.com/fairlead/internal/lastrun"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/signin"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
@@ -44,8 +45,16 @@ type ConsoleSettings struct {
 // AddFlags registers the console's flags on f.
 func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.CatalogFile, "catalog", "", "YAML `file` of additional catalog entries; changes take effect immediately")
-	f.StringVar(&s.TemporalUI, "temporal-ui-url", "", "`URL` of the Temporal UI, for the console's workflow links")
+	s.addTemporalUIFlag(f)
 	s.oidc.AddFlags(f)
+}
+
+func (s *ConsoleSettings) addTemporalUIFlag(f *pflag.FlagSet) {
+	f.StringVar(&s.TemporalUI, "temporal-ui-url", "", "`URL` at which people open the Temporal UI, for links to workflows")
+}
+
+func (r *runner) temporalUI() temporalui.UI {
+	return temporalui.UI{URL: r.console.TemporalUI, Namespace: r.temporalOptions.Namespace}
 }
 
 // withConsole returns a handler that serves the console, and passes API requests on to `api`.
@@ -65,9 +74,9 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	return console.New(console.Options{
 		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
 		Local: r.gatewayOptions.APIURL != "", GatewayCA: ca, NoProxies: !r.manager.managesProxies(),
-		TemporalUI: s.TemporalUI, TemporalNamespace: r.temporalOptions.Namespace,
-		LastRun:   func(ctx context.Context, id string) string { return lastrun.Find(ctx, r.temporal, id) },
-		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
+		TemporalUI: r.temporalUI(),
+		LastRun:    func(ctx context.Context, id string) (string, string) { return lastrun.Find(ctx, r.temporal, id) },
+		LoginCode:  s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
 	})
 }
 

@@ -3,10 +3,12 @@ package app
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"example.com/fairlead/internal/pkg/health"
+	"example.com/fairlead/internal/retention"
 	"example.com/fairlead/starter"
 )
 
@@ -14,7 +16,7 @@ func (r *runner) addStarter(ctx context.Context) error {
 	limitHeapGrowth()
 	signaller := &starter.Signaller{Temporal: r.temporal}
 	heartbeat := manager.RunnableFunc(r.heartbeat(health.Starter)) // only the leader runs it
-	if err := errors.Join(r.addTimeline(), r.addMonitor(signaller, r.notify), r.mgr.Add(heartbeat)); err != nil {
+	if err := errors.Join(r.addTimeline(), r.addMonitor(signaller, r.notify), r.mgr.Add(heartbeat), r.addRetention()); err != nil {
 		return err
 	}
 	if r.manager.managesProxies() {
@@ -37,4 +39,20 @@ func (r *runner) addStarter(ctx context.Context) error {
 		}
 	}
 	return r.addSchedules()
+}
+
+// addRetention makes the elected starter maintain the workflow history, if --temporal-retention is set.
+func (r *runner) addRetention() error {
+	switch {
+	case r.retention < 0:
+		return fmt.Errorf("--temporal-retention %s is negative", r.retention)
+	case r.retention == 0:
+		return nil
+	}
+
+	return r.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+		retention.History{Temporal: r.temporal.WorkflowService(), Namespace: r.temporalOptions.Namespace}.Maintain(ctx, r.retention, r.log)
+
+		return nil
+	}))
 }

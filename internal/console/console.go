@@ -12,6 +12,7 @@ import (
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/signin"
 )
 
@@ -37,15 +38,15 @@ type Options struct {
 	Cluster client.Reader
 	// Namespaces limits the pools that are shown. Empty means all.
 	Namespaces []string
-	// TemporalUI is the base URL of workflow links. Empty hides them.
-	TemporalUI, TemporalNamespace string
+	// TemporalUI links workflows. Its zero value hides the links.
+	TemporalUI temporalui.UI
 	// Local is true if this process also runs the gateway. GatewayCA is then the chain of its CA, in DER.
 	Local     bool
 	GatewayCA [][]byte
 	// NoProxies hides the pages of an installation that manages only add-ons.
 	NoProxies bool
-	// LastRun returns the run that a workflow's link opens, or "" for the current one. It is required with TemporalUI.
-	LastRun func(ctx context.Context, workflowID string) string
+	// LastRun returns the workflow and run that an object's Workflow button opens. It is required with TemporalUI.
+	LastRun func(ctx context.Context, workflowID string) (id, runID string)
 	// LoginCode, if set, enables a single-use link, /login?code=LoginCode, that signs a browser in with
 	// LoginToken.
 	LoginCode, LoginToken string

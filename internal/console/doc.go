@@ -17,5 +17,5 @@
 //     valuesFrom.
 //
 // Pages update every two seconds, except in a background tab or while text is selected. The Workflow button opens the
-// last of up to 200 runs that changed something or had a failed activity.
+// last of up to 200 runs that changed something or had a failed activity, or the operation that this run started.
 package console

@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -82,7 +83,11 @@ func (c *console) parseTemplates() error {
 		"any":      func(c counts) bool { return c != counts{} },
 		"branch":   func(addon string, o client.ObjectHealth) branch { return branch{o, addon} },
 		"workflow": c.workflowLink,
-		"sweeps":   func(provider string) string { return c.temporalURL("schedules", wire.SweepID(provider)) },
+		"sweeps":   func(provider string) string { return c.TemporalUI.Schedule(wire.SweepID(provider)) },
+
+		"operations":  c.TemporalUI.Operations,
+		"run":         func(id, runID string) runLink { return runLink{id, c.TemporalUI.Workflow(id, runID)} },
+		"operationOf": func(annotations map[string]string) string { return annotations[temporalui.AnnotationWorkflow] },
 	}).ParseFS(assets, "templates/layout.html", "templates/parts.html", "templates/charts.html", "templates/egress.html")
 	if err != nil {
 		return err
@@ -179,11 +184,4 @@ func host(address string) string {
 		return u.Host
 	}
 	return ""
-}
-
-func (c *console) temporalURL(collection, id string) string {
-	if c.TemporalUI == "" {
-		return ""
-	}
-	return strings.TrimRight(c.TemporalUI, "/") + "/namespaces/" + url.PathEscape(c.TemporalNamespace) + "/" + collection + "/" + url.PathEscape(id)
 }

@@ -2,26 +2,25 @@ package console
 
 import "net/url"
 
+// runLink names a workflow on a page. URL is "" if no Temporal UI is configured.
+type runLink struct{ ID, URL string }
+
 // workflowLink returns the target of an object's Workflow button, or "" if no Temporal UI is configured. The run is
 // looked up only when the button is pressed, so that pages do not depend on Temporal.
 func (c *console) workflowLink(id string) string {
-	if c.TemporalUI == "" {
+	if c.TemporalUI.URL == "" {
 		return ""
 	}
 	return "/workflow?id=" + url.QueryEscape(id)
 }
 
-// openWorkflow redirects to the Temporal UI's page of the workflow's last run that did something.
+// openWorkflow redirects to the Temporal UI's page of the workflow's last operation, or a later run that did something.
 func openWorkflow(r *request) error {
 	id := r.Form.Get("id")
-	target := r.console.temporalURL("workflows", id)
-	if id == "" || target == "" {
+	if id == "" || r.console.TemporalUI.URL == "" {
 		return errNotFound
 	}
+
 	// The ID of an object's workflow has the object's UID, which only a user who may see the object knows.
-	if run := r.console.LastRun(r.Context(), id); run != "" {
-		// Name no tab. The UI then opens its timeline of the steps, which older versions do not have as a tab.
-		target += "/" + url.PathEscape(run)
-	}
-	return r.redirect(target)
+	return r.redirect(r.console.TemporalUI.Workflow(r.console.LastRun(r.Context(), id)))
 }

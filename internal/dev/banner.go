@@ -16,11 +16,16 @@ import (
 // example returns the path of an example manifest.
 func (o devOptions) example(name string) string { return filepath.Join(o.StateDir, "examples", name) }
 
-func (o devOptions) banner(stack *local.Stack, site string) string {
+func (o devOptions) banner(stack *local.Stack, site, operations string) string {
 	ui := stack.UIAddress
 	if ui == "" {
 		ui = "(not started: Temporal is external)"
 	}
+
+	if operations != "" {
+		ui += "\n  ... operations   " + operations
+	}
+
 	echo := stack.EchoURL
 	if stack.NodeEchoURL != "" {
 		echo += "\n  ... for pods     " + stack.NodeEchoURL

@@ -7,13 +7,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/deploy/local"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/server"
 	"example.com/fairlead/internal/server/upkeep"
 )
+
+// historyRetention is how long the stack's own Temporal retains closed runs. It is also the chart's.
+const historyRetention = 7 * 24 * time.Hour
 
 // devOptions are the flags of `fairlead dev`.
 type devOptions struct {
@@ -96,6 +101,13 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, site 
 	env.TargetCA = site.caFile
 	env.Console = o.Console
 	env.AnyGatewayPort = true
-	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url)) }
+
+	if o.TemporalAddress == "" {
+		env.TemporalRetention = historyRetention
+	}
+
+	operations := temporalui.UI{URL: o.Console.TemporalUI, Namespace: env.TemporalNamespace}.Operations()
+	env.OnReady = func() { report.PrintReady(o.consoleBanner() + o.banner(stack, site.url, operations)) }
+
 	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.Components.Run(ctx, env) })
 }

@@ -27,42 +27,64 @@ var routine = []string{
 	wire.ActivityPlanPool, wire.ActivityGitFetch, wire.ActivityGitAwait,
 }
 
-// Find returns the ID of the newest run that changed something or had a failed activity. If there is none, it returns
-// the last finished run. It returns "" for the current run, and if Temporal is unavailable.
-func Find(ctx context.Context, c client.Client, workflowID string) string {
+// Find returns the newest run that changed something or had a failed activity. If that run started operations, Find
+// returns the last of them instead. If there is no such run, it returns the last finished run. The run ID is "" for a
+// workflow's current run, and if Temporal is unavailable.
+func Find(ctx context.Context, c client.Client, workflowID string) (id, runID string) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var runID, finished string
+
+	var finished string
+
 	for range maxRuns {
-		acted, previous, err := read(ctx, c, workflowID, runID)
+		r, err := read(ctx, c, workflowID, runID)
 		if err != nil { // the run may be past the namespace's retention
 			break
 		}
-		if acted {
-			return runID
+
+		if r.operation != "" {
+			return r.operation, ""
 		}
+
+		if r.acted {
+			return workflowID, runID
+		}
+
 		finished = cmp.Or(finished, runID)
-		if previous == "" {
+
+		if r.previous == "" {
 			break
 		}
-		runID = previous
+
+		runID = r.previous
 	}
-	return finished
+
+	return workflowID, finished
 }
 
-// read reports whether a run did more than routine work, and returns the ID of the run before it.
-func read(ctx context.Context, c client.Client, workflowID, runID string) (acted bool, previous string, err error) {
+// run summarizes the history of a run.
+type run struct {
+	// acted is true if the run itself did more than routine work.
+	acted bool
+	// operation is the workflow ID of its last child, and previous the ID of the run before it.
+	operation, previous string
+}
+
+func read(ctx context.Context, c client.Client, workflowID, runID string) (r run, err error) {
 	events := c.GetWorkflowHistory(ctx, workflowID, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for events.HasNext() {
 		e, err := events.Next()
 		if err != nil {
-			return false, "", err
+			return run{}, err
 		}
-		previous = cmp.Or(previous, e.GetWorkflowExecutionStartedEventAttributes().GetContinuedExecutionRunId())
+
+		r.previous = cmp.Or(r.previous, e.GetWorkflowExecutionStartedEventAttributes().GetContinuedExecutionRunId())
+		r.operation = cmp.Or(e.GetChildWorkflowExecutionStartedEventAttributes().GetWorkflowExecution().GetWorkflowId(), r.operation)
+
 		activity := e.GetActivityTaskScheduledEventAttributes().GetActivityType().GetName()
-		if activity != "" && !slices.Contains(routine, activity) || e.GetEventType() == enumspb.EVENT_TYPE_ACTIVITY_TASK_FAILED {
-			return true, previous, nil
-		}
+		changes := activity != "" && !slices.Contains(routine, activity)
+		r.acted = r.acted || changes || e.GetEventType() == enumspb.EVENT_TYPE_ACTIVITY_TASK_FAILED
 	}
-	return false, previous, nil
+
+	return r, nil
 }

@@ -54,9 +54,26 @@ func slackMessageOf(group ...wire.Notification) slackMessage {
 		if n.Message != "" {
 			part += "```\n" + escapeSlack(n.Message) + "\n```\n"
 		}
-		parts = append(parts, part+"<"+strings.ReplaceAll(n.URL, "|", "%7C")+"|"+label+">")
+
+		parts = append(parts, part+slackLink(n.URL, label)+slackWorkflow(n))
 	}
 	return slackMessage{Text: strings.Join(parts, "\n\n")}
+}
+
+func slackLink(url, label string) string {
+	return "<" + strings.ReplaceAll(url, "|", "%7C") + "|" + label + ">"
+}
+
+// slackWorkflow returns the suffix that names a notification's operation.
+func slackWorkflow(n wire.Notification) string {
+	switch {
+	case n.WorkflowURL != "":
+		return " · workflow " + slackLink(n.WorkflowURL, escapeSlack(n.Workflow))
+	case n.Workflow != "":
+		return " · workflow `" + escapeSlack(n.Workflow) + "`"
+	}
+
+	return ""
 }
 
 // fitsSlack reports whether one message can hold a group and more notifications.

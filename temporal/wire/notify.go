@@ -24,6 +24,10 @@ type Notification struct {
 	Message   string    `json:"message"`
 	// URL is the object's page in the console.
 	URL string `json:"url"`
+	// Workflow is the ID of the operation that the alert is about, if any. WorkflowURL is its page in the Temporal
+	// UI, if the UI's address is known.
+	Workflow    string `json:"workflow,omitempty"`
+	WorkflowURL string `json:"workflowURL,omitempty"`
 }
 
 // Delivery is the input of WorkflowNotify and its activity.

@@ -17,8 +17,9 @@ import (
 // +kubebuilder:printcolumn:name="Waiting",type=string,JSONPath=`.status.summary.waitingFor`
 // +kubebuilder:printcolumn:name="Until",type=string,JSONPath=`.status.summary.until`
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
-// +kubebuilder:printcolumn:name="Health",type=string,JSONPath=`.status.health.status`,priority=1
+// +kubebuilder:printcolumn:name="Health",type=string,JSONPath=`.status.health.status`
 // +kubebuilder:printcolumn:name="Message",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`,priority=1
+// +kubebuilder:printcolumn:name="Rolled-Back-To",type=integer,JSONPath=`.status.rollback.revision`
 // +kubebuilder:validation:XValidation:rule="!has(oldSelf.status) || !has(oldSelf.status.sequence) || (has(self.status) && has(self.status.sequence) && self.status.sequence >= oldSelf.status.sequence)",message="status.sequence may not go backwards: the stored status is newer; read the object again"
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 63",message="the name of an add-on must be at most 63 characters, because it is used as a label value"
 // +kubebuilder:validation:XValidation:rule="!has(self.spec.source.helm) || (has(self.spec.releaseName) && size(self.spec.releaseName) > 0) || size(self.metadata.name) <= 53",message="the name is also the Helm release name, which is limited to 53 characters: set spec.releaseName"

@@ -24,7 +24,7 @@ func TestColumns(t *testing.T) {
 	}
 	a.Status = addons.AddonStatus{
 		Phase: addons.PhaseSynced, Revision: "web-1.2.3", Message: "as its source says",
-		Health: &addons.Health{Status: addons.HealthProgressing},
+		Health: &addons.Health{Status: addons.HealthProgressing}, Rollback: &addons.RollbackStatus{Revision: 2},
 		Conditions: []metav1.Condition{{
 			Type: addons.ConditionReady, Status: metav1.ConditionFalse, Reason: "Progressing", Message: "a pod waits", LastTransitionTime: metav1.Now(),
 		}},
@@ -53,12 +53,12 @@ func TestColumns(t *testing.T) {
 	for _, column := range table.ColumnDefinitions {
 		seen[column.Priority] = append(seen[column.Priority], column.Name)
 	}
-	if diff := cmp.Diff(map[int32][]string{0: {"Name", "Phase", "Namespace", "Revision", "Pending", "Waiting", "Until", "Age"}, 1: {"Health", "Message"}}, seen); diff != "" {
+	if diff := cmp.Diff(map[int32][]string{0: {"Name", "Phase", "Namespace", "Revision", "Pending", "Waiting", "Until", "Age", "Health", "Rolled-Back-To"}, 1: {"Message"}}, seen); diff != "" {
 		t.Errorf("columns by priority (-want +got):\n%s", diff)
 	}
 	cells := table.Rows[0].Cells
 	cells[7] = "any age"
-	if diff := cmp.Diff([]any{"columns", "Synced", "web", "web-1.2.3", nil, nil, nil, "any age", "Progressing", "a pod waits"}, cells); diff != "" {
+	if diff := cmp.Diff([]any{"columns", "Synced", "web", "web-1.2.3", nil, nil, nil, "any age", "Progressing", "a pod waits", 2.0}, cells); diff != "" {
 		t.Errorf("row of a status without a summary (-want +got):\n%s", diff)
 	}
 	until := metav1.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)

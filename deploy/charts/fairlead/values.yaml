@@ -67,15 +67,24 @@ temporal:
   # host:port of the frontend. If empty, the chart runs the evaluation server below.
   address: ""
   namespace: default
+  # Where people open the Temporal UI, for links. Default with the evaluation server: its port-forward, http://127.0.0.1:8233.
+  uiURL: ""
   apiKeySecret: "" # a Secret with the key api-key
   tls:
     enabled: false # implied by apiKeySecret and by each setting below
     caSecret: "" # a Secret with ca.crt; default: the public roots
     clientSecret: "" # a Secret with tls.crt and tls.key, for mTLS
     serverName: ""
-  # One unauthenticated server on SQLite. Workflow history is lost with its pod.
+  # One unauthenticated server on SQLite. It retains a week of workflow history.
   evaluation:
-    image: temporalio/temporal:1.7.0
+    image: temporalio/temporal:1.7.0 # another image starts with an empty database
+    # Without a volume, the history is lost with the pod. If neither a claim nor a class is named, there is a volume only
+    # if Helm finds a default StorageClass, and leases.volume uses it too. The chart's claim is deleted on uninstall.
+    volume:
+      enabled: true
+      existingClaim: ""
+      storageClass: ""
+      size: 4Gi
     service: {} # fields merged into the Service spec
     resources:
       requests: {cpu: 100m, memory: 256Mi}

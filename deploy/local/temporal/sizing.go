@@ -29,8 +29,9 @@ var smallServer = []string{
 	// This cache serves only replication.
 	"history.xdcCacheMaxSizeBytes=1",
 
-	// Namespaces are created before the server starts, and Fairlead uses none of the other features that these poll for.
-	`system.namespaceCacheRefreshInterval="1m"`,
+	// A run that closes before this refresh misses the retention that `fairlead dev` sets at its first start.
+	`system.namespaceCacheRefreshInterval="10s"`,
+	// Fairlead uses none of the features that these poll for.
 	`matching.nexusEndpointsRefreshInterval="10m"`,
 	// Zero, which should disable this, makes the server spin once a task queue is unloaded.
 	`matching.ephemeralDataUpdateInterval="1m"`,

@@ -13,6 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -99,6 +100,7 @@ func failedFinding(a *addons.Addon, repos credit.Repos) Finding {
 	f := Finding{
 		Type: SyncFailed, Active: true, Message: a.Status.Message, Since: failingSince(&a.Status), Commit: repos.Pending(a),
 		NextAttempt: timeOf(a.Status.NextTry), Remedy: "correct the cause or the definition; `fairlead addon sync " + a.Name + "` retries now",
+		Operation: failedOperation(&a.Status),
 	}
 	if a.Status.Phase == addons.PhaseBlocked {
 		f.Remedy = "`fairlead addon diff " + a.Name + "` names what blocks each object"
@@ -106,12 +108,28 @@ func failedFinding(a *addons.Addon, repos credit.Repos) Finding {
 	return f
 }
 
+// failedOperation returns the operation of a failing add-on, or "" if it failed outside one, as when its source cannot
+// be rendered.
+func failedOperation(s *addons.AddonStatus) string {
+	syncFailed := slices.ContainsFunc(s.History, func(e addons.HistoryEntry) bool {
+		return e.Workflow == s.Operation && e.Outcome == addons.OutcomeFailed
+	})
+	testsFailed := s.Tests != nil && s.Tests.Result == addons.TestsFailed
+
+	if syncFailed || testsFailed || s.Sync != nil {
+		return s.Operation
+	}
+
+	return ""
+}
+
 func rollbackFinding(a *addons.Addon, repos credit.Repos) Finding {
 	r := a.Status.Rollback
 	f := Finding{
 		Type: RolledBack, Active: true, Warning: r.Reason == "", Episode: fmt.Sprint(r.Revision, r.SourceHash), Commit: repos.Undone(a),
-		Message: text.Joined(fmt.Sprintf("rolled back to revision %d", r.Revision), r.Reason),
-		Remedy:  "fix or revert the change; `fairlead addon sync " + a.Name + "` would apply it again as it is",
+		Message:   text.Joined(fmt.Sprintf("rolled back to revision %d", r.Revision), r.Reason),
+		Remedy:    "fix or revert the change; `fairlead addon sync " + a.Name + "` would apply it again as it is",
+		Operation: temporalui.OperationIf(a.Status.Operation, "rollback"),
 	}
 	for _, e := range a.Status.History {
 		if e.Purpose == addons.PurposeRollback {

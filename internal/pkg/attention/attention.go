@@ -118,8 +118,10 @@ type Finding struct {
 	Title, Message, Retry, Remedy string
 	Since, NextAttempt            time.Time
 	Commit                        *api.CommitRef
-	// Workflow, if set, is the ID of the workflow whose pending activity has the time of the next attempt.
+	// Workflow, if set, is the ID of the workflow whose pending activity, or its child's, has the time of the next attempt.
 	Workflow string
+	// Operation, if set, is the workflow ID of the operation that the finding is about.
+	Operation string
 
 	// Episode distinguishes occurrences that each need their own notification, such as two plans awaiting approval.
 	Episode string

@@ -66,6 +66,7 @@ func explainPool(f Finding, p *crawl.ProxyPool, reason string, stuck *crawl.Prox
 		f.Message = fmt.Sprintf("%d of %d proxies are Ready; %s is %s", s.ReadyReplicas, s.DesiredReplicas, stuck.Name, member.Message)
 		f.Since, f.Retry, f.Workflow, f.Remedy = cmp.Or(f.Since, member.Since), member.Retry, member.Workflow, member.Remedy
 		f.NextAttempt = member.NextAttempt
+		f.Operation = member.Operation
 	}
 	return []Finding{f}
 }
@@ -109,6 +110,12 @@ func proxyFinding(p *crawl.Proxy, metered bool, now time.Time) Finding {
 	default:
 		f.Retry, f.Workflow = "within 5 minutes", wire.ProxyID(ref.Of(p))
 	}
+
+	// Once the instance runs, its operation has ended, and does not explain a failure.
+	if provisioned := p.Status.Condition(crawl.ConditionProvisioned); provisioned != nil && provisioned.Status != metav1.ConditionTrue {
+		f.Operation = p.Status.Operation
+	}
+
 	switch c.Reason {
 	case wire.ReasonQuota:
 		f.Remedy = "raise the provider's quota or capacity, or lower the number of proxies"

@@ -14,6 +14,7 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/crawl/replace"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
@@ -31,6 +32,7 @@ func Syncs(a *addons.Addon) []api.Activity {
 			Time: h.At.UTC(), Action: cmp.Or(actions[h.Purpose], api.ActionSync), Outcome: string(h.Outcome), Kind: "Addon", Name: a.Name,
 			Who: cmp.Or(h.Who, h.Author), Unverified: h.Who != "" && !h.Verified, Message: h.Message,
 			Revision: h.Revision, PlanHash: h.PlanHash, Commit: h.Commit, Author: h.Author, Subject: h.Subject,
+			Workflow: h.Workflow, RunID: h.RunID,
 		}
 	}
 	return entries
@@ -78,6 +80,8 @@ func entriesForDeletion(o client.Object, now time.Time) []api.Activity {
 		e.Who = cmp.Or(o.Annotations[AnnotationDeletedBy], directUser)
 	case *crawl.Proxy:
 		e.Kind, e.Pool, e.Message = "Proxy", o.Labels[crawl.LabelPool], "deleted"
+		e.Workflow = temporalui.OperationIf(o.Status.Operation, "delete")
+
 		if o.Retired() {
 			e.Who, e.Message = "", "drained and deleted by its pool"
 		}
@@ -151,11 +155,11 @@ func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
 
 func lastApproval(a *addons.Addon, now time.Time) api.Activity {
 	if s := a.Status.Sync; s != nil && s.Who != "" {
-		return api.Activity{Time: now, Who: s.Who, Unverified: !s.Verified, PlanHash: s.PlanHash, Revision: a.Status.Revision}
+		return api.Activity{Time: now, Who: s.Who, Unverified: !s.Verified, PlanHash: s.PlanHash, Revision: a.Status.Revision, Workflow: a.Status.Operation}
 	}
 	for _, h := range slices.Backward(a.Status.History) {
 		if h.Who != "" {
-			return api.Activity{Time: h.At.UTC(), Who: h.Who, Unverified: !h.Verified, PlanHash: h.PlanHash, Revision: h.Revision}
+			return api.Activity{Time: h.At.UTC(), Who: h.Who, Unverified: !h.Verified, PlanHash: h.PlanHash, Revision: h.Revision, Workflow: h.Workflow, RunID: h.RunID}
 		}
 	}
 	return api.Activity{}
@@ -192,6 +196,8 @@ func replacement(p *crawl.Proxy, now time.Time) api.Activity {
 	if c := p.Status.Condition(crawl.ConditionProvisioned); c != nil {
 		e.Message = c.Message
 	}
+
+	e.Workflow = temporalui.OperationIf(p.Status.Operation, "replace")
 	request := p.Annotations[crawl.AnnotationReplace]
 	if request != "" && request != p.Status.ObservedReplace && !strings.HasPrefix(request, wire.BansPrefix) && !strings.HasPrefix(request, wire.MaxAgePrefix) {
 		e.Who = cmp.Or(strings.TrimPrefix(replace.Requester(p), "API client "), directUser)

@@ -113,7 +113,7 @@ func (f Filter) matchesText(e *api.Activity) bool {
 	if len(f.searchTerms) == 0 {
 		return true
 	}
-	text := strings.ToLower(strings.Join([]string{e.Action, e.Outcome, e.Kind, e.Namespace + "/" + e.Name, e.Pool, e.Who, e.Message, e.Revision, e.Commit, e.Author, e.Subject}, " "))
+	text := strings.ToLower(strings.Join([]string{e.Action, e.Outcome, e.Kind, e.Namespace + "/" + e.Name, e.Pool, e.Who, e.Message, e.Revision, e.Commit, e.Author, e.Subject, e.Workflow}, " "))
 	return !slices.ContainsFunc(f.searchTerms, func(word string) bool { return !strings.Contains(text, word) })
 }
 

@@ -189,6 +189,7 @@ func summarize(entries []api.Activity) (out []api.Activity) {
 				group = slices.Compact(slices.Sorted(slices.Values(group)))
 			}
 			e.Name, e.Count, e.Message = "", len(group), text.Joined(wire.NameList(group, len(group)), e.Message)
+			e.Workflow = "" // each proxy has its own
 			out = append(out, e)
 		}
 	}

@@ -276,3 +276,17 @@ func TestAFreezeIsStoredAtOnceAndACooldownWithTheNextBatch(t *testing.T) {
 		}
 	})
 }
+
+func TestEntriesNameOnlyTheirOwnOperation(t *testing.T) {
+	w := newTestEnv(t)
+	p := member("a")
+	p.Status = crawl.ProxyStatus{Phase: crawl.PhaseReplacing, Operation: "proxy/crawl/a/replace/2-u"}
+	w.OnUpdate(member("a"), p)
+	w.OnDelete(p)
+	w.want("q=replace/2-u", `replacement eu/a by "": `)
+
+	p = member("b")
+	p.Status.Operation = "proxy/crawl/b/delete/3-u"
+	w.OnDelete(p)
+	w.want("q=delete/3-u", `removal eu/b by "Kubernetes API": deleted`)
+}

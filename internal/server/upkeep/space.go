@@ -3,7 +3,6 @@ package upkeep
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -14,8 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/api/workflowservice/v1"
+
+	"example.com/fairlead/internal/retention"
 )
 
 const (
@@ -25,8 +25,6 @@ const (
 	resetPause = time.Hour
 	// trimPause lets Temporal carry out the deletions, which it queues, before the size is judged again.
 	trimPause = time.Minute
-	// closedRuns names TemporalNamespaceDivision, because Temporal otherwise hides the runs of its Schedules.
-	closedRuns = "ExecutionStatus != 'Running' AND (TemporalNamespaceDivision IS NULL OR TemporalNamespaceDivision IS NOT NULL)"
 )
 
 // Space bounds Temporal's database, and deletes disposable files while the disk is almost full.
@@ -112,31 +110,10 @@ func (s *Space) disposable() (paths []string) {
 func (s *Space) trim(ctx context.Context, fraction float64) error {
 	ctx, cancel := context.WithTimeout(ctx, trimPause) // the next round continues
 	defer cancel()
-	closed, err := s.Temporal.CountWorkflowExecutions(ctx, &workflowservice.CountWorkflowExecutionsRequest{Namespace: s.Namespace, Query: closedRuns})
-	if err != nil {
-		return fmt.Errorf("count Temporal's closed runs: %w", err)
-	}
-	retain := int(fraction * float64(closed.GetCount()))
-	// Temporal lists the newest first, and supports no other order.
-	request := &workflowservice.ListWorkflowExecutionsRequest{Namespace: s.Namespace, Query: closedRuns, PageSize: 1000}
-	for {
-		page, err := s.Temporal.ListWorkflowExecutions(ctx, request)
-		if err != nil {
-			return fmt.Errorf("list Temporal's closed runs: %w", err)
-		}
-		skipped := min(retain, len(page.GetExecutions()))
-		retain -= skipped
-		for _, run := range page.GetExecutions()[skipped:] {
-			_, err := s.Temporal.DeleteWorkflowExecution(ctx, &workflowservice.DeleteWorkflowExecutionRequest{Namespace: s.Namespace, WorkflowExecution: run.GetExecution()})
-			if _, gone := errors.AsType[*serviceerror.NotFound](err); err != nil && !gone {
-				return fmt.Errorf("delete a closed run of workflow %s: %w", run.GetExecution().GetWorkflowId(), err)
-			}
-		}
-		request.NextPageToken = page.GetNextPageToken()
-		if len(request.NextPageToken) == 0 {
-			return nil
-		}
-	}
+
+	history := retention.History{Temporal: s.Temporal, Namespace: s.Namespace}
+
+	return history.Trim(ctx, retention.ClosedRuns, func(count int) int { return int(fraction * float64(count)) })
 }
 
 // databaseSize returns the size of a SQLite file and of its pages in use, as of the last checkpoint. The offsets are

@@ -17,6 +17,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/retention"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
@@ -58,7 +59,7 @@ func TestOldestClosedRunsAreDeletedAboveTheLimit(t *testing.T) {
 		}
 	}
 	eventually.Until(t, "the closed runs are listed", func() bool {
-		closed, err := c.CountWorkflow(t.Context(), &workflowservice.CountWorkflowExecutionsRequest{Query: closedRuns})
+		closed, err := c.CountWorkflow(t.Context(), &workflowservice.CountWorkflowExecutionsRequest{Query: retention.ClosedRuns})
 		return err == nil && closed.GetCount() == 4
 	})
 	deleted := &deletions{WorkflowServiceClient: c.WorkflowService()}

@@ -6,13 +6,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/pkg/temporalui"
 )
 
 // syncView is a finished sync.
 type syncView struct {
 	addons.HistoryEntry
 
-	CommitURL string `json:"commitURL,omitempty"`
+	CommitURL   string `json:"commitURL,omitempty"`
+	WorkflowURL string `json:"workflowURL,omitempty"`
 }
 
 // repos returns what links commits. If the GitSyncs cannot be read, their commits have no links.
@@ -37,9 +39,19 @@ func (d *addonDetails) addCommits(a *addons.Addon, repos credit.Repos) {
 	}
 	for _, e := range a.Status.History {
 		revisions = append(revisions, e.Revision)
-		d.History = append(d.History, syncView{e, repos.URL(a, e.Commit)})
+		d.History = append(d.History, syncView{HistoryEntry: e, CommitURL: repos.URL(a, e.Commit)})
 	}
 	d.Origins = repos.Origins(a, revisions...)
+}
+
+// addWorkflows links the operation and the history that addCommits has added.
+func (d *addonDetails) addWorkflows(a *addons.Addon, ui temporalui.UI) {
+	d.Operation = a.Status.Operation
+	d.OperationURL = ui.Workflow(d.Operation, "")
+
+	for i, e := range d.History {
+		d.History[i].WorkflowURL = ui.Workflow(e.Workflow, e.RunID)
+	}
 }
 
 // LinkCommits sets CommitURL of the timeline entries whose add-on still exists.

@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/internal/outdated"
 	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/timeline"
 )
 
@@ -38,6 +39,7 @@ type Options struct {
 	GitBase                string
 	Git                    gitops.Editor
 	Charts                 *outdated.Tracker
+	TemporalUI             temporalui.UI
 
 	// Plan returns the plan that the status refers to, or ErrNoPlan.
 	Plan      func(context.Context, *addons.Addon) (api.Plan, error)
@@ -78,7 +80,7 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	o := a.options
 	route := func(pattern string, h httpapi.Handler) { r.Handle(pattern, serve(a.guard(h))) }
 
-	view := views{a.store, a.syncs, o.Charts}
+	view := views{a.store, a.syncs, o.Charts, o.TemporalUI}
 	route("GET /v1/addons", view.listAddons)
 	route("GET /v1/addons/{name}", view.getAddon)
 	route("GET /v1/chart-versions", view.listChartVersions)

@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/outdated"
+	"example.com/fairlead/internal/pkg/temporalui"
 )
 
 // addonView is an add-on in a list.
@@ -90,6 +91,10 @@ type addonDetails struct {
 	// History has the newest sync last.
 	History    []syncView         `json:"history"`
 	Conditions []metav1.Condition `json:"conditions"`
+	// Operation is the workflow ID of the current or last sync, rollback or uninstall. OperationURL is its page in
+	// the Temporal UI, if the UI's address is known.
+	Operation    string `json:"operation,omitempty"`
+	OperationURL string `json:"operationURL,omitempty"`
 
 	// Risk explains why the pending plan needs approval even without manualSync.
 	Risk string `json:"risk,omitempty"`
@@ -110,6 +115,7 @@ type views struct {
 	store  store
 	syncs  gitSyncs
 	charts *outdated.Tracker
+	ui     temporalui.UI
 }
 
 func (h views) listAddons(w http.ResponseWriter, r *http.Request) error {
@@ -140,6 +146,7 @@ func (h views) getAddon(w http.ResponseWriter, r *http.Request) error {
 	}
 	details := detailsOfAddon(addon)
 	details.addCommits(addon, h.syncs.repos(r.Context()))
+	details.addWorkflows(addon, h.ui)
 	details.NewerVersion = h.newerVersion(addon)
 	if details.Dependents, err = h.store.dependents(r.Context(), addon.Name); err != nil {
 		return err

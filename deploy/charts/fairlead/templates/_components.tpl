@@ -15,6 +15,12 @@ args:
   {{- with include "fairlead.consoleURL" . }}
   - {{ print "--console-url=" . | quote }}
   {{- end }}
+  {{- with include "fairlead.temporalUI" . }}
+  - {{ print "--temporal-ui-url=" . | quote }}
+  {{- end }}
+  {{- if not .Values.temporal.address }}
+  - --temporal-retention=168h
+  {{- end }}
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes: {{- include "fairlead.controllerVolumes" . | nindent 2 }}
@@ -86,6 +92,9 @@ args:
   {{- end }}
   {{- if $oidc.issuer }}
   {{- include "fairlead.oidcArgs" . | nindent 2 }}
+  {{- end }}
+  {{- with include "fairlead.temporalUI" . }}
+  - {{ print "--temporal-ui-url=" . | quote }}
   {{- end }}
 ports: {http: 8090}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
@@ -179,6 +188,35 @@ volumes: {
 {{- define "fairlead.consoleURL" -}}
 {{- if .Values.consoleURL }}{{ trimSuffix "/" .Values.consoleURL }}
 {{- else if .Values.ingress.enabled }}http{{ if .Values.ingress.tlsSecret }}s{{ end }}://{{ .Values.ingress.host }}
+{{- end }}
+{{- end }}
+
+{{/* Empty if the address of the Temporal UI is not known. */}}
+{{- define "fairlead.temporalUI" -}}
+{{- if .Values.temporal.uiURL }}{{ .Values.temporal.uiURL }}
+{{- else if not .Values.temporal.address }}http://127.0.0.1:8233
+{{- end }}
+{{- end }}
+
+{{/*
+The claim of the evaluation server, or empty. A claim that cannot bind would stop Temporal, so by default there is one
+only if the leases already depend on a default StorageClass that provisions volumes. An earlier claim stays in use.
+The values are absent after `helm upgrade --reuse-values` from an older chart.
+*/}}
+{{- define "fairlead.temporalClaim" -}}
+{{- $volume := .Values.temporal.evaluation.volume | default dict }}
+{{- $name := print (include "fairlead.name" .) "-temporal" }}
+{{- $leases := .Values.leases }}
+{{- if not (dig "enabled" true $volume) }}
+{{- else if $volume.existingClaim }}{{ $volume.existingClaim }}
+{{- else if or $volume.storageClass (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name) }}{{ $name }}
+{{- else if not (or $leases.postgres.secret $leases.volume.existingClaim $leases.volume.storageClass) }}
+{{- $provisions := false }}
+{{- range (lookup "storage.k8s.io/v1" "StorageClass" "" "").items }}
+{{- $default := eq (dig "metadata" "annotations" "storageclass.kubernetes.io/is-default-class" "" .) "true" }}
+{{- if and $default (ne .provisioner "kubernetes.io/no-provisioner") }}{{ $provisions = true }}{{ end }}
+{{- end }}
+{{- if $provisions }}{{ $name }}{{ end }}
 {{- end }}
 {{- end }}
 

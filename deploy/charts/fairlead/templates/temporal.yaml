@@ -4,6 +4,21 @@
 {{- end }}
 {{- $id := list . "temporal" }}
 {{- $values := .Values.temporal.evaluation }}
+{{- $volume := $values.volume | default dict }}
+{{- $claim := include "fairlead.temporalClaim" . }}
+{{- if and $claim (not $volume.existingClaim) }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {{- include "fairlead.metadata" $id | nindent 2 }}
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with $volume.storageClass }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+  resources:
+    requests: {storage: {{ $volume.size | default "4Gi" | quote }}}
+---
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "fairlead.metadata" $id | nindent 2 }}
@@ -26,7 +41,12 @@ spec:
             - start-dev
             - --ip=0.0.0.0
             - --ui-ip=127.0.0.1
+            {{- if $claim }}
+            {{- /* The server does not migrate its database, so each image has its own. */}}
+            - --db-filename=/data/temporal-{{ sha256sum $values.image | trunc 8 }}.db
+            {{- else }}
             - --db-filename=/tmp/temporal.db
+            {{- end }}
             - --sqlite-pragma=journal_mode=WAL
             - --sqlite-pragma=synchronous=NORMAL
             - {{ print "--namespace=" .Values.temporal.namespace | quote }}
@@ -42,8 +62,14 @@ spec:
           securityContext: {{- include "fairlead.containerSecurity" . | nindent 12 }}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
+            {{- if $claim }}
+            - {name: data, mountPath: /data}
+            {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- with $claim }}
+        - {name: data, persistentVolumeClaim: {claimName: {{ quote . }}}}
+        {{- end }}
 ---
 apiVersion: v1
 kind: Service
