@@ -209,6 +209,7 @@ linters:
           files: ["**/temporal/wire/**", "!$test"]
           allow:
             - $gostd
+            - go.temporal.io/sdk/converter$ # for payloads that people type
             - go.temporal.io/sdk/temporal$
           deny:
             - {pkg: example.com/fairlead, desc: "a change in another package must not alter workflow histories: copy the type into temporal/wire"}

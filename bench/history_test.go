@@ -63,6 +63,7 @@ func historySince(ctx context.Context, c temporalclient.Client, id string, m mar
 		all = append(all, events...)
 		run = next
 	}
+
 	return all, nil
 }
 

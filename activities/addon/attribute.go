@@ -86,7 +86,9 @@ func previousRevision(history []addons.HistoryEntry, orFailed bool) (revision st
 
 // describeCause describes the commit that causes a sync of the given revision. It returns "" if there is none.
 func describeCause(o *addons.Addon, revision string) string {
-	switch id, changed := credit.Causing(o, o.Status.History, revision), credit.Of(o); id {
+	changed := credit.Of(o)
+
+	switch id := credit.Causing(o, o.Status.History, revision); id {
 	case "":
 		return ""
 	case changed.ID:

@@ -47,6 +47,7 @@ object, which may have been deleted. A pool's name includes its members.`,
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), page)
 		}
+
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "ACTION", "OUTCOME", "OBJECT", "WHO", "MESSAGE", "WORKFLOW")
 		for _, e := range page.Entries {
 			cause := formatApprover(client.AddonSync{Who: cmp.Or(e.Who, "automatic"), Verified: !e.Unverified})

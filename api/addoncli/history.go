@@ -38,6 +38,7 @@ WORKFLOW names the sync in Temporal, with a link if the API knows the UI's addre
 				History []client.AddonSync `json:"history"`
 			}{a.History})
 		}
+
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE", "WORKFLOW")
 		for _, h := range a.History {
 			t.Row(formatTime(h.At), cell(a.Origin(h.Revision).ID), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message))+linkOf(h.CommitURL),

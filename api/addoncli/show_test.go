@@ -117,6 +117,7 @@ func TestHistoryHasTheNewestFirst(t *testing.T) {
 			entry(2, "storage-1.2.3", func(h *addons.HistoryEntry) { h.Who, h.Outcome, h.Message = "kubectl", addons.OutcomeStopped, "moved" }),
 		}
 	}))
+
 	want := `WHEN                   REVISION        PLAN            WHO                    OUTCOME     MESSAGE     WORKFLOW
 2026-03-01 14:00:00Z   storage-1.2.3   0123456789ab…   kubectl (unverified)   Stopped     moved       -
 2026-03-01 13:00:00Z   storage-1.2.2   0123456789ab…   anna                   Succeeded   3 created   -

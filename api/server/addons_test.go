@@ -172,7 +172,11 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.History[0].Commit, a.Status.History[1].Purpose = "1234", addons.PurposeRollback
 		a.Status.History[0].Revision = strings.Repeat("5", 40)
 		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging", Until: a.Status.NextTry}
+		a.Status.Operation = "addon/demo/sync/1-3f9a1c2e"
 	}))
+	w.options.Installation.TemporalUI.URL = "https://temporal.example"
+	w.build()
+
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")
 	got := r.object(t)
 	spec, _ := got["spec"].(map[string]any)

@@ -143,6 +143,7 @@ func (p *Player) history(id, run string) *historypb.History {
 	p.T.Helper()
 	ctx, cancel := context.WithTimeout(p.T.Context(), time.Minute)
 	defer cancel()
+
 	history, err := Read(ctx, p.Client, id, run)
 	if err != nil {
 		p.T.Fatal(err)

@@ -39,7 +39,10 @@ func ParseSync(payload SyncPayload) SyncInput {
 
 	_ = json.Unmarshal(data, &fields) // other payloads have no keys
 
-	for _, key := range slices.Sorted(maps.Keys(fields)) {
+	//workflowcheck:ignore the keys are sorted
+	keys := slices.Sorted(maps.Keys(fields))
+
+	for _, key := range keys {
 		if !slices.Contains([]string{"plan", "who", "addon"}, strings.ToLower(key)) {
 			unknown = append(unknown, key)
 		}

@@ -114,13 +114,6 @@ func (b *browser) value(name string) string {
 	return browse(b, chromedp.Evaluate[string](fmt.Sprintf(`document.getElementsByName(%q)[0].value`, name)))
 }
 
-// capture opens a page, waits until it shows all words, and saves a screenshot.
-func (b *browser) capture(page, picture string, words ...string) {
-	b.t.Helper()
-	b.open(page, words...)
-	b.screenshot(picture)
-}
-
 func (b *browser) screenshot(file string) {
 	b.t.Helper()
 	if err := os.WriteFile(file, browse(b, chromedp.FullScreenshot(100)), 0o600); err != nil {

@@ -227,6 +227,7 @@ func (o *fake) register(env registry) {
 	})
 	add(wire.ActivityAddonAsk, func(_ context.Context, in wire.SyncInput) error {
 		err := o.do(wire.ActivityAddonAsk)
+
 		if in.Refusal != "" {
 			return failure(wire.FailurePermanent)
 		}

@@ -92,15 +92,18 @@ func (r *run) requestedPlan(req wire.SyncInput) string {
 func (r *run) writeSyncRequests(ctx workflow.Context) error {
 	for _, req := range r.syncRequests {
 		req.Addon = r.addon
+
 		err := workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		if err != nil {
 			workflow.GetLogger(ctx).Warn("cannot record the sync request", "plan", req.Plan, "error", err)
 		}
 	}
 	r.syncRequests = nil
+
 	return nil
 }
 
@@ -128,6 +131,7 @@ func (r *run) handleSync(ctx workflow.Context) error {
 		}
 		return nil
 	}
+
 	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, handle, workflow.UpdateHandlerOptions{
 		Validator:   validate,
 		Description: `Approves a plan. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status`,

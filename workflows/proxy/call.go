@@ -125,7 +125,8 @@ func (r *run) applyResult(ctx workflow.Context, s Step, seen wire.Instance, err 
 	rec := r.state.find(s.Entry)
 	switch s.Kind {
 	case Prepare:
-		rec.Prepared, rec.PreparedWith = true, r.claimed.ProviderConfig
+		rec.Prepared = true
+		rec.PreparedWith = r.claimed.ProviderConfig
 	case Create:
 		r.state.recordCreate(rec, seen, workflow.Now(ctx))
 		r.createEnded(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})

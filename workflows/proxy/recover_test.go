@@ -105,6 +105,7 @@ func (p *player) awaitRegularActivity() (events []enumspb.EventType) {
 // events returns the types of the creation's events.
 func (p *player) events() (types []enumspb.EventType) {
 	p.T.Helper()
+
 	h, err := historytest.Read(p.T.Context(), p.Client, p.operationID(wire.WorkflowProxyCreate, 1), "")
 	if err != nil {
 		p.T.Fatal(err)

@@ -32,6 +32,8 @@ const (
 	whoBytes         = 253
 	// nameBytes is enough for a commit ID, a render digest or a release description.
 	nameBytes = 64
+	// workflowBytes is enough for a workflow ID with the longest name of an Addon.
+	workflowBytes = 400
 
 	objectsBytes  = 70 << 10
 	previewBytes  = 64 << 10
@@ -51,6 +53,7 @@ const Cut = " … (cut)"
 func (s *AddonStatus) Fit() {
 	s.Message = truncate(s.Message, longMessageBytes)
 	s.Warning = truncate(s.Warning, longMessageBytes)
+	s.Operation = truncate(s.Operation, workflowBytes)
 	s.Revision = truncate(s.Revision, reasonBytes)
 	if s.Health != nil {
 		s.Health.Message = truncate(s.Health.Message, messageBytes)
@@ -73,6 +76,8 @@ func (s *AddonStatus) Fit() {
 		e := &s.History[i]
 		e.Revision, e.Who, e.Message = truncate(e.Revision, reasonBytes), truncate(e.Who, whoBytes), truncate(e.Message, messageBytes)
 		e.Commit, e.Author, e.Subject = truncate(e.Commit, nameBytes), truncate(e.Author, nameBytes), truncate(e.Subject, 2*nameBytes)
+		e.Workflow = truncate(e.Workflow, workflowBytes)
+		e.RunID = truncate(e.RunID, nameBytes)
 	}
 	s.History = last(s.History, maxHistory, historyBytes)
 }

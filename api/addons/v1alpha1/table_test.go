@@ -53,6 +53,7 @@ func TestColumns(t *testing.T) {
 	for _, column := range table.ColumnDefinitions {
 		seen[column.Priority] = append(seen[column.Priority], column.Name)
 	}
+
 	if diff := cmp.Diff(map[int32][]string{0: {"Name", "Phase", "Namespace", "Revision", "Pending", "Waiting", "Until", "Age", "Health", "Rolled-Back-To"}, 1: {"Message"}}, seen); diff != "" {
 		t.Errorf("columns by priority (-want +got):\n%s", diff)
 	}

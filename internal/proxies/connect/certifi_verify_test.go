@@ -37,6 +37,7 @@ func TestCertifiNamesTheBundle(t *testing.T) {
 
 	for _, args := range [][]string{{"-m", "certifi"}, {"-m", "requests.certs"}, {"-c", importFromThreads}} {
 		python := exec.CommandContext(t.Context(), filepath.Join(filepath.Dir(scrapy), "python"), args...) // #nosec G204 -- fixed scripts
+		python.Dir = t.TempDir()
 		python.Env = []string{"PYTHONPATH=" + dir}
 
 		out, err := python.Output()
