@@ -174,6 +174,7 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 		a.Status.Hold = &addons.Hold{Cause: addons.HoldRejected, Message: "commit 1234 failed in staging", Until: a.Status.NextTry}
 		a.Status.Operation = "addon/demo/sync/1-3f9a1c2e"
 	}))
+	w.options.Installation = &server.Installation{}
 	w.options.Installation.TemporalUI.URL = "https://temporal.example"
 	w.build()
 

@@ -105,13 +105,14 @@ func (h History) extend(ctx context.Context, period time.Duration) error {
 	return nil
 }
 
-// bound limits each class of closed runs separately, so that neither sweeps nor a large import displace an operation.
+// bound limits each class of closed runs separately, so that sweeps, a large import or rotating proxies displace no sync.
 func (h History) bound(ctx context.Context, runs, sweeps int) error {
 	operationTypes := temporalui.OperationTypes()
 
 	return errors.Join(
 		h.Trim(ctx, ClosedRuns+" AND WorkflowType IN "+sweepTypes, atMost(sweeps)),
-		h.Trim(ctx, ClosedRuns+" AND WorkflowType IN "+operationTypes, atMost(runs)),
+		h.Trim(ctx, ClosedRuns+" AND WorkflowType IN "+temporalui.List(wire.AddonOperations()), atMost(runs)),
+		h.Trim(ctx, ClosedRuns+" AND WorkflowType IN "+temporalui.List(wire.ProxyOperations()), atMost(runs)),
 		h.Trim(ctx, ClosedRuns+" AND WorkflowType NOT IN "+sweepTypes+" AND WorkflowType NOT IN "+operationTypes, atMost(runs)),
 	)
 }

@@ -47,7 +47,7 @@ func TestNewerRunsOfOtherClassesDisplaceNoOperation(t *testing.T) {
 	c := localtest.DialTemporal(t, address, namespace)
 
 	// Of each type, the oldest run stays open.
-	for _, kind := range []string{wire.WorkflowAddonSync, wire.WorkflowProxy, wire.WorkflowSweep} {
+	for _, kind := range []string{wire.WorkflowAddonSync, wire.WorkflowProxyCreate, wire.WorkflowProxy, wire.WorkflowSweep} {
 		for i := range 4 {
 			run, err := c.ExecuteWorkflow(t.Context(), client.StartWorkflowOptions{ID: fmt.Sprint(kind, i), TaskQueue: "unserved"}, kind)
 			check(t, err)
@@ -58,16 +58,16 @@ func TestNewerRunsOfOtherClassesDisplaceNoOperation(t *testing.T) {
 		}
 	}
 
-	awaitList(t, c, ClosedRuns, "Proxy1", "Proxy2", "Proxy3", "Sweep1", "Sweep2", "Sweep3", "SyncAddon1", "SyncAddon2", "SyncAddon3")
+	awaitList(t, c, ClosedRuns, "CreateProxy1", "CreateProxy2", "CreateProxy3", "Proxy1", "Proxy2", "Proxy3", "Sweep1", "Sweep2", "Sweep3", "SyncAddon1", "SyncAddon2", "SyncAddon3")
 
 	link, err := url.Parse(temporalui.UI{URL: "http://ui", Namespace: namespace}.Operations())
 	check(t, err)
-	awaitList(t, c, link.Query().Get("query"), "SyncAddon0", "SyncAddon1", "SyncAddon2", "SyncAddon3")
+	awaitList(t, c, link.Query().Get("query"), "CreateProxy0", "CreateProxy1", "CreateProxy2", "CreateProxy3", "SyncAddon0", "SyncAddon1", "SyncAddon2", "SyncAddon3")
 
 	service := &deletions{WorkflowServiceClient: c.WorkflowService()}
 	check(t, History{service, namespace}.bound(t.Context(), 2, 1))
 
-	if want := []string{"Sweep2", "Sweep1", "SyncAddon1", "Proxy1"}; !slices.Equal(service.ids, want) {
+	if want := []string{"Sweep2", "Sweep1", "SyncAddon1", "CreateProxy1", "Proxy1"}; !slices.Equal(service.ids, want) {
 		t.Errorf("deleted %q, want %q", service.ids, want)
 	}
 }

@@ -17,7 +17,9 @@ var (
 	// wordPattern matches the words of JSON text. It also matches escapes, so that none becomes part of a word.
 	wordPattern = regexp.MustCompile(`\\u....|\\.|[0-9a-z]+`)
 	// planKeyPattern matches the unknown keys that are meant to name a plan.
-	planKeyPattern = regexp.MustCompile(`(?i)^(plan[-_ ]?(hash|id)|hash|approve)$`)
+	planKeyPattern = regexp.MustCompile(`(?i)^(plan[-_ ]?(hash|id)|hash)$`)
+	// shortHashPattern matches a hash as `fairlead addon history` prints it.
+	shortHashPattern = regexp.MustCompile(`^[0-9a-v]{12}$`)
 )
 
 // SyncPayload is the payload of SignalSync or UpdateSync as it was sent. People type it, so it may be anything.
@@ -43,13 +45,15 @@ func ParseSync(payload SyncPayload) SyncInput {
 	keys := slices.Sorted(maps.Keys(fields))
 
 	for _, key := range keys {
-		if !slices.Contains([]string{"plan", "who", "addon"}, strings.ToLower(key)) {
-			unknown = append(unknown, key)
+		if slices.Contains([]string{"plan", "who", "addon"}, strings.ToLower(key)) {
+			continue
 		}
+
+		unknown = append(unknown, key)
 
 		// A truncated hash must match no plan, instead of any plan.
 		var value string
-		if planKeyPattern.MatchString(key) && json.Unmarshal(fields[key], &value) == nil && value != "" {
+		if json.Unmarshal(fields[key], &value) == nil && value != "" && (planKeyPattern.MatchString(key) || isShortHash(value)) {
 			hashes = append(hashes, strings.ToLower(strings.TrimSpace(value)))
 		}
 	}
@@ -76,4 +80,9 @@ func DecodeSync(payload SyncPayload) (req SyncInput, ok bool) {
 	err := converter.GetDefaultDataConverter().FromPayload(payload.Payload(), &known)
 
 	return SyncInput{Plan: known.Plan, Who: known.Who}, err == nil
+}
+
+// isShortHash tells a shortened hash from a word, which has no digit, and from a commit ID, which has no letter after f.
+func isShortHash(value string) bool {
+	return shortHashPattern.MatchString(value) && strings.ContainsAny(value, "0123456789") && strings.Trim(value, "0123456789abcdef") != ""
 }

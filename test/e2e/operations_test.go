@@ -47,7 +47,7 @@ func TestHistoryShowsEachOperation(t *testing.T) {
 	t.Log("an upgrade that stays unhealthy is a failed sync, followed by a rollback")
 	s.kubectl("wait", "--for=condition=Ready", "radd/hello", "--timeout=2m")
 
-	broken := s.planOfHello("Service", `{"remediation": {"rollback": true, "timeout": "10s"},
+	broken := s.planOfHello(`{"remediation": {"rollback": true, "timeout": "10s"},
 		"patches": [{"target": {"kind": "Service"}, "patch": "[{op: add, path: /spec/type, value: LoadBalancer}]"}]}`)
 	signal(map[string]string{"plan": broken})
 
@@ -60,7 +60,7 @@ func TestHistoryShowsEachOperation(t *testing.T) {
 
 	t.Log("an old hash under a mistaken key approves nothing")
 
-	fixed := s.planOfHello("ConfigMap", `{"remediation": null, "patches": null, "values": "greeting: Good evening"}`)
+	fixed := s.planOfHello(`{"remediation": null, "patches": null, "values": "greeting: Good evening"}`)
 
 	signal(map[string]string{"planHash": broken, "who": "mistaken"})
 	eventually.Sees(t, "the warnings", time.Minute, func() (bool, string) {
@@ -104,11 +104,17 @@ func (s *stack) helloField(path string) string {
 }
 
 // planOfHello changes the spec of the add-on hello, and returns the hash of the plan that then waits.
-// The plan must update the given kind of object, which tells it from the previous plan.
-func (s *stack) planOfHello(kind, spec string) string {
+func (s *stack) planOfHello(spec string) (hash string) {
+	previous := s.helloField(".status.plan.hash")
 	s.kubectl("patch", "radd/hello", "--type=merge", "-p", `{"spec": `+spec+`}`)
 
-	return s.kubectl("wait", "radd/hello", "--for=jsonpath={.status.plan.items[0].kind}="+kind, "--timeout=2m", "-o", "jsonpath={.status.plan.hash}")
+	eventually.Sees(s.t, "a new plan", 2*time.Minute, func() (bool, string) {
+		hash = s.helloField(".status.plan.hash")
+
+		return hash != "" && hash != previous, hash
+	})
+
+	return hash
 }
 
 // failedSteps returns the activities of an operation that ended in a failure.

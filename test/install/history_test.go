@@ -78,5 +78,7 @@ func TestTemporalHasAClaimOnlyWhereItCanBind(t *testing.T) {
 
 	wantClaim(olderValues, "test-fairlead-temporal")
 	wantClaim("temporal.evaluation.volume.enabled=false", "")
+	wantClaim("leases.volume.storageClass=standard", "test-fairlead-temporal")
+	wantClaim("addons.enabled=false", "")
 	wantClaim("leases.postgres.secret=postgres", "")
 }

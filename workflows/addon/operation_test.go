@@ -129,6 +129,28 @@ func TestOperationSaysWhatWhyAndWho(t *testing.T) {
 	}
 }
 
+func TestResumedSyncNamesItsPredecessor(t *testing.T) {
+	begun := &wire.AddonSync{Hash: "v2"}
+	s := State{Stored: wire.AddonStatus{Adopted: true, Sync: begun}, Sync: begun, Work: Work{Preview: &wire.AddonPreview{Hash: "v2", Revision: "demo-2"}}}
+	facts := newOperation(&s, ref, wire.AddonClaim{Operation: "addon/demo/sync/1"}, Step{Kind: Verify}).Facts
+
+	for _, want := range []string{"trigger: an unfinished sync resumes", "follows: addon/demo/sync/1"} {
+		if !slices.Contains(facts, want) {
+			t.Errorf("facts = %q, want %q among them", facts, want)
+		}
+	}
+}
+
+func TestSyncThatIsOvertakenBeforeItsTestsIsCanceled(t *testing.T) {
+	op := operation.Record{Type: wire.WorkflowAddonSync, Subject: "v1"}
+	s := State{Stored: wire.AddonStatus{AppliedHash: "v1", Tests: wire.AddonTests{Result: wire.TestsPending}}, Work: Work{Preview: &wire.AddonPreview{Hash: "v2"}}}
+
+	got := outcomeOf(&op, &s, wire.AddonClaim{}, Step{Kind: Apply})
+	if want := (operation.Outcome{Status: operation.Canceled, Message: "superseded by a newer change"}); got != want {
+		t.Errorf("outcome = %v, want %v", got, want)
+	}
+}
+
 // A sync request without a hash relies on this: see requestedPlan.
 func TestOperationPublishesNoPlanThatWaits(t *testing.T) {
 	op := operation.Record{Type: wire.WorkflowAddonSync, Subject: "v2"}

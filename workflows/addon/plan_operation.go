@@ -39,7 +39,8 @@ func subjectOf(s *State, c wire.AddonClaim) string {
 // outcomeOf returns how an operation ends before the next step, or the zero value if it runs that step.
 func outcomeOf(op *operation.Record, s *State, c wire.AddonClaim, next Step) operation.Outcome {
 	reason := endOf(op, s, c, next)
-	applied := s.Sync == nil && (op.Type == wire.WorkflowAddonRollback || s.Stored.AppliedHash == op.Subject)
+	synced := s.Stored.AppliedHash == op.Subject && s.Stored.Tests.Result != wire.TestsPending
+	applied := s.Sync == nil && (op.Type == wire.WorkflowAddonRollback || synced)
 
 	switch {
 	case reason == "":
@@ -105,6 +106,10 @@ func newOperation(s *State, addon wire.AddonRef, c wire.AddonClaim, first Step) 
 		op.Facts.Add("trigger", "the release's tests are due")
 	default:
 		describeSync(&op, s, addon)
+
+		if isResumed(s) {
+			op.Facts.Add("follows", c.Operation)
+		}
 	}
 
 	if s.Failure != nil && s.FailedSubject == op.Subject {
@@ -157,6 +162,8 @@ func triggerOf(s *State) string {
 		return "a rollback was requested"
 	case p.Lifecycle == wire.LifecyclePrune:
 		return "the rollout has finished, so its old objects are pruned"
+	case isResumed(s):
+		return "an unfinished sync resumes"
 	case p.Hash == s.Stored.AppliedHash:
 		return "the cluster differs from the source"
 	case p.Cause != "":
@@ -168,4 +175,11 @@ func triggerOf(s *State) string {
 	}
 
 	return "the spec or the values changed"
+}
+
+// isResumed reports whether an earlier operation has begun the previewed sync.
+func isResumed(s *State) bool {
+	begun := s.Stored.Sync
+
+	return begun != nil && begun.Hash == s.Work.Preview.Hash && begun.Lifecycle == s.Work.Preview.Lifecycle
 }

@@ -148,7 +148,7 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 	return plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a), Wants: l.Neighbours.Wants,
 		Adopt: a.Spec.Adopt, ProtectFrom: a.Spec.ProtectFrom, Prune: a.Spec.Prune, Ignore: a.Spec.IgnoreDifferences,
-		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a), RemoveKubectlFields: a.Spec.RemoveKubectlFields,
+		ReplaceAllowed: a.Spec.ReplacePolicy == addons.ReplaceOnApproval, After: lastSync(a, a.Status.Rollback != nil), RemoveKubectlFields: a.Spec.RemoveKubectlFields,
 		Chart: render.Release.Revision > 0, Applied: a.Status.Adopted && a.Status.AppliedHash == render.Content,
 	}
 }
@@ -156,7 +156,7 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 // lastSync returns a string that distinguishes the last sync from earlier ones. The string is part of the plan's
 // hash, so that every sync invalidates earlier approvals. The sync's time alone is not enough, because it has a
 // resolution of one second.
-func lastSync(a *addons.Addon) string {
+func lastSync(a *addons.Addon, rolledBack bool) string {
 	s := &a.Status
 	if s.LastSynced == nil {
 		return ""
@@ -164,7 +164,7 @@ func lastSync(a *addons.Addon) string {
 	last := s.LastSynced.UTC().Format(time.RFC3339) + " " + s.AppliedHash
 	// After a rollback, add the revision number. A quick upgrade and rollback can leave both the time and the hash
 	// as they were before the upgrade.
-	if n := len(s.Releases); s.Rollback != nil && n > 0 {
+	if n := len(s.Releases); rolledBack && n > 0 {
 		last += fmt.Sprintf(" %d", s.Releases[n-1].Number)
 	}
 	return last

@@ -139,6 +139,12 @@ func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 		return err
 	}
 	r := p.Request(a, p.rendered.Render, p.before.inventory, p.rendered.Secrets)
+
+	// Publishing the plan of a new source clears status.rollback, which must not change the hash that the user then approves.
+	if !out.Held && out.Rollback.Revision == 0 {
+		r.After = lastSync(a, false)
+	}
+
 	r.Before = p.before.applied.Set
 	r.Applied = r.Applied && lifecycle != Upgrade && lifecycle != Rollback
 	r.Set.Hooks = hooksFor(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)

@@ -40,7 +40,7 @@ const (
 	planBytes     = 32 << 10
 	hooksBytes    = 8 << 10
 	hookRunsBytes = 14 << 10
-	historyBytes  = 14 << 10
+	historyBytes  = 16 << 10
 
 	recreatedBytes = 2 << 10
 )

@@ -79,7 +79,7 @@ temporal:
   evaluation:
     image: temporalio/temporal:1.7.0 # another image starts with an empty database
     # Without a volume, the history is lost with the pod. If neither a claim nor a class is named, there is a volume only
-    # if Helm finds a default StorageClass, and leases.volume uses it too. The chart's claim is deleted on uninstall.
+    # with addons.enabled, and if leases.volume uses the default StorageClass. The chart's claim is deleted on uninstall.
     volume:
       enabled: true
       existingClaim: ""

@@ -36,8 +36,11 @@ func (u UI) Operations() string {
 
 // OperationTypes returns the workflow types of operations, as a list in a visibility query.
 func OperationTypes() string {
-	return `("` + strings.Join(slices.Concat(wire.AddonOperations(), wire.ProxyOperations()), `","`) + `")`
+	return List(slices.Concat(wire.AddonOperations(), wire.ProxyOperations()))
 }
+
+// List returns workflow types as a list in a visibility query.
+func List(types []string) string { return `("` + strings.Join(types, `","`) + `")` }
 
 // OperationIf returns id if it is a wire.OperationID with the given verb, such as "delete", and otherwise "".
 // status.operation outlasts its operation, so it may name one that is unrelated to a later change.

@@ -201,6 +201,7 @@ volumes: {
 {{/*
 The claim of the evaluation server, or empty. A claim that cannot bind would stop Temporal, so by default there is one
 only if the leases already depend on a default StorageClass that provisions volumes. An earlier claim stays in use.
+Only an installer of the add-on controller is sure to have permission to list StorageClasses.
 The values are absent after `helm upgrade --reuse-values` from an older chart.
 */}}
 {{- define "fairlead.temporalClaim" -}}
@@ -210,11 +211,12 @@ The values are absent after `helm upgrade --reuse-values` from an older chart.
 {{- if not (dig "enabled" true $volume) }}
 {{- else if $volume.existingClaim }}{{ $volume.existingClaim }}
 {{- else if or $volume.storageClass (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name) }}{{ $name }}
-{{- else if not (or $leases.postgres.secret $leases.volume.existingClaim $leases.volume.storageClass) }}
+{{- else if and .Values.addons.enabled (not (or $leases.postgres.secret $leases.volume.existingClaim)) }}
 {{- $provisions := false }}
 {{- range (lookup "storage.k8s.io/v1" "StorageClass" "" "").items }}
 {{- $default := eq (dig "metadata" "annotations" "storageclass.kubernetes.io/is-default-class" "" .) "true" }}
-{{- if and $default (ne .provisioner "kubernetes.io/no-provisioner") }}{{ $provisions = true }}{{ end }}
+{{- $usedByLeases := or (not $leases.volume.storageClass) (eq $leases.volume.storageClass .metadata.name) }}
+{{- if and $default $usedByLeases (ne .provisioner "kubernetes.io/no-provisioner") }}{{ $provisions = true }}{{ end }}
 {{- end }}
 {{- if $provisions }}{{ $name }}{{ end }}
 {{- end }}
