@@ -143,7 +143,7 @@ func (s *stack) readOperation(b *browser, picture, id string, words ...string) {
 		}
 	}
 
-	b.open(regexp.MustCompile(`http\S+/workflows\?query=\S+`).FindString(s.out.String()), "1–6 of 6", id)
+	b.open(regexp.MustCompile(`http\S+/workflows\?query=\S+`).FindString(s.out.String()), "5 Completed", "1 Failed", id)
 	save("operations")
 
 	browse(b, chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector('a[href*=%q]').click()`, url.PathEscape(id))))
