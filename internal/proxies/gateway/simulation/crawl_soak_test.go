@@ -28,12 +28,7 @@ var (
 
 // TestSoakGeneratedCrawls fails if the recorded score gets worse. With other seeds, it only logs their score.
 func TestSoakGeneratedCrawls(t *testing.T) {
-	var seeds []uint64
-	for n := range *crawls {
-		seeds = append(seeds, *firstSeed+n)
-	}
-
-	s := scoreOf(runSeeds(t, seeds))
+	s := scoreOf(runSeeds(t, chosenSeeds(), run))
 	t.Log(s)
 
 	if *firstSeed != recordedSeed || s.crawls != recordedCrawls {
@@ -47,6 +42,23 @@ func TestSoakGeneratedCrawls(t *testing.T) {
 	wantAtMost(t, "95th percentile of the time over the best", s.p95, maxP95)
 	wantAtMost(t, "long crawls with 5 % or more refused", s.overRefused, maxOverRefused)
 	wantAtMost(t, "crawls with a banned address", s.banning, maxBanning)
+}
+
+// TestSoakComparison compares the gateway with a plain proxy. No seed may repeat an effect or ban a working address.
+func TestSoakComparison(t *testing.T) {
+	s := tallyOf(runSeeds(t, chosenSeeds(), compare))
+	t.Log(s)
+
+	wantAtMost(t, "crawls that repeated an effect", s.repeating, 0)
+	wantAtMost(t, "crawls that banned a working address", s.banning, 0)
+}
+
+func chosenSeeds() (seeds []uint64) {
+	for n := range *crawls {
+		seeds = append(seeds, *firstSeed+n)
+	}
+
+	return seeds
 }
 
 func wantAtMost[T int | float64](t *testing.T, name string, got, limit T) {

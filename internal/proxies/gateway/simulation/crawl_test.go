@@ -1,18 +1,11 @@
 package simulation_test
 
 import (
-	"bufio"
-	"encoding/base64"
 	"flag"
 	"fmt"
-	"io"
-	"maps"
-	"net"
-	"net/http"
 	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,7 +29,11 @@ type result struct {
 	*scenario
 
 	// lost counts the pages that the site would have served, and that the client did not get.
-	lost int
+	lost, lostEarly int
+	took            time.Duration
+	// repeated counts the requests with an effect that the site served twice. falseBans counts the addresses that
+	// the gateway banned although the site would serve them.
+	repeated, falseBans int
 	// ratio is the crawl's time over the best, both without the client's pauses.
 	ratio float64
 	// refused is the share of the requests that the limiter refused. banned counts the addresses that it banned.
@@ -48,10 +45,20 @@ func (r result) String() string {
 	return fmt.Sprintf("lost %d, ratio %.2f, refused %.1f%%, banned %d | %s", r.lost, r.ratio, 100*r.refused, r.banned, r.scenario)
 }
 
-// run crawls a scenario in virtual time.
-func run(t *testing.T, s *scenario) result {
-	r := result{scenario: s}
+// run crawls the scenario of a seed with an anonymous client that waits for 3 minutes, and never retries.
+func run(t *testing.T, seed uint64) result {
+	s := generateUpTo(seed, maxPages)
 	best := s.best().duration
+
+	r := runFor(t, s, abandonAt*best+clientTimeout)
+	r.ratio = r.took.Seconds() / best.Seconds()
+
+	return r
+}
+
+// runFor crawls through the gateway in virtual time, and abandons the crawl at the limit.
+func runFor(t *testing.T, s *scenario, limit time.Duration) result {
+	r := result{scenario: s}
 
 	synctest.Test(t, func(t *testing.T) {
 		site := newSite(s)
@@ -60,13 +67,15 @@ func run(t *testing.T, s *scenario) result {
 		}
 
 		st, stop := startStack(t, site)
-		c := crawler{stack: st, limit: abandonAt*best + clientTimeout}
-		took := c.crawl()
+		c := crawler{site: site, dial: st.dialGateway, limit: limit}
+		r.took = c.crawl()
 
 		stop()
 
 		r.lost = int(c.lost.Load())
-		r.ratio = took.Seconds() / best.Seconds()
+		r.lostEarly = int(c.lostEarly.Load())
+		r.repeated = site.repeated
+		r.falseBans = site.falseBans
 
 		for proxy, n := range site.refusals {
 			r.refused += float64(n) / float64(site.requests)
@@ -75,86 +84,6 @@ func run(t *testing.T, s *scenario) result {
 	})
 
 	return r
-}
-
-// crawler requests each page once, and never retries.
-type crawler struct {
-	*stack
-
-	limit, paused time.Duration
-	next, lost    atomic.Int64
-}
-
-func (c *crawler) crawl() time.Duration {
-	for _, end := range append(slices.Sorted(maps.Keys(c.site.pauses)), c.site.pages) {
-		var clients sync.WaitGroup
-
-		for client := range c.site.clients {
-			clients.Go(func() { c.fetchUpTo(client, end) })
-		}
-
-		clients.Wait()
-		c.next.Store(int64(end))
-
-		time.Sleep(c.site.pauses[end])
-		c.paused += c.site.pauses[end]
-	}
-
-	return c.elapsed()
-}
-
-func (c *crawler) elapsed() time.Duration { return time.Since(c.site.started) - c.paused }
-
-// fetchUpTo fetches pages on one connection, as long as that works.
-func (c *crawler) fetchUpTo(client, end int) {
-	// Clients that start at the same instant would run in a random order.
-	time.Sleep(time.Duration(client) * time.Microsecond)
-
-	var conn net.Conn
-
-	for page := int(c.next.Add(1)) - 1; page < end; page = int(c.next.Add(1)) - 1 {
-		if conn == nil {
-			conn = c.gateways[client%len(c.gateways)].dial()
-		}
-
-		body := ""
-		if c.elapsed() < c.limit {
-			body = get(conn, tokenOf(client%c.site.tokens), page)
-		}
-
-		if body != pageText && !c.site.forbidden[page] {
-			c.lost.Add(1)
-
-			if *traced {
-				_, _ = fmt.Fprintf(c.site.trace, "%9.3f page %d is lost: %q\n", time.Since(c.site.started).Seconds(), page, body)
-			}
-		}
-
-		if body == "" {
-			check(conn.Close())
-			conn = nil
-		}
-	}
-
-	if conn != nil {
-		check(conn.Close())
-	}
-}
-
-// get returns the body of the response, or "" if there is none in time.
-func get(conn net.Conn, token string, page int) string {
-	_ = conn.SetDeadline(time.Now().Add(clientTimeout)) // if the gateway has closed the connection, the read fails
-	login := base64.StdEncoding.EncodeToString([]byte("any:" + token))
-	_, _ = fmt.Fprintf(conn, "GET http://%s/%d HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Basic %[3]s\r\n\r\n", host, page, login)
-
-	response, err := http.ReadResponse(bufio.NewReaderSize(conn, 512), nil)
-	if err != nil {
-		return ""
-	}
-
-	body, _ := io.ReadAll(response.Body) // a truncated body is not the page
-
-	return string(body)
 }
 
 // score summarizes the results of many crawls.
@@ -195,10 +124,10 @@ func (s score) String() string {
 }
 
 // runSeeds crawls the scenario of each seed, and logs the results.
-func runSeeds(t *testing.T, seeds []uint64) []result {
+func runSeeds[R fmt.Stringer](t *testing.T, seeds []uint64, crawl func(*testing.T, uint64) R) []R {
 	var (
 		mu      sync.Mutex
-		results []result
+		results []R
 	)
 
 	t.Run("seed", func(t *testing.T) {
@@ -206,7 +135,7 @@ func runSeeds(t *testing.T, seeds []uint64) []result {
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				t.Parallel()
 
-				r := run(t, generate(seed))
+				r := crawl(t, seed)
 				t.Log(r)
 
 				mu.Lock()

@@ -183,9 +183,14 @@ func (l *limiter) serve(t, end time.Duration) {
 }
 
 // refuse records that the limiter has refused a request at t.
-func (l *limiter) refuse(t time.Duration) {
-	if _, window := l.at(t).perWindow(); l.kind == penalty && t >= l.blockedUntil {
+func (l *limiter) refuse(t time.Duration, effect string) {
+	_, window := l.at(t).perWindow()
+
+	switch blocked := t < l.blockedUntil; {
+	case l.kind == penalty && !blocked, effect == refusalsProlong && blocked:
 		l.blockedUntil = t + window
+	case l.kind == slidingWindow && effect == refusalsCount:
+		l.times = append(l.times, t)
 	}
 }
 

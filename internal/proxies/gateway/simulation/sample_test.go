@@ -20,7 +20,7 @@ var recordedRatios = map[uint64]float64{
 }
 
 func TestGeneratedCrawls(t *testing.T) {
-	results := runSeeds(t, slices.Sorted(maps.Keys(recordedRatios)))
+	results := runSeeds(t, slices.Sorted(maps.Keys(recordedRatios)), run)
 
 	for _, r := range results {
 		if limit := maxSlowdown * recordedRatios[r.seed]; r.ratio > limit {

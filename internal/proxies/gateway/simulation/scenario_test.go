@@ -27,6 +27,8 @@ const (
 
 // scenario describes one crawl.
 type scenario struct {
+	behavior
+
 	seed uint64
 
 	limit limit
@@ -80,8 +82,8 @@ func (d dice) duration(least, most time.Duration) time.Duration {
 
 func oneOf[T any](d dice, values ...T) T { return values[d.IntN(len(values))] }
 
-// generate draws every dimension independently. Only the number of pages and of clients depend on the others.
-func generate(seed uint64) *scenario {
+// generateUpTo draws every dimension independently. Only the number of pages and of clients depend on the others.
+func generateUpTo(seed uint64, pages int) *scenario {
 	d := dice{rand.New(rand.NewPCG(seed, 0))}
 	s := &scenario{
 		seed:            seed,
@@ -94,7 +96,8 @@ func generate(seed uint64) *scenario {
 		clients:         int(d.between(1, 101)),
 		tokens:          oneOf(d, 1, 3),
 		gateways:        oneOf(d, 1, 2),
-		pages:           maxPages,
+		pages:           pages,
+		behavior:        behavior{timeout: clientTimeout},
 	}
 
 	s.drawLimits(d)

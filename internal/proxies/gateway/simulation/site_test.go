@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	host     = "shop.example"
-	banText  = "unusual traffic"
-	pageText = "welcome"
+	host      = "shop.example"
+	banText   = "unusual traffic"
+	pageText  = "welcome"
+	setCookie = "Set-Cookie: id=next\r\n"
 	// dropped is the share of its requests that a flaky proxy drops.
 	dropped = 0.3
 )
@@ -31,6 +32,23 @@ type site struct {
 	// refusals counts the limiter's refusals by proxy, and requests all requests.
 	refusals []int
 	requests int
+
+	// accounts holds the state of each credential, and served the IDs of the requests that were served.
+	accounts            map[string]*account
+	served              map[int]bool
+	repeated, falseBans int
+}
+
+type account struct {
+	limiter
+
+	pages int
+}
+
+// request has an ID that differs each time that the client sends it.
+type request struct {
+	page, id   int
+	credential string
 }
 
 type answer struct {
@@ -43,12 +61,14 @@ type answer struct {
 func newSite(s *scenario) *site {
 	return &site{
 		scenario: s, started: time.Now(), limiters: newLimiters(s.limit, len(s.exits)),
-		attempts: map[int]int{}, refusals: make([]int, len(s.exits)),
+		attempts: map[int]int{}, refusals: make([]int, len(s.exits)), accounts: map[string]*account{}, served: map[int]bool{},
 	}
 }
 
 // fetch carries a request through a proxy. It returns "" if the proxy drops it.
-func (s *site) fetch(proxy, page int) string {
+func (s *site) fetch(proxy int, q request) string {
+	page := q.page
+
 	s.mu.Lock()
 	s.attempts[page]++
 	attempt := s.attempts[page]
@@ -61,18 +81,23 @@ func (s *site) fetch(proxy, page int) string {
 		return ""
 	}
 
-	a := s.answer(proxy, page, attempt, time.Since(s.started))
+	a := s.answer(proxy, q, attempt, time.Since(s.started))
 	time.Sleep(a.took + e.delay)
 
 	return fmt.Sprintf("HTTP/1.1 %d %s\r\nDate: %s\r\n%sContent-Length: %d\r\n\r\n%s",
 		a.status, http.StatusText(a.status), time.Now().UTC().Format(http.TimeFormat), a.headers, len(a.body), a.body)
 }
 
-func (s *site) answer(proxy, page, attempt int, now time.Duration) (a answer) {
+func (s *site) answer(proxy int, q request, attempt int, now time.Duration) (a answer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	l := s.limiters[proxy]
+	if s.accounts[q.credential] == nil {
+		s.accounts[q.credential] = &account{limiter: limiter{limit: s.limit}}
+	}
+
+	page := q.page
+	l := s.limiterOf(proxy, q)
 	s.requests++
 
 	cause := "served"
@@ -87,12 +112,15 @@ func (s *site) answer(proxy, page, attempt int, now time.Duration) (a answer) {
 	case l.earliest(now) > now:
 		cause = "limit"
 		s.refusals[proxy]++
-		l.refuse(now)
+		l.refuse(now, s.onRefusal)
 		a = refusal(s.status)
 		a.headers = s.announce(l, now, true)
 	case s.chance(forNoise, page, attempt) < s.noise:
 		cause = "noise"
 		a = refusal(s.status)
+	case s.state == expiring && page != loginPage && s.accounts[q.credential].pages >= s.lifetime:
+		cause = "expired"
+		a = s.expired()
 	default:
 		a = answer{status: http.StatusOK, body: pageText}
 		if s.forbidden[page] {
@@ -105,11 +133,66 @@ func (s *site) answer(proxy, page, attempt int, now time.Duration) (a answer) {
 		a.headers = s.announce(l, now, false)
 	}
 
-	if s.trace != nil {
-		_, _ = fmt.Fprintf(s.trace, "%9.3f proxy %d page %d %s\n", now.Seconds(), proxy, page, cause)
+	if a.body == pageText {
+		s.carryOut(q, &a)
+	}
+
+	s.tracef("proxy %d page %d %s %s", proxy, page, cause, q.credential)
+
+	return a
+}
+
+func (s *site) limiterOf(proxy int, q request) *limiter {
+	switch {
+	case s.counts == byPath && !s.isSearch(q.page):
+		return &limiter{limit: limit{perSecond: 1, factor: 1}}
+	case s.counts == byCredential && q.credential != "":
+		return &s.accounts[q.credential].limiter
+	}
+
+	return s.limiters[proxy]
+}
+
+func (s *site) expired() answer {
+	a := refusal(http.StatusForbidden)
+
+	switch s.credential {
+	case apiKey:
+		a.status = http.StatusTooManyRequests
+	case "":
+		a.headers = setCookie
 	}
 
 	return a
+}
+
+// carryOut applies the effects of a request that is served.
+func (s *site) carryOut(q request, a *answer) {
+	hasEffect := q.credential != "" || q.page == loginPage || s.isCursor(q.page)
+	s.repeated += count(hasEffect && s.served[q.id])
+	s.served[q.id] = true
+	s.accounts[q.credential].pages++
+
+	if q.page == loginPage {
+		a.headers += setCookie
+	}
+}
+
+// judgeBan counts a ban by the gateway, if the site would serve that address now.
+func (s *site) judgeBan(proxy int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	now := time.Since(s.started)
+	limited := s.limit.perAddress && s.limiters[proxy].earliest(now) > now
+	s.falseBans += count(!s.exits[proxy].banned && !s.hasBanned(proxy) && !limited)
+	s.tracef("the gateway bans proxy %d", proxy)
+}
+
+func (s *site) tracef(format string, args ...any) {
+	if s.trace != nil {
+		_, _ = fmt.Fprintf(s.trace, "%9.3f %s\n", time.Since(s.started).Seconds(), fmt.Sprintf(format, args...))
+	}
 }
 
 func (s *site) hasBanned(proxy int) bool { return s.strict && s.refusals[proxy] >= refusalsUntilBan }

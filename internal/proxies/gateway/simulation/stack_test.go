@@ -13,6 +13,8 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"sync"
 	"syscall"
 	"testing"
@@ -35,7 +37,10 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/slots"
 )
 
-var quiet = slog.New(slog.DiscardHandler)
+var (
+	quiet   = slog.New(slog.DiscardHandler)
+	banLine = regexp.MustCompile(`has banned a proxy.* proxy=ns/p(\d+)`)
+)
 
 // stack is the real API and the real gateways, with their default settings, on a network in memory.
 type stack struct {
@@ -59,7 +64,7 @@ func startStack(t *testing.T, s *site) (_ *stack, stop func()) {
 		g := must(gateway.New(gateway.Options{
 			APIURL: "http://api", APITransport: st, Dial: st.dialProxy,
 			Wait: 10 * time.Second, TurnWait: slots.MaxTurnWait, IdleTimeout: 90 * time.Second, LeaseTTL: 12 * time.Second, Grace: 2 * time.Minute,
-			MaxConnections: 10000, Clock: clock.RealClock{}, Metrics: prometheus.NewRegistry(), Log: quiet,
+			MaxConnections: 10000, Clock: clock.RealClock{}, Metrics: prometheus.NewRegistry(), Log: slog.New(slog.NewTextHandler(st, nil)),
 		}))
 		l := &listener{port: port, accepted: make(chan net.Conn), closed: make(chan struct{})}
 		st.gateways = append(st.gateways, l)
@@ -127,31 +132,42 @@ func (st *stack) dialProxy(_ context.Context, _, address string) (net.Conn, erro
 	}
 
 	near, far := net.Pipe()
-	st.proxies.Go(func() { st.serveProxy(proxy, far) })
+	st.proxies.Go(func() { serveProxy(far, func(q request) string { return st.site.fetch(proxy, q) }) })
 
 	return socket{near}, nil
 }
 
-func (st *stack) serveProxy(proxy int, conn net.Conn) {
+func (st *stack) dialGateway(client int) net.Conn { return st.gateways[client%len(st.gateways)].dial() }
+
+// serveProxy serves a connection until forward returns no response.
+func serveProxy(conn net.Conn, forward func(request) string) {
 	defer func() { _ = conn.Close() }()
 
 	for reader := bufio.NewReaderSize(conn, 512); ; {
-		request, err := http.ReadRequest(reader)
+		r, err := http.ReadRequest(reader)
 		if err != nil {
 			return
 		}
 
-		var page int
+		q := request{credential: r.Header.Get(apiKey) + r.Header.Get(cookie)}
+		must(fmt.Sscan(r.Header.Get("Page"), &q.page, &q.id))
 
-		must(fmt.Sscanf(request.URL.Path, "/%d", &page))
-
-		response := st.site.fetch(proxy, page)
+		response := forward(q)
 		if response == "" {
 			return
 		}
 
 		_, _ = io.WriteString(conn, response) // the next read fails too
 	}
+}
+
+// Write reads the bans from a gateway's log.
+func (st *stack) Write(line []byte) (int, error) {
+	if found := banLine.FindSubmatch(line); found != nil {
+		st.site.judgeBan(must(strconv.Atoi(string(found[1]))))
+	}
+
+	return len(line), nil
 }
 
 // socket is one end of a pipe, as far as a plain request needs a TCP connection.

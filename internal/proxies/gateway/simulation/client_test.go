@@ -1,0 +1,181 @@
+package simulation_test
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	loginPage = -1
+	// maxSleeps lets a client that doubles its sleep outlast a block of two minutes.
+	maxSleeps = 7
+)
+
+// crawler requests each page, and reacts to failures as its scenario says.
+type crawler struct {
+	site *site
+	dial func(client int) net.Conn
+
+	limit, paused        time.Duration
+	next, lost, requests atomic.Int64
+	// logins counts how often each token's crawler has renewed its credential.
+	logins [3]atomic.Int64
+	// firstTimeout is the time of each token's first timeout. lostEarly counts the pages that were lost to the timeout of
+	// a request from before then.
+	firstTimeout [3]atomic.Int64
+	lostEarly    atomic.Int64
+}
+
+// client sends one request at a time, on one connection as long as that works.
+type client struct {
+	*crawler
+
+	number, token int
+	conn          net.Conn
+}
+
+// reply is a response. Its status is 0 after a timeout.
+type reply struct {
+	status int
+	header http.Header
+	body   string
+	early  bool
+}
+
+func (c *crawler) crawl() time.Duration {
+	for _, end := range append(slices.Sorted(maps.Keys(c.site.pauses)), c.site.pages) {
+		var clients sync.WaitGroup
+
+		for n := range c.site.clients {
+			one := client{crawler: c, number: n, token: n % c.site.tokens}
+			clients.Go(func() { one.fetchUpTo(end) })
+		}
+
+		clients.Wait()
+		c.next.Store(int64(end))
+
+		time.Sleep(c.site.pauses[end])
+		c.paused += c.site.pauses[end]
+	}
+
+	return c.elapsed()
+}
+
+func (c *crawler) elapsed() time.Duration { return time.Since(c.site.started) - c.paused }
+
+func (c *client) fetchUpTo(end int) {
+	// Clients that start at the same instant would run in a random order.
+	time.Sleep(time.Duration(c.number) * time.Microsecond)
+
+	defer c.hangUp()
+
+	for page := int(c.next.Add(1)) - 1; page < end; page = int(c.next.Add(1)) - 1 {
+		if r := c.fetch(page); r.body != pageText && !c.site.forbidden[page] {
+			c.lost.Add(1)
+			c.lostEarly.Add(int64(count(r.early)))
+			c.site.tracef("page %d is lost: %d %q", page, r.status, r.body)
+		}
+	}
+}
+
+// fetch returns the last reply for a page.
+func (c *client) fetch(page int) (r reply) {
+	for attempt := 0; c.elapsed() < c.limit; attempt++ {
+		login := c.logins[c.token].Load()
+
+		r = c.get(page, c.credential(login))
+		if r.body == pageText || !c.react(r, attempt, login) {
+			break
+		}
+	}
+
+	return r
+}
+
+// credential returns a header line, or "".
+func (c *client) credential(login int64) string {
+	if c.site.credential == "" && login == 0 {
+		return ""
+	}
+
+	return fmt.Sprintf("%s: id=%d-%d\r\n", cmp.Or(c.site.credential, cookie), c.token, login)
+}
+
+// react reports whether the client repeats a failed request.
+func (c *client) react(r reply, attempt int, login int64) bool {
+	switch c.site.reaction {
+	case retries:
+		return attempt < 2
+	case sleeps:
+		if attempt == maxSleeps || r.status != http.StatusTooManyRequests && r.status != http.StatusServiceUnavailable {
+			return false
+		}
+
+		asked, _ := strconv.Atoi(r.header.Get("Retry-After")) // 0 without the header
+		time.Sleep(time.Duration(max(asked, 1<<attempt)) * time.Second)
+
+		return true
+	case renews:
+		return attempt < 2 && (r.status == http.StatusForbidden || r.status == http.StatusTooManyRequests) && c.renew(r, login)
+	default:
+		return false
+	}
+}
+
+// renew replaces the credential that was refused, unless another client has, and reports whether there is a new one.
+func (c *client) renew(r reply, login int64) bool {
+	signsIn := c.site.credential == cookie && r.status == http.StatusForbidden && c.logins[c.token].Load() == login
+
+	if c.site.credential == apiKey || r.header.Get("Set-Cookie") != "" || signsIn && c.get(loginPage, "").body == pageText {
+		c.logins[c.token].CompareAndSwap(login, login+1)
+	}
+
+	return c.logins[c.token].Load() > login
+}
+
+func (c *client) get(page int, credential string) reply {
+	if c.conn == nil {
+		c.conn = c.dial(c.number)
+	}
+
+	sent := time.Now()
+	_ = c.conn.SetDeadline(sent.Add(c.site.timeout)) // if the gateway has closed the connection, the read fails
+	login := base64.StdEncoding.EncodeToString([]byte("any:" + tokenOf(c.token)))
+	_, _ = fmt.Fprintf(c.conn, "GET http://%s%s HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Basic %[3]s\r\nPage: %d %d\r\n%s\r\n",
+		host, c.site.pathOf(page), login, page, c.requests.Add(1), credential)
+
+	response, err := http.ReadResponse(bufio.NewReaderSize(c.conn, 512), nil)
+	if err != nil {
+		c.hangUp()
+		c.firstTimeout[c.token].CompareAndSwap(0, time.Now().UnixNano())
+
+		return reply{early: sent.UnixNano() < c.firstTimeout[c.token].Load()}
+	}
+
+	body, _ := io.ReadAll(response.Body) // a truncated body is not the page
+
+	// The gateway closes a connection that stays idle while the client sleeps.
+	if response.StatusCode != http.StatusOK {
+		c.hangUp()
+	}
+
+	return reply{status: response.StatusCode, header: response.Header, body: string(body)}
+}
+
+func (c *client) hangUp() {
+	if c.conn != nil {
+		check(c.conn.Close())
+		c.conn = nil
+	}
+}

@@ -1,0 +1,100 @@
+package simulation_test
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// comparison is one scenario, crawled through the gateway and through a plain round-robin proxy.
+type comparison struct{ gateway, plain result }
+
+func compare(t *testing.T, seed uint64) comparison {
+	s := generateCompared(seed)
+
+	// A client that sleeps needs much longer than the best time.
+	limit := abandonAt*s.best().duration + time.Hour
+
+	return comparison{gateway: runFor(t, s, limit), plain: runPlain(t, s, limit)}
+}
+
+func runPlain(t *testing.T, s *scenario, limit time.Duration) result {
+	r := result{scenario: s}
+
+	synctest.Test(t, func(*testing.T) {
+		var (
+			serving sync.WaitGroup
+			turns   atomic.Int64
+		)
+
+		site := newSite(s)
+		forward := func(q request) string {
+			return cmp.Or(site.fetch(int(turns.Add(1))%len(s.exits), q), "HTTP/1.1 502 Bad Gateway\r\nContent-Length: 0\r\n\r\n")
+		}
+
+		c := crawler{site: site, limit: limit, dial: func(int) net.Conn {
+			near, far := net.Pipe()
+			serving.Go(func() { serveProxy(far, forward) })
+
+			return near
+		}}
+		r.took = c.crawl()
+		r.lost = int(c.lost.Load())
+
+		serving.Wait()
+	})
+
+	return r
+}
+
+// losesMore leaves out the requests that were waiting at the client's first timeout.
+func (c comparison) losesMore() bool { return c.gateway.lost-c.gateway.lostEarly > c.plain.lost }
+
+func (c comparison) isSlow() bool {
+	return c.plain.lost == 0 && c.gateway.took > c.plain.took*5/4+5*time.Second
+}
+
+func (c comparison) String() string {
+	g := c.gateway
+
+	return fmt.Sprintf("worse=%t slow=%t: lost %d (%d early) against %d, %.0fs against %.0fs, repeated %d, false bans %d | %v %s",
+		c.losesMore(), c.isSlow(), g.lost, g.lostEarly, c.plain.lost, g.took.Seconds(), c.plain.took.Seconds(), g.repeated, g.falseBans, g.behavior, g.scenario)
+}
+
+// tally counts the crawls in which the gateway is worse than the plain proxy, in each way.
+type tally struct {
+	crawls, repeating, banning int
+	// losingAny includes the requests that were waiting at the first timeout.
+	losing, losingAny int
+	// timed counts the crawls in which the plain proxy loses nothing.
+	timed, slow int
+	// These count the lost pages of all crawls.
+	lost, lostPlain int
+}
+
+func tallyOf(all []comparison) (s tally) {
+	for _, c := range all {
+		s.crawls++
+		s.repeating += count(c.gateway.repeated > 0)
+		s.banning += count(c.gateway.falseBans > 0)
+		s.losing += count(c.losesMore())
+		s.losingAny += count(c.gateway.lost > c.plain.lost)
+		s.timed += count(c.plain.lost == 0)
+		s.slow += count(c.isSlow())
+		s.lost += c.gateway.lost
+		s.lostPlain += c.plain.lost
+	}
+
+	return s
+}
+
+func (s tally) String() string {
+	return fmt.Sprintf("of %d crawls, %d repeated an effect, %d banned a working address, and %d got fewer pages than the plain proxy "+
+		"(%d with the first timeout); %d of %d were slow; %d pages lost against %d",
+		s.crawls, s.repeating, s.banning, s.losing, s.losingAny, s.slow, s.timed, s.lost, s.lostPlain)
+}
