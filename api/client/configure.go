@@ -97,6 +97,7 @@ type SiteSettings struct {
 	MaxConcurrent      *int     `json:"maxConcurrent,omitempty"`
 	RequestsPerTunnel  *int     `json:"requestsPerTunnel,omitempty"`
 	SlowDown           *bool    `json:"slowDown,omitempty"`
+	Replay             *bool    `json:"replay,omitempty"`
 	RetryAfter         string   `json:"retryAfter,omitempty"`
 	Pool               string   `json:"pool,omitempty"`
 	Block              *bool    `json:"block,omitempty"`

@@ -16,6 +16,7 @@ type SiteEntry struct {
 	Pool               string        `json:"pool,omitempty"`
 	RequestsPerTunnel  int           `json:"requestsPerTunnel,omitempty"`
 	SlowDown           *bool         `json:"slowDown,omitempty"`
+	Replay             *bool         `json:"replay,omitempty"`
 	RetryAfter         string        `json:"retryAfter,omitempty"`
 	Intercept          *bool         `json:"intercept,omitempty"`
 	RequireIntercept   *bool         `json:"requireIntercept,omitempty"`
@@ -57,6 +58,7 @@ func (e *SiteEntry) notes(limited bool) (notes []string) {
 		setting("through the pool %s", e.Pool),
 		setting("a new tunnel after %d requests", e.RequestsPerTunnel),
 		switched(e.SlowDown, "slowed down after refusals", "never slowed down"),
+		switched(e.Replay, "public pages may be replayed", "never replayed"),
 		setting("a Retry-After pauses the %s", e.RetryAfter),
 		switched(e.Intercept, "interception allowed", "never intercepted"),
 		switched(e.RequireIntercept, "opaque tunnels refused", "opaque tunnels allowed"),

@@ -43,6 +43,10 @@ type SiteFinding struct {
 	Refusals int `json:"refusals"`
 	Status   int `json:"status"`
 	Pages    int `json:"pages,omitempty"`
+	// Path and Key are set if all refusals were for one directory or endpoint, or for one API key. Key holds the first
+	// digits of the SHA-256 of the header's value.
+	Path string `json:"path,omitempty"`
+	Key  string `json:"key,omitempty"`
 }
 
 func (f SiteFinding) describe() string {
@@ -72,7 +76,17 @@ func (f SiteFinding) describe() string {
 		state = "No limit of the site slows down " + proxies + " now"
 	}
 
-	return fmt.Sprintf("%s (refused attempts: %d; the latest had status %d).", state, f.Refusals, f.Status)
+	var only string
+
+	if f.Path != "" {
+		only += ", all under " + f.Path
+	}
+
+	if f.Key != "" {
+		only += ", all with the key whose SHA-256 begins with " + f.Key
+	}
+
+	return fmt.Sprintf("%s (refused attempts: %d%s; the latest had status %d).", state, f.Refusals, only, f.Status)
 }
 
 // Notes describes the site's limits, settings, ban rules and findings for people, in one sentence each.

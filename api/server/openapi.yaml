@@ -1150,6 +1150,7 @@ components:
         maxConcurrent: {type: integer}
         requestsPerTunnel: {type: integer}
         slowDown: {type: boolean}
+        replay: {type: boolean}
         retryAfter: {type: string}
         pool: {type: string}
         block: {type: boolean}
@@ -1737,6 +1738,7 @@ components:
                 pool: {type: string}
                 requestsPerTunnel: {type: integer}
                 slowDown: {type: boolean}
+                replay: {type: boolean}
                 retryAfter: {enum: [proxy, site]}
                 intercept: {type: boolean}
                 requireIntercept: {type: boolean}
@@ -1784,6 +1786,8 @@ components:
                   refusals: {type: integer, description: The number of refused attempts.}
                   status: {type: integer, description: The status of the latest.}
                   pages: {type: integer, description: The pages that were refused for their own sake.}
+                  path: {type: string, description: "The directory or endpoint that all refusals were for, if there is one."}
+                  key: {type: string, description: "The first digits of the SHA-256 of the credential header's value, if all refusals were for one."}
             slowdowns:
               type: array
               description: The pace for the proxies of each namespace of which the site refused several.

@@ -59,6 +59,9 @@ type targetEntry struct {
 	// SlowDown is true by default. If it is false, the gateway pauses refused addresses, but learns no limit and never
 	// pauses the pool.
 	SlowDown *bool `yaml:"slowDown"`
+	// Replay is true by default. If it is false, the gateway never repeats a page that was served to find the cause of
+	// a refusal. See docs/rules/gateway.md#refusals.
+	Replay *bool `yaml:"replay"`
 	// RetryAfter is what a Retry-After header pauses: `proxy` (the default) for the refused address, or `site` for all.
 	RetryAfter string `yaml:"retryAfter"`
 	// Bans has rules that recognize a ban page, each with any of `status` (one or a list), `header` (a name, or "name:
@@ -94,7 +97,7 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
 	err := onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "perMinute", "maxConcurrent",
-		"slowDown", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains",
+		"slowDown", "replay", "retryAfter", "bans", "intercept", "requireIntercept", "insecureSkipVerify", "includeSubdomains",
 		"pool", "block", "requestsPerTunnel", "inherit")
 	if err != nil {
 		return err
@@ -368,6 +371,7 @@ func (e targetEntry) budget(target string) lease.Budget {
 func (e targetEntry) rules() reservation.Rules {
 	return reservation.Rules{
 		SkipVerify: ptr.Deref(e.SkipVerify, false), Tunnel: !ptr.Deref(e.Intercept, true), Concurrent: e.MaxConcurrent != nil,
+		NoReplay:   !ptr.Deref(e.Replay, true),
 		NoSlowDown: !ptr.Deref(e.SlowDown, true), PauseSite: e.RetryAfter == "site", RequireIntercept: ptr.Deref(e.RequireIntercept, false),
 		Pool: e.Pool, Block: ptr.Deref(e.Block, false), RequestsPerTunnel: int(min(ptr.Deref(e.RequestsPerTunnel, 0), math.MaxInt32)),
 	}

@@ -57,6 +57,7 @@ The --ban flags add one rule, which matches if all of them do.`,
 		optional(f, f.Bool, &c.RequireIntercept, "require-intercept", "refuse opaque tunnels"),
 		optional(f, f.Bool, &c.Intercept, "intercept", "with =false, never intercept HTTPS"),
 		optional(f, f.Bool, &c.SlowDown, "slow-down", "with =false, do not slow down when the site refuses requests"),
+		optional(f, f.Bool, &c.Replay, "replay", "with =false, never repeat a served page to find the cause of a refusal"),
 		optional(f, f.Bool, &c.InsecureSkipVerify, "insecure-skip-verify", "accept any certificate when intercepting"),
 	}
 	return calling(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {

@@ -21,11 +21,9 @@ const (
 	// A 429 without a wait says that it is temporary. It is taken for the page's own only once it has outlasted windowFor.
 	windowFor = 65 * time.Second
 	// Without a control, a request is refused at least blindAttempts times. It also waits for a response to any other
-	// request, and for up to blindFor if the site says that the refusal is temporary.
+	// request for up to blindFor, as it does at a site that other gateways may find working.
 	blindAttempts = 4
 	blindFor      = 10 * time.Second
-	// outageFor replaces blindFor for a 503 from a site that has worked.
-	outageFor = 30 * time.Second
 	// An address is banned once it has been refused for longer than common limiters block. One that has never been served
 	// is banned after banProbes further refusals.
 	banAfter  = 90 * time.Second
@@ -45,6 +43,20 @@ type Attempt struct {
 	Elapsed time.Duration `json:"elapsed,omitempty"`
 	// Inquiry is that of the request's latest Verdict.
 	Inquiry Inquiry `json:"inquiry,omitzero"`
+	// Evidence is unknown to an API of release 0.7.0.
+	Evidence Evidence `json:"evidence,omitzero"`
+}
+
+// Evidence is what the client's other requests say about a refusal.
+type Evidence struct {
+	// Overtaken is true if a like request was served since this one's previous refusal, and Block if several pages in a row
+	// were refused. They stand in for a control that is served, and for one that is refused.
+	Overtaken bool `json:"overtaken,omitempty"`
+	Block     bool `json:"block,omitempty"`
+	// Final is true if there is no reason to expect that waiting helps.
+	Final bool `json:"final,omitempty"`
+	// Path is the start of the request's path, for a finding.
+	Path string `json:"path,omitempty"`
 }
 
 // Inquiry holds the evidence about one request. It is zero until the request is refused.
@@ -102,6 +114,8 @@ type Verdict struct {
 type history struct {
 	// passed is when such a refusal last proved not to concern its page, and stuck when one last did.
 	passed, stuck time.Time
+	// released is when the pauses for such refusals were last ended without a response.
+	released time.Time
 	// paused is true if such refusals have paused an address.
 	paused bool
 }
@@ -169,6 +183,14 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	q.Refusals++
 	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
 
+	// Another request says nothing about this page on an address that is refused anyway.
+	attempt.Evidence.Overtaken = attempt.Evidence.Overtaken && a.Known() && !a.Paused()
+
+	if attempt.Evidence.Block && attempt.NoControl {
+		q.Contradictions = 0
+		q.Cleared = true
+	}
+
 	if t.mustTestWait(attempt, now) {
 		return Verdict{Action: Control}
 	}
@@ -222,9 +244,11 @@ func (t Ticket) nextStep(attempt *Attempt, limit bool, now time.Time) Verdict {
 	othersServed := s.all.lastServed.After(now.Add(-attempt.Elapsed))
 
 	switch {
+	case attempt.Evidence.Final && attempt.Wait == 0:
+		return s.giveUp(attempt, now)
 	case attempt.NoRetry:
 		return Verdict{}
-	case q.Refusals > 1 && t.address.lastServed.After(t.own.Sent), waitsAlone && othersServed && q.Refusals > controlEvery:
+	case attempt.Evidence.Overtaken, q.Refusals > 1 && t.address.lastServed.After(t.own.Sent), waitsAlone && othersServed && q.Refusals > controlEvery:
 		return s.contradict(attempt, now)
 	case waitsAlone && limit && q.Refusals%(2*ownWaitFrom) != 0:
 		return Verdict{Action: Retry, After: attempt.Wait}
@@ -320,25 +344,44 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 
 	var leastWait time.Duration
 
+	// A refusal that pauses no lane must not be repeated in a tight loop.
+	retry := Verdict{Action: Retry}
+	if !s.all.Paused() && attempt.Inquiry.Refusals >= blindAttempts {
+		retry.After = pace.Backoff(attempt.Elapsed) / 2
+	}
+
 	switch {
+	case attempt.Evidence.Block:
+		return retry
 	case recently(h.stuck, now) && !recently(h.passed, now):
 		return Verdict{Concern: Page}
 	case s.works() && (k == explicit || recently(h.passed, now)), attempt.Inquiry.Refusals < blindAttempts:
-		return Verdict{Action: Retry}
-	case temporary && s.works():
-		leastWait = outageFor
-	case temporary, s.all.Pending() > 0 && !s.works():
+		return retry
+	case k != forbidden && s.works():
+		leastWait = windowFor
+	case temporary && s.Shared, s.all.Pending() > 0 && !s.works():
 		leastWait = blindFor
 	case s.Shared, s.works():
 		leastWait = idleAfter
 	}
 
 	if attempt.Elapsed < leastWait {
-		return Verdict{Action: Retry}
+		return retry
 	}
 
-	// Later requests get the site's answer at once, as they would without the gateway.
 	h.stuck = now
+
+	return s.giveUp(attempt, now)
+}
+
+// giveUp delivers a refusal whose cause is unknown. It ends the pauses, so that later requests get the site's answer at
+// once, as they would without the gateway.
+func (s *Site) giveUp(attempt *Attempt, now time.Time) Verdict {
+	if !attempt.Explicit() {
+		s.history[attempt.kind()].stuck = now
+	}
+
+	s.history[attempt.kind()].released = now
 	s.all.proven = false
 	s.wakeFrom = time.Time{}
 	s.wakeUntil = now
@@ -364,8 +407,14 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 
 	alone := !s.all.Paused() && s.all.lastServed.After(now.Add(-pausedFor))
 
+	// A limiter that refuses in the same way may have met the address several times.
+	probes := banProbes
+	if recently(s.history[o.kind()].passed, now) {
+		probes *= 3
+	}
+
 	switch {
-	case alone && !a.Known() && a.Probes() >= banProbes && s.wakeUntil.Before(now.Add(idleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
+	case alone && !a.Known() && a.Probes() >= probes && s.wakeUntil.Before(now.Add(idleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
 		v.Concern = Ban
 	case max(pausedFor, s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice
 		v.Concern = Block

@@ -109,6 +109,9 @@ func (s *Site) NextControl(a *Address) time.Time {
 	return pace.Later(a.NextSpaced(), s.all.NextSpaced())
 }
 
+// Announced returns the end of the wait that the site has asked of an address, or of all.
+func (s *Site) Announced(a *Address) time.Time { return pace.Later(a.Announced(), s.all.Announced()) }
+
 // Take starts an attempt. The caller must end it with Observe.
 func (s *Site) Take(a *Address, now time.Time) Ticket {
 	s.use(a, now)
@@ -150,6 +153,10 @@ func (s *Site) use(a *Address, now time.Time) {
 	}
 
 	s.used = now
+
+	if a.Paused() && a.Known() && !a.refused.After(s.history[a.kind].released) {
+		a.Release()
+	}
 
 	if a.Since().Before(s.restarted) {
 		a.Restart(firstWidth, now)

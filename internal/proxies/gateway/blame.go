@@ -66,7 +66,7 @@ func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) 
 // that the vendor allows.
 func (f *failover) awaitCapacity(ctx context.Context, a attempt, err error) bool {
 	refused, ok := errors.AsType[*upstream.RefusedError](err)
-	if !ok || refused.Head.Status != http.StatusTooManyRequests || f.control || time.Since(f.arrived) >= f.options.TurnWait {
+	if !ok || refused.Head.Status != http.StatusTooManyRequests || f.control || time.Since(f.arrived) >= f.maxWait() {
 		return false
 	}
 
@@ -110,6 +110,12 @@ func (f *failover) finalError(err error) error {
 // reported as banned. If a session's request succeeded on a proxy other than its own, the session moves there.
 func (f *failover) recordSuccess(ctx context.Context, a attempt) {
 	f.slots.Blame(f.suspects, f.target.host, a.Slot)
+
+	for _, c := range f.cooldowns {
+		if c.slot.Proxy.UID != a.Proxy.UID {
+			f.startCooldown(ctx, c)
+		}
+	}
 
 	if f.refusedExit != nil {
 		f.report(ctx, f.refusedExit, client.Report{Result: client.Banned})

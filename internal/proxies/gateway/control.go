@@ -1,9 +1,9 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -24,9 +24,9 @@ const (
 	// A stored request is replaced once it is renewControl old, and is not repeated after controlFor.
 	renewControl = 5 * time.Second
 	controlFor   = 5 * time.Minute
-	// minControlGap spares most requests of a fast crawl the work.
-	minControlGap = 100 * time.Millisecond
 )
+
+var privateDirective = regexp.MustCompile(`(?i)private|no-store`)
 
 // controls holds a served request for each token, selection of proxies and origin. It is safe for concurrent use.
 type controls struct {
@@ -34,11 +34,11 @@ type controls struct {
 	latest recent.Map[controlKey, *control]
 }
 
-// controlKey has a section for the control of that section, and none for that of the whole origin.
+// controlKey has a directory for the control of that directory, and none for that of the whole origin.
 type controlKey struct {
 	token, selection, authority string
 	secure                      bool
-	section                     [2]uint32
+	directory                   uint32
 }
 
 type control struct {
@@ -51,33 +51,27 @@ func (x *exchange) originKey() controlKey {
 	return controlKey{token: x.login.token, selection: x.login.selection.Key(), authority: x.target.authority, secure: x.target.secure}
 }
 
-// controlKeys returns the keys of the request's controls. One of its own section is better, because a limit may spare others.
+// controlKeys returns the keys of the request's controls. One of its own directory is better, because a limit may spare others.
 func (x *exchange) controlKeys() [2]controlKey {
 	origin := x.originKey()
 	own := origin
-
-	// A page at the top level is not worth a section.
-	if s := x.sections(); s[0] != 0 || s[2] != 0 || strings.Contains(x.target.path, "?") {
-		own.section = [2]uint32{s[0], s[1]}
-	}
+	own.directory = x.held.Directory
 
 	return [2]controlKey{own, origin}
 }
 
 // recordControl stores the request of a served response, if repeating it is harmless and would reach the site.
 func (x *exchange) recordControl(r *response) {
-	safe := (x.request.Method == http.MethodGet || x.request.Method == http.MethodHead) && x.request.Length == 0
+	// Even a GET has effects if it advances a cursor, or acts for an account.
+	safe := x.held.Reads && x.request.Length == 0 && !x.upgrade && !strings.ContainsAny(x.target.path, "?;")
+	anonymous := x.held.Key == 0 && x.held.Cookie == 0 && !x.pinned
 
-	if !safe || r.head.Status != http.StatusOK || isCached(&r.head) || x.upgrade || x.tiedToAddress() {
-		return
-	}
-
-	if x.request.Size > maxControlHead || x.controls.find(x.originKey(), minControlGap) != nil {
+	if !safe || !anonymous || r.head.Status != http.StatusOK || x.rules.NoReplay {
 		return
 	}
 
 	keys := x.controlKeys()
-	if x.controls.find(keys[0], renewControl) != nil {
+	if x.controls.find(keys[0], renewControl) != nil || x.request.Size > maxControlHead || isCached(&r.head) || isPrivate(&r.head) {
 		return
 	}
 
@@ -92,6 +86,13 @@ func (x *exchange) recordControl(r *response) {
 	}
 }
 
+// isPrivate reports whether a response is meant for one client, or for one time.
+func isPrivate(h *http1.Head) bool {
+	return slices.ContainsFunc(h.Fields, func(f http1.Field) bool {
+		return f.Is("Set-Cookie") || f.Is("Cache-Control") && privateDirective.MatchString(f.Value)
+	})
+}
+
 // find returns a stored request that was served within the given time, or nil.
 func (all *controls) find(key controlKey, within time.Duration) *control {
 	all.mu.Lock()
@@ -104,17 +105,19 @@ func (all *controls) find(key controlKey, within time.Duration) *control {
 	return nil
 }
 
-// usableControl returns the request to compare the client's with, or nil. A request's credentials must not reach the site
-// from the address of a session, which may be signed in as someone else.
+// usableControl returns the request to compare the client's with, or nil. An anonymous control says nothing about a
+// key. Nor does one from another directory about a directory that has been served, which may have its own limit.
 func (x *exchange) usableControl() *control {
-	keys := x.controlKeys()
-
-	c := cmp.Or(x.controls.find(keys[0], controlFor), x.controls.find(keys[1], controlFor))
-	if c == nil || x.pinned || x.login.session != "" && slices.ContainsFunc(c.request.Fields, isCredential) {
+	if x.pinned || x.rules.NoReplay || x.held.Key != 0 {
 		return nil
 	}
 
-	return c
+	keys := x.controlKeys()
+	if _, served := x.served(); served {
+		return x.controls.find(keys[0], controlFor)
+	}
+
+	return x.controls.find(keys[1], controlFor)
 }
 
 // sendControl sends c through the proxy that has refused r, and returns the verdict on the client's request.
@@ -125,7 +128,10 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) cla
 
 	defer func() { x.request = request }()
 
-	test := &exchange{failover: failover{peer: x.peer, target: c.target, control: true, waited: x.waited}, inquiry: x.inquiry, firstSent: x.firstSent}
+	test := &exchange{failover: failover{peer: x.peer, target: c.target, control: true, waited: time.Since(x.arrived)}, inquiry: x.inquiry}
+	test.describe()
+	test.sections = x.sections // it tests the request's own lanes
+	test.held.FirstSent = x.held.FirstSent
 	test.verdict = classify.Verdict{Action: classify.Retry, Inquiry: x.inquiry}
 	defer test.cleanUp(ctx)
 

@@ -30,12 +30,13 @@
 //
 // These packages in internal/proxies decide:
 //
+//   - hold: how long a refusal may be withheld from the client, and what the client's timeout is. See hold/decide.go.
 //   - classify: whether a refusal concerns its page, its address or the site, and the request's next step. See
 //     classify/inquiry.go.
 //   - pace: when a lane of requests may send, and the limit that its pauses have measured. See pace/controller.go.
 //   - wait: which waiting request gets the next turn, and on which proxy. See wait/pacer.go.
 //
-// classify, pace and the queue of wait have no I/O, lock or clock. Each gateway has a wait.Pacer. Gateways that
+// hold, classify, pace and the queue of wait have no I/O, lock or clock. Each gateway has a wait.Pacer. Gateways that
 // learned a limit separately would each take the other's requests for a lower limit, so they hand a limited host to
 // the API's pacer, through /v1/gateway/pace/* (api/server/internal/paceapi). The engine's slowdown.go makes direct
 // leases follow a gateway's finding, and still paces the gateways of release 0.6.0.

@@ -11,8 +11,10 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/hold"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/wait"
 )
 
 // maxAttempts limits the attempts for one request that fail. Each uses a different proxy. The exception is a
@@ -48,8 +50,13 @@ type failover struct {
 	// the site has refused the request.
 	control   bool
 	refusedBy string
-	// refusals counts the refused attempts, and drops those whose connection closed after the request.
-	refusals, drops int
+	// sections and held describe the request to the pacer and to package hold. They are zero for a tunnel.
+	sections wait.Sections
+	held     hold.Request
+	// drops counts the attempts whose connection closed after the request.
+	drops int
+	// retryAfter is the time until the site's next turn, if the request could not wait for that.
+	retryAfter time.Duration
 	// attempts does not include the repeats, which also count the refusals.
 	attempts, repeats int
 	latest            attempt
@@ -63,6 +70,8 @@ type failover struct {
 	// proxy that was refused. Both are blamed only if a later attempt succeeds (see recordSuccess).
 	suspects    []*slots.Slot
 	refusedExit *slots.Slot
+	// cooldowns are reported only if another address is served the request.
+	cooldowns []cooldown
 	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
 	// cause is the reason that the latest attempt was abandoned.
 	moved, cause string
@@ -157,7 +166,7 @@ func (f *failover) slotRequest() slots.Request {
 
 	return slots.Request{
 		Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Tunnel: f.opaque, Client: f.peer,
-		Plain: !f.opaque && !f.target.secure,
+		Run: f.crawl.idOrEmpty(), Plain: !f.opaque && !f.target.secure,
 	}
 }
 

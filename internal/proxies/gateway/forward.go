@@ -63,11 +63,9 @@ type exchange struct {
 	// lastProgress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
 	lastProgress atomic.Int64
 
-	// inquiry is the evidence about the request's refusals, and firstSent the start of its first attempt. verdict is the
-	// result of a control.
-	inquiry   classify.Inquiry
-	firstSent time.Time
-	verdict   classify.Verdict
+	// inquiry is the evidence about the request's refusals, and verdict the latest one's, or the result of a control.
+	inquiry classify.Inquiry
+	verdict classify.Verdict
 	// poolsLeft counts the pools that were refused the page. After lastTry, any refusal goes to the client.
 	poolsLeft int
 	lastTry   bool
@@ -94,12 +92,18 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 	x.pending = x.firstPending[:0]
 	x.upgrade = p.wantsUpgrade()
 	x.findPin()
+	x.describe()
 	defer x.cleanUp(ctx)
 	err := x.readBody(ctx)
 	if err == nil {
 		err = x.run(ctx)
 	}
 	x.dropPending(ctx)
+
+	if x.final == nil {
+		x.recordEnd(ctx, errors.Is(err, context.Canceled) || x.held.Refusals > 0 && !x.lastTry && x.Gone())
+	}
+
 	if x.final == nil && !errors.Is(err, context.Canceled) {
 		x.final, x.fallback = x.fallback, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"net"
 	"net/http"
@@ -94,6 +95,7 @@ type Gateway struct {
 	redirects  redirects
 	pacing     pacing
 	controls   controls
+	holding    holding
 	runs       runs
 
 	draining atomic.Bool
@@ -128,6 +130,9 @@ func New(o Options) (*Gateway, error) {
 	g.pacing.broker = broker
 	g.pacing.shared.Limit = maxSharedHosts
 	g.controls.latest.Limit = maxControls
+	g.holding.seed = maphash.MakeSeed()
+	g.holding.sites.Limit = maxHeld
+	g.holding.clients.Limit = maxHeld
 	g.runs.latest.Limit = maxRuns
 	g.slow.slowest.Limit = maxSlowHosts
 	g.redirects.pending.Limit = maxRedirects

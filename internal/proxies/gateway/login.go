@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
@@ -34,6 +35,8 @@ type login struct {
 	token, session string
 	intercept      bool
 	selection      *slots.Selection
+	// timeout is the client's own, or 0 if it has not stated one.
+	timeout time.Duration
 }
 
 // authenticate sets p.login from the request's Proxy-Authorization header or the client's address. It does not
@@ -79,7 +82,7 @@ func (p *peer) loginOf(user, token string) (*login, error) {
 	return parseLogin(user, token)
 }
 
-// parseLogin parses the comma-separated options in a user name. Options other than session and intercept select
+// parseLogin parses the comma-separated options in a user name. Options other than session, intercept and timeout select
 // proxies by attribute.
 func parseLogin(user, token string) (*login, error) {
 	l := &login{token: strings.TrimSpace(token)}
@@ -113,6 +116,8 @@ func parseLogin(user, token string) (*login, error) {
 func (l *login) addOption(terms *selector.Terms, option string) bool {
 	name, value, _ := strings.Cut(option, "=")
 	name, excluded := strings.CutSuffix(name, "!")
+	timeout, _ := time.ParseDuration(value) // any other value selects an attribute
+
 	switch {
 	case option == "" || option == "any":
 	case option == "intercept", option == "intercept=true":
@@ -123,6 +128,8 @@ func (l *login) addOption(terms *selector.Terms, option string) bool {
 		valid := l.session == "" && !excluded
 		l.session = value
 		return valid
+	case name == "timeout" && timeout > 0 && !excluded:
+		l.timeout = timeout
 	case excluded:
 		terms.NoneOf = withValues(terms.NoneOf, name, value)
 	default:

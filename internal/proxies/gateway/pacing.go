@@ -122,6 +122,10 @@ func (p *pacing) observe(ctx context.Context, t turn, attempt classify.Attempt) 
 		return t.own.Observe(attempt)
 	}
 
+	if t.id == "" { // the request was sent out of turn
+		return wait.Verdict{}
+	}
+
 	v, err := p.broker.ObserveSharedTurn(ctx, t.token, wait.Observation{ID: t.id, Attempt: attempt})
 	if err != nil {
 		v.Action = classify.Retry

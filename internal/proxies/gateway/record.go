@@ -17,6 +17,9 @@ import (
 // tunnelUnit is the granularity, in bytes, at which an open tunnel adds its traffic to the statistics.
 const tunnelUnit = 256 << 10
 
+// replayRun is the name under which `fairlead traffic` lists controls, because no crawler has sent them.
+const replayRun = "(replayed by the gateway)"
+
 // usage holds the measurements of one attempt, which is a request or tunnel through one proxy. They go to the
 // statistics and the access log.
 type usage struct {
@@ -69,6 +72,11 @@ func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {
 		e.Key = traffic.Key{Host: f.target.host, Proxy: s.Proxy.Name}
 		e.Token = s.Token()
 		e.Run = f.crawl.nameOrEmpty()
+
+		if f.control {
+			e.Run = replayRun
+		}
+
 		f.meter.Add(e)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"net/http"
 	"strconv"
+	"time"
 
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/gateway/http1"
@@ -83,7 +84,7 @@ func (p *peer) refuse(err error, f *failover) bool {
 	case reason.Status == http.StatusProxyAuthRequired:
 		b = http1.AppendField(b, "Proxy-Authenticate", `Basic realm="fairlead", charset="UTF-8"`)
 	case reason.Status == http.StatusServiceUnavailable && !reason.Final:
-		b = http1.AppendField(b, "Retry-After", strconv.Itoa(max(1, int(math.Ceil(reason.RetryAfter.Seconds())))))
+		b = appendRetryAfter(b, reason.RetryAfter)
 	}
 	b = append(b, "Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"...)
 	if b = p.endHead(http1.AppendFraming(b, int64(len(body))), p.closing()); p.request.Method != http.MethodHead {
@@ -91,6 +92,10 @@ func (p *peer) refuse(err error, f *failover) bool {
 	}
 	_, err = p.conn.Write(b)
 	return err == nil
+}
+
+func appendRetryAfter(b []byte, d time.Duration) []byte {
+	return http1.AppendField(b, "Retry-After", strconv.Itoa(max(1, int(math.Ceil(d.Seconds())))))
 }
 
 // reasonPhrase adds the cause to the status text, because many clients show only the status line of a failed CONNECT.

@@ -12,23 +12,21 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/hold"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/proxies/wait"
 )
 
-const (
-	// minReportedWait is the shortest announced wait that becomes a cooldown, which closes an address to the whole host.
-	minReportedWait = time.Minute
-	// maxAccountWait is how long the wait of a signed-in request keeps others off its address.
-	maxAccountWait = 4 * time.Second
-)
+// maxAccountWait is how long the wait of a signed-in request keeps others off its address.
+const maxAccountWait = 4 * time.Second
 
 // handleRefusal has the pacer judge a refusal, and carries out the verdict.
 func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Outcome) {
 	c := x.usableControl()
-	v := x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: x.lastTry || !x.mayRepeatRefused(o)})
+	x.held.Comparable = c != nil
+	v := x.judgeRefusal(ctx, r, o)
 
 	x.refusedBy = r.Proxy.UID
-	x.refusals++
 	x.repeats++
 	x.attempts--
 	r.poolable = r.poolable && !r.Proxy.Rotating
@@ -52,6 +50,7 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 		x.inquiry = v.Inquiry
 	}
 
+	x.verdict = v
 	x.planRetry(ctx, r, o, v)
 	x.waited = time.Since(x.arrived)
 
@@ -61,17 +60,41 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 	}
 }
 
+// judgeRefusal combines the decision of package hold with the pacer's verdict.
+func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Outcome) classify.Verdict {
+	overtaken := x.recordRefusal(r, o)
+	d := x.decide()
+	final := d.IsOver(&x.held, time.Now())
+	noRetry := final || x.lastTry || !x.mayRepeatRefused(o)
+
+	switch {
+	case d.Reason == hold.ProbablyClosed && !noRetry:
+		r.result = traffic.HTTPError
+
+		return classify.Verdict{Action: classify.Retry}
+	case d.Reason == hold.ProbablyClosed, d.Reason == hold.Closed:
+		r.result = traffic.HTTPError
+
+		return classify.Verdict{Concern: classify.Page}
+	}
+
+	evidence := classify.Evidence{Overtaken: overtaken, Block: d.Reason == hold.Block, Final: final, Path: wait.ShowablePath(endpointOf(x.target.path))}
+
+	return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: !x.held.Comparable, NoRetry: noRetry, Evidence: evidence})
+}
+
 // handleClose treats a connection that closed without a response, or that a proxy could not open, as a refusal. It reports
 // whether it did. One such connection is probably its proxy's fault. Several, to a site that has worked, may pass.
 func (x *exchange) handleClose(ctx context.Context, r *response) bool {
 	o := classify.Outcome{Status: classify.StatusClosed}
+	works, _ := x.served()
 	x.drops++
 
 	switch {
 	case x.control:
 		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
 		x.finish(ctx, r)
-	case x.opaque || x.drops < maxAttempts-1 && x.refusals == 0 || x.lastTry || !x.movable() || x.usableControl() == nil:
+	case x.opaque || x.drops < maxAttempts-1 && x.held.Refusals == 0 || x.lastTry || !x.movable() || !works:
 		return false
 	default:
 		// The earlier proxies were not at fault either.
@@ -98,6 +121,10 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcom
 		v.After = max(v.After, o.Wait)
 	}
 
+	if o.Wait == 0 {
+		v.After = max(min(v.After, x.holdLeft()), 0)
+	}
+
 	switch {
 	case x.fallsBack(r, v):
 		x.markTried(r.attempt, client.MovedCooldown)
@@ -105,11 +132,12 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcom
 		x.inquiry = classify.Inquiry{}
 		x.poolsLeft++
 		x.needsAttempt = true
-	case v.Action != classify.Deliver && time.Since(x.arrived)+v.After < x.options.TurnWait:
+	case v.Action != classify.Deliver && time.Since(x.arrived)+v.After < x.maxWait():
 		x.chooseAddress(ctx, r, o, v)
 		x.needsAttempt = x.rest(ctx, v.After)
 		x.countWait(WaitSite, v.After)
 	default:
+		x.retryAfter = v.After
 		x.lastTry = true
 		x.needsAttempt = x.fallback == nil
 	}
@@ -150,7 +178,7 @@ func (x *exchange) fallsBack(r *response, v classify.Verdict) bool {
 func (x *exchange) observe(ctx context.Context, r *response, attempt classify.Attempt) classify.Verdict {
 	attempt.Control = x.control
 	attempt.Inquiry = x.inquiry
-	attempt.Elapsed = time.Since(x.firstSent)
+	attempt.Elapsed = time.Since(x.held.FirstSent)
 
 	// The wait of a signed-in request may concern its account, and must not keep others off the address.
 	tied := x.tiedToAddress()
@@ -183,22 +211,6 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 	x.reportAddress(ctx, r, attempt.Outcome, v.Concern, t.banned)
 
 	return v.Verdict
-}
-
-// reportAddress starts a cooldown if a refusal has shown that its address is banned, or must wait for long.
-func (x *exchange) reportAddress(ctx context.Context, r *response, o classify.Outcome, concern classify.Concern, earlyTrial bool) {
-	// A cooldown moves a session, whose next request would take its login to a second address. Only a lasting ban page is
-	// worth that.
-	keepsSession := x.tiedToAddress() && (concern != classify.Ban || !o.Rule)
-
-	switch {
-	case keepsSession || r.Proxy.Rotating || earlyTrial:
-	case concern == classify.Ban, r.Trial && concern != classify.Page && r.result == traffic.Banned:
-		x.options.Log.WarnContext(ctx, "a target has banned a proxy", "target", x.target.host, "proxy", r.Proxy.Name, "rule", r.rule)
-		x.report(ctx, r.Slot, client.Report{Result: client.Banned})
-	case o.Wait >= minReportedWait && concern == classify.Limit:
-		x.report(ctx, r.Slot, client.Report{Result: client.RateLimited, RetryAfter: o.Wait})
-	}
 }
 
 // resultOfRefusal returns how the statistics count a refusal.

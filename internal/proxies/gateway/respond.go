@@ -82,6 +82,11 @@ func (x *exchange) appendResponseHead(b []byte, r *response) []byte {
 			b = http1.AppendField(b, f.Name, f.Value)
 		}
 	}
+
+	if x.retryAfter > 0 && r.served.Status == 0 && r.head.Get("Retry-After") == "" {
+		b = appendRetryAfter(b, x.retryAfter)
+	}
+
 	if r.rule > 0 {
 		b = http1.AppendField(b, headerWarning, "this response matches ban rule "+strconv.Itoa(r.rule)+" of "+x.target.host)
 	}

@@ -70,7 +70,7 @@ type runKey struct{ token, id string }
 
 // run is safe for concurrent use. Its methods do nothing if it is nil, as for a client other than `fairlead connect`.
 type run struct {
-	name string
+	id, name string
 
 	mu        sync.Mutex
 	summary   RunSummary
@@ -96,7 +96,7 @@ func (p *peer) joinRun() {
 	p.crawl, _ = p.runs.latest.Get(key)
 	if p.crawl == nil {
 		summary := RunSummary{Refused: map[string]int{}, Waits: map[WaitCause]RunWait{}}
-		p.crawl = &run{name: strings.Clone(name), summary: summary, addresses: map[string]struct{}{}}
+		p.crawl = &run{id: key.id, name: strings.Clone(name), summary: summary, addresses: map[string]struct{}{}}
 		p.runs.latest.Set(key, p.crawl)
 	}
 
@@ -135,6 +135,14 @@ func (r *run) update(change func(*RunSummary)) {
 	defer r.mu.Unlock()
 
 	change(&r.summary)
+}
+
+func (r *run) idOrEmpty() string {
+	if r == nil {
+		return ""
+	}
+
+	return r.id
 }
 
 func (r *run) nameOrEmpty() string {

@@ -1,37 +1,53 @@
 package gateway
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
 	"hash/crc32"
 	"strings"
 
+	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/wait"
 )
 
-// sections returns the hashes of the parts of a host that a limit may single out, and that the request belongs to. They
-// are its API key, and the first levels of its path.
-func (f *failover) sections() (hashes wait.Sections) {
-	if f.opaque {
-		return hashes
-	}
-
-	// Cookies are left out, because they change from one request to the next.
-	for _, field := range f.request.Fields {
-		if !field.Is("Cookie") && isCredential(field) {
-			hashes[0] = crc32.Update(hashes[0], crc32.IEEETable, []byte(field.Value))
+// sectionsOf returns the parts of a host that a limit may single out, and that a request belongs to.
+func sectionsOf(request *http1.Head, target string) (hashes wait.Sections) {
+	for _, field := range request.Fields {
+		switch {
+		case !isCredential(field):
+		case field.Is("Cookie"):
+			hashes[wait.SectionCookie] ^= crc32.ChecksumIEEE([]byte(field.Value))
+		default:
+			// A finding shows the start of this hash, which the key's owner can compute.
+			sum := sha256.Sum256([]byte(field.Value))
+			hashes[wait.SectionKey] += binary.BigEndian.Uint32(sum[:])
 		}
 	}
 
-	path, _, _ := strings.Cut(f.target.path, "?")
+	path := []byte(endpointOf(target))
+	end := 0
 
-	for level, end := 1, 0; level < len(hashes) && end < len(path); level++ {
-		length := strings.IndexByte(path[end+1:], '/')
-		if length < 0 {
-			length = len(path) - end - 1
+	// A short path repeats at the deeper levels.
+	for level := wait.SectionPath; level < wait.SectionCookie; level++ {
+		end = min(end+1, len(path))
+		for end < len(path) && path[end] != '/' {
+			end++
 		}
 
-		end += 1 + length
-		hashes[level] = crc32.ChecksumIEEE([]byte(path[:end]))
+		hashes[level] = crc32.ChecksumIEEE(path[:end])
 	}
 
 	return hashes
+}
+
+// endpointOf returns a request's path without a last segment that names a single page, such as 17 or summer-sale.
+func endpointOf(target string) string {
+	path, _, hasQuery := strings.Cut(target, "?")
+	last := strings.LastIndexByte(path, '/') + 1
+
+	if strings.ContainsAny(path[last:], "0123456789") || !hasQuery && strings.ContainsAny(path[last:], "-.%") {
+		return path[:last]
+	}
+
+	return path
 }

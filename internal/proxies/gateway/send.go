@@ -58,7 +58,7 @@ type response struct {
 // send writes the request to an idle connection, or starts to connect to r's proxy. It adds r to x.pending.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
-	x.firstSent = cmp.Or(x.firstSent, r.started)
+	x.held.FirstSent = cmp.Or(x.held.FirstSent, r.started)
 	r.began = x.options.Clock.Now()
 	r.redial = !mayReuse
 	x.plan(r)

@@ -16,6 +16,9 @@ import (
 
 const roundPause = 20 * time.Millisecond
 
+// errOutOfTurn means that the request is sent once without a turn, because its client needs the site's own answer.
+var errOutOfTurn = errors.New("the request does not wait for its turn")
+
 // acquire gets a turn and a slot for r. The caller must end both.
 func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error) {
 	started := time.Now()
@@ -26,7 +29,10 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 	var last *slots.Slot
 
 	for round := 0; ; round++ {
-		var t turn
+		var (
+			t         turn
+			outOfTurn bool
+		)
 
 		if err := f.pauseRound(ctx, round, waitedBefore+time.Since(started)); err != nil {
 			return attempt{}, err
@@ -36,7 +42,9 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 			var err error
 
 			t, err = f.awaitTurn(ctx, r, last)
-			if err != nil {
+			outOfTurn = errors.Is(err, errOutOfTurn)
+
+			if err != nil && !outOfTurn {
 				return attempt{}, err
 			}
 		}
@@ -56,7 +64,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 			last = nil
 		case use.Proxy.UID == t.proxy:
 			return attempt{Use: use, turn: t}, nil
-		case f.opaque && !mustQueue: // a tunnel shows nothing about the site
+		case outOfTurn, f.opaque && !mustQueue: // a tunnel shows nothing about the site
 			return attempt{Use: use}, nil
 		default:
 			if t, ok := f.pacing.tryTake(f.turnRequest(r), use); ok {
@@ -75,7 +83,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 func (f *failover) pauseRound(ctx context.Context, round int, waited time.Duration) error {
 	switch {
 	case round < 2:
-	case waited > f.options.TurnWait:
+	case waited > f.maxWait():
 		return limitedBySite(f.target.host, 0)
 	case !f.rest(ctx, roundPause):
 		return context.Canceled
@@ -86,6 +94,8 @@ func (f *failover) pauseRound(ctx context.Context, round int, waited time.Durati
 
 // slotFor gets a slot on the proxy of t, or else on any. A session always gets its own.
 func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.Use, error) {
+	r.MaxWait = f.maxWait()
+
 	if t.proxy != "" && r.Session == "" {
 		r = r.On(t.proxy)
 		r.Dropped = ""
@@ -104,7 +114,7 @@ func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.
 func (f *failover) turnRequest(r slots.Request) *wait.Request {
 	return &wait.Request{
 		Host: r.Host, NoSlowDown: f.rules.NoSlowDown, PauseSite: f.rules.PauseSite, Control: f.control, RefusedBy: f.refusedBy,
-		Waited: r.Waited, Refusals: f.refusals,
+		Waited: r.Waited, Refusals: f.held.Refusals, Sections: f.sections, Run: r.Run,
 	}
 }
 
@@ -118,16 +128,22 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 
 	for {
 		request := f.turnRequest(r)
-		request.Sections = f.sections()
 		request.Waited += time.Since(started)
 		request.Overflow = r.Saturated+time.Since(started) > f.options.Wait/2
-		left := f.options.TurnWait - request.Waited
-
-		if !r.Hurry {
-			request.Timeout = left
-		}
+		holdLeft := f.holdLeft()
+		request.Timeout = f.maxWait() - request.Waited
 
 		f.slots.AddCandidates(request, r)
+
+		switch {
+		case r.Hurry:
+			request.Timeout = 0
+		case holdLeft > 0:
+			request.Timeout = min(request.Timeout, holdLeft)
+		default: // the last attempt skips the back-off
+			request.Control = true
+			request.Group = ""
+		}
 
 		if len(request.Candidates) == 0 && last != nil {
 			request.Candidates = append(request.Candidates, slots.CandidateOf(&last.Proxy))
@@ -142,18 +158,34 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 			return t, context.Canceled
 		case r.Hurry:
 			return t, slots.ErrNoOther
-		case f.givesUp(due, r.Waited+time.Since(started)):
+		case holdLeft <= 0 && f.decide().For == 0:
 			return t, limitedBySite(r.Host, due)
+		}
+
+		if err := f.giveUp(due, r.Waited+time.Since(started)); err != nil {
+			return t, err
 		}
 	}
 }
 
-// givesUp reports whether a request that has waited so long should not wait for a turn that is `due` away. One that has
-// no response yet is not refused at once, because a crawler would use up its retries within seconds.
-func (f *failover) givesUp(due, waited time.Duration) bool {
-	tooLate := waited+due > f.options.TurnWait
+// giveUp returns an error if a request that has waited so long should not wait for a turn that is `due` away.
+func (f *failover) giveUp(due, waited time.Duration) error {
+	maxWait := f.maxWait()
+	untried := f.refusedBy == "" && !f.control
 
-	return tooLate && (f.refusedBy != "" || waited >= f.options.Wait) || due > slots.FutileWait
+	// A request without a response is not refused at once, because a crawler would use up its retries within seconds.
+	tooLate := waited+due > maxWait && (!untried || waited >= min(f.options.Wait, maxWait)) || due > slots.FutileWait
+
+	switch {
+	case untried && !f.opaque && !f.rules.PauseSite && f.needsOwnAnswer(due, tooLate):
+		return errOutOfTurn
+	case tooLate:
+		f.retryAfter = due
+
+		return limitedBySite(f.target.host, due)
+	}
+
+	return nil
 }
 
 func limitedBySite(host string, due time.Duration) *slots.Refusal {

@@ -136,6 +136,9 @@ func (l *Lane) Release() { l.pause = nil }
 // Announce makes the lane wait until the time that the site has asked for.
 func (l *Lane) Announce(until time.Time) { l.announced = Later(l.announced, until) }
 
+// Announced returns the end of the latest wait that the site has asked for.
+func (l *Lane) Announced() time.Time { return l.announced }
+
 // Allow bounds the requests in progress by the number that the site has said it will still serve. 0 is no bound.
 func (l *Lane) Allow(remaining int) { l.remaining = remaining }
 

@@ -15,6 +15,8 @@ type Request struct {
 	Candidates []Candidate `json:"candidates"`
 	// Client is the name of the token. Tokens take turns, so none gains from more connections.
 	Client string `json:"-"`
+	// Run identifies a run of `fairlead connect`. The runs of one token take turns too.
+	Run string `json:"run,omitempty"`
 	// Group, if set, is the same for all requests that may use the same proxies.
 	Group string `json:"group,omitempty"`
 	// NoSlowDown and PauseSite are the host's settings.
@@ -34,8 +36,16 @@ type Request struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 }
 
-// Sections holds the hashes of some parts of a host, such as a directory. 0 is none.
-type Sections [4]uint32
+// Sections holds the hashes of some parts of a host, such as a directory. 0 is none. An API of release 0.7.0
+// ignores the last.
+type Sections [5]uint32
+
+// The indexes of Sections. The path has three levels.
+const (
+	SectionKey    = 0
+	SectionPath   = 1
+	SectionCookie = 4
+)
 
 // Candidate is a proxy that a request may use.
 type Candidate struct {
@@ -91,6 +101,7 @@ type Verdict struct {
 type Finding struct {
 	Pool
 	classify.Finding
+	Subject
 
 	Host string `json:"host"`
 }
@@ -98,4 +109,30 @@ type Finding struct {
 // Findings is the message with which a gateway publishes them.
 type Findings struct {
 	Findings []Finding `json:"findings"`
+}
+
+// Legacy returns the message without the fields that an API of release 0.7.0 refuses.
+func (r Request) Legacy() Request {
+	r.Run = ""
+
+	return r
+}
+
+// Legacy is like Request.Legacy.
+func (o Observation) Legacy() Observation {
+	o.Evidence = classify.Evidence{}
+
+	return o
+}
+
+// Legacy is like Request.Legacy.
+func (m Findings) Legacy() (legacy Findings) {
+	for _, f := range m.Findings {
+		if f.Lanes == 0 {
+			f.Subject = Subject{}
+			legacy.Findings = append(legacy.Findings, f)
+		}
+	}
+
+	return legacy
 }

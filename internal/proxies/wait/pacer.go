@@ -6,6 +6,7 @@ package wait
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -33,7 +34,7 @@ type Pacer struct {
 	mu        sync.Mutex
 	hosts     recent.Map[shares.SiteID, *host]
 	addresses recent.Map[addressKey, *address]
-	sections  recent.Map[sectionKey, counts]
+	sections  recent.Map[sectionKey, section]
 	// troubled holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
 	troubled map[shares.SiteID]*host
 	// added counts the hosts that were new.
@@ -47,22 +48,24 @@ type host struct {
 	id    shares.SiteID
 	name  string
 	sites []*site
-	timer *time.Timer
+	// timer serves the queue at wakeAt.
+	timer  *time.Timer
+	wakeAt time.Time
 	// troubledUntil is extended only by responses, because the turns of opaque tunnels show nothing.
 	troubledUntil time.Time
-	// counts is nil until the first refusal. refusedAt is the time of the latest.
-	counts    *counts
-	refusedAt time.Time
+	// refusals is nil until the first refusal.
+	refusals *refusals
 }
 
 type site struct {
 	classify.Site
 
-	host *host
-	pool Pool
-	// spared is true for the sections that the host's refusals leave out.
-	spared bool
-	turns  int
+	host  *host
+	pool  Pool
+	lanes lanes
+	// subject is nil until the first refusal.
+	subject *Subject
+	turns   int
 }
 
 type addressKey struct {
@@ -117,7 +120,8 @@ func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
 	defer p.mu.Unlock()
 
 	now := time.Now()
-	a := p.addressOf(p.hostOf(r.Host), r, c, now)
+	h := p.hostOf(r.Host)
+	a := p.addressOf(h, h.lanesOf(r.Sections), r, c, now)
 
 	if !r.Control && a.site.Next(&a.Address, now).After(now) {
 		return Turn{}, false
@@ -135,12 +139,20 @@ func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 	h := p.hostOf(r.Host)
 	w := &waiter{Request: r, since: now.Add(-r.Waited), done: make(chan struct{}), options: make([]option, len(r.Candidates))}
 
-	for i, c := range r.Candidates {
-		w.options[i] = option{c, p.addressOf(h, &r, c, now)}
+	h.place(w, h.lanesOf(r.Sections), now)
+
+	if trial := h.trialFor(w, now); trial != mainLanes {
+		h.place(w, trial, now)
 	}
 
 	h.add(w)
-	h.advance(now)
+
+	// Each waiting request calls again every second, so one without a turn must not cost a pass over the queue.
+	if w.choose(now) != nil || h.wakeAt.Before(now) {
+		h.advance(now)
+	} else if !w.due.IsZero() && w.due.Before(h.wakeAt) {
+		h.setTimer(w.due, now)
+	}
 
 	if !w.turn.Valid() && !w.due.IsZero() {
 		p.await(ctx, w)
@@ -179,7 +191,7 @@ func (p *Pacer) Vouch(r *Request) {
 	h := p.hostOf(r.Host)
 
 	for i, c := range r.Candidates {
-		r.Candidates[i].Served = p.addressOf(h, r, c, time.Now()).Known()
+		r.Candidates[i].Served = p.addressOf(h, mainLanes, r, c, time.Now()).Known()
 	}
 }
 
@@ -225,10 +237,13 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 	defer h.pacer.mu.Unlock()
 
 	now := time.Now()
-	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.spared}
-	first := !attempt.Control && !attempt.Inquiry.Refusal.Refused()
-	h.count(t.sections, attempt.Status != 0 && !attempt.Refused(), first && attempt.Refused() && (a.Known() || a.site.spared), now)
+	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
+	h.count(t, &attempt, now)
 	a.banned = v.Concern == classify.Ban || a.banned && a.Paused()
+
+	if attempt.Refused() && !attempt.Control {
+		a.site.widen(attempt.Evidence.Path, t.sections)
+	}
 
 	if attempt.Refused() || attempt.Status != 0 && (v.Limited || attempt.Reset > 0 && attempt.Remaining == 0) {
 		h.troubledUntil = pace.Later(h.troubledUntil, now.Add(troubledFor+attempt.Wait))
@@ -263,6 +278,7 @@ func (p *Pacer) hostOf(name string) *host {
 	h = p.troubled[id]
 	if h == nil {
 		h = &host{pacer: p, id: id, name: name}
+		h.lastTurn.Limit = maxCrawlers
 		p.sweep()
 	}
 
@@ -285,8 +301,15 @@ func (p *Pacer) sweep() {
 	})
 }
 
-func (p *Pacer) addressOf(h *host, r *Request, c Candidate, now time.Time) *address {
-	s := h.siteOf(c.Pool, h.spares(r.Sections))
+// place sets the options of a request.
+func (h *host) place(w *waiter, in lanes, now time.Time) {
+	for i, c := range w.Candidates {
+		w.options[i] = option{c, h.pacer.addressOf(h, in, &w.Request, c, now)}
+	}
+}
+
+func (p *Pacer) addressOf(h *host, in lanes, r *Request, c Candidate, now time.Time) *address {
+	s := h.siteOf(c.Pool, in)
 	s.Policy = classify.Policy{Rotating: c.Rotating, NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
 	key := addressKey{s, c.Proxy, c.Address}
 
@@ -316,27 +339,36 @@ func (p *Pacer) markTroubled(h *host) {
 	p.troubled[h.id] = h
 }
 
-func (h *host) siteOf(pool Pool, spared bool) *site {
+func (h *host) siteOf(pool Pool, in lanes) *site {
 	for _, s := range h.sites {
-		if s.pool == pool && s.spared == spared {
+		if s.pool == pool && s.lanes == in {
 			return s
 		}
 	}
 
-	s := &site{host: h, pool: pool, spared: spared}
+	s := &site{host: h, pool: pool, lanes: in}
 	s.Shared = h.pacer.shared
-	h.sites = append(h.sites[max(len(h.sites)-maxPools, 0):], s)
+
+	// Trials must not displace the main lanes.
+	if len(h.sites) > maxPools {
+		oldest := max(slices.IndexFunc(h.sites, func(s *site) bool { return s.lanes != mainLanes }), 0)
+		h.sites = slices.Delete(h.sites, oldest, oldest+1)
+	}
+
+	h.sites = append(h.sites, s)
 
 	return s
 }
 
 // advance serves the queue, and sets the timer for its next turn.
 func (h *host) advance(now time.Time) {
-	if len(h.waiting) == 0 {
-		return
+	if len(h.waiting) > 0 {
+		h.setTimer(h.serve(now), now)
 	}
+}
 
-	next := h.serve(now)
+func (h *host) setTimer(next, now time.Time) {
+	h.wakeAt = next
 
 	switch {
 	case next.IsZero():
@@ -353,9 +385,12 @@ func (h *host) advance(now time.Time) {
 }
 
 func (h *host) findings(now time.Time) (all []Finding) {
+	spares := slices.ContainsFunc(h.sites, h.isApart)
+
 	for _, s := range h.sites {
-		if f, ok := s.Finding(now); ok && !s.spared {
-			all = append(all, Finding{Pool: s.pool, Finding: f, Host: h.name})
+		if f, ok := s.Finding(now); ok && s.subject != nil && (s.lanes == mainLanes || h.isApart(s)) {
+			s.subject.Spares = spares
+			all = append(all, Finding{Pool: s.pool, Finding: f, Subject: *s.subject, Host: h.name})
 		}
 	}
 

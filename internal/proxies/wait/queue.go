@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"sort"
 	"time"
+
+	"example.com/fairlead/internal/proxies/recent"
 )
 
 // A retry prefers an address that the site has served to an unknown one, and any to the one that has just refused it.
@@ -13,6 +16,9 @@ const (
 	refusedCost = 1000
 )
 
+// maxCrawlers bounds the tokens and runs that take turns at one host.
+const maxCrawlers = 256
+
 // yieldFor is the age up to which a refused request leaves the probes of a paused site to others.
 const yieldFor = 20 * time.Second
 
@@ -20,9 +26,15 @@ const yieldFor = 20 * time.Second
 type queue struct {
 	// waiting is ordered by age.
 	waiting []*waiter
-	// lastTurn holds the number of each token's latest turn.
-	lastTurn map[string]int
+	// lastTurn holds the number of the latest turn of each token, and of each of its runs.
+	lastTurn recent.Map[crawler, int]
 	turns    int
+}
+
+// crawler is a token, or one of its runs.
+type crawler struct {
+	token, run string
+	isRun      bool
 }
 
 type waiter struct {
@@ -51,23 +63,25 @@ type group struct {
 }
 
 func (q *queue) add(w *waiter) {
-	place := len(q.waiting)
-	for place > 0 && q.waiting[place-1].since.After(w.since) {
-		place--
-	}
-
+	place := sort.Search(len(q.waiting), func(i int) bool { return q.waiting[i].since.After(w.since) })
 	q.waiting = slices.Insert(q.waiting, place, w)
 }
 
 func (q *queue) remove(w *waiter) {
-	q.waiting = slices.DeleteFunc(q.waiting, func(other *waiter) bool { return other == w })
+	place := slices.Index(q.waiting, w)
+	q.waiting = slices.Delete(q.waiting, place, place+1)
 }
 
 // serve hands out every turn that is due, and returns the time of the next, or zero.
 func (q *queue) serve(now time.Time) (next time.Time) {
-	blocked := map[group]time.Time{}
+	for w := q.first(now); w != nil; w = q.first(now) {
+		q.turns++
+		q.lastTurn.Set(crawler{token: w.Client}, q.turns)
+		q.lastTurn.Set(crawler{w.Client, w.Run, true}, q.turns)
+		q.remove(w)
 
-	for q.serveOne(blocked, now) {
+		w.turn = w.choose(now).address.take(&w.Request, now)
+		close(w.done)
 	}
 
 	for _, w := range q.waiting {
@@ -79,43 +93,36 @@ func (q *queue) serve(now time.Time) (next time.Time) {
 	return next
 }
 
-// serveOne hands out one turn, and reports whether there was one. blocked holds the groups that have none.
-func (q *queue) serveOne(blocked map[group]time.Time, now time.Time) bool {
-	inOrder := slices.Clone(q.waiting)
-	slices.SortStableFunc(inOrder, func(v, w *waiter) int {
-		return cmp.Or(cmp.Compare(v.refusedProbes(now), w.refusedProbes(now)), cmp.Compare(q.lastTurn[v.Client], q.lastTurn[w.Client]))
-	})
+// first returns the request that gets the next turn. If none is due, it returns nil, and has set each request's time.
+func (q *queue) first(now time.Time) (first *waiter) {
+	blocked := map[group]time.Time{}
 
-	for _, w := range inOrder {
+	for _, w := range q.waiting {
 		g := group{w.Client, w.Group, w.options[0].address.site, w.Overflow}
-		if due, ok := blocked[g]; ok && w.Group != "" {
+
+		switch due, isBlocked := blocked[g]; {
+		case isBlocked && w.Group != "":
 			w.due = due
-
-			continue
-		}
-
-		chosen := w.choose(now)
-		if chosen == nil {
+		case first != nil && q.compare(w, first, now) >= 0:
+		case w.choose(now) == nil:
 			blocked[g] = w.due
-
-			continue
+		default:
+			first = w
 		}
-
-		if q.lastTurn == nil {
-			q.lastTurn = map[string]int{}
-		}
-
-		q.turns++
-		q.lastTurn[w.Client] = q.turns
-		q.remove(w)
-
-		w.turn = chosen.address.take(&w.Request, now)
-		close(w.done)
-
-		return true
 	}
 
-	return false
+	return first
+}
+
+// compare lets the tokens take turns, and then the runs of each token.
+func (q *queue) compare(v, w *waiter, now time.Time) int {
+	byTurn := func(a, b crawler) int { return cmp.Compare(q.lastTurn.Peek(a), q.lastTurn.Peek(b)) }
+
+	return cmp.Or(
+		cmp.Compare(v.refusedProbes(now), w.refusedProbes(now)),
+		byTurn(crawler{token: v.Client}, crawler{token: w.Client}),
+		byTurn(crawler{v.Client, v.Run, true}, crawler{w.Client, w.Run, true}),
+	)
 }
 
 // refusedProbes orders the requests to a paused site. One that it keeps refusing is a poor probe, because it may be refused

@@ -72,6 +72,8 @@ func (s *Routes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) e
 	var request wait.Request
 
 	err := httpapi.Decode(r, &request)
+	err = cmp.Or(err, httpapi.CheckName("run", request.Run))
+
 	for _, c := range request.Candidates {
 		err = cmp.Or(err, check(r, request.Host, c.Pool), httpapi.CheckName("proxy", c.Proxy), httpapi.CheckName("address", c.Address))
 	}
@@ -171,7 +173,10 @@ func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.Finding
 	var sync reservation.Sync
 
 	for _, f := range findings {
-		if !s.record(f) || f.Scope != classify.ScopeSite || !f.Paused && f.PerMinute == 0 {
+		// A lease may be for another key or path.
+		narrow := f.Key != "" || f.Spares
+
+		if !s.record(f) || narrow || f.Scope != classify.ScopeSite || !f.Paused && f.PerMinute == 0 {
 			continue
 		}
 
@@ -201,7 +206,7 @@ func (s *Routes) record(f wait.Finding) (stored bool) {
 		s.limitedAt.Set(f.Namespace+"/"+f.Name, now)
 	}
 
-	i := slices.IndexFunc(all, func(other finding) bool { return other.Pool == f.Pool })
+	i := slices.IndexFunc(all, func(other finding) bool { return other.Pool == f.Pool && other.Lanes == f.Lanes })
 
 	switch {
 	case i < 0:
@@ -228,7 +233,7 @@ func (s *Routes) Findings(host string, namespaces team.Namespaces) (visible []ap
 
 		view := apiclient.SiteFinding{
 			Namespace: f.Namespace, Pool: f.Name, Scope: f.Scope, PerMinute: f.PerMinute, Concurrent: f.Concurrent,
-			Refusals: f.Refusals, Status: f.Status, Pages: f.Pages,
+			Refusals: f.Refusals, Status: f.Status, Pages: f.Pages, Path: f.Path, Key: f.Key,
 		}
 		if f.Paused {
 			view.PausedUntil = f.at.Add(f.Next).UTC()
@@ -277,7 +282,7 @@ func checkRanges(f wait.Finding) error {
 	knownScope := f.Scope == "" || f.Scope == classify.ScopeAddress || f.Scope == classify.ScopeSite
 	negative := f.PerMinute < 0 || f.Next < 0 || min(f.Concurrent, f.Refusals, f.Status, f.Pages) < 0
 
-	if !knownScope || negative || f.Next > maxWait {
+	if !knownScope || negative || f.Next > maxWait || !f.Subject.Valid() {
 		return httpapi.BadRequest("invalid_body", "the finding for %s is out of range", f.Host)
 	}
 

@@ -3,6 +3,7 @@ package slots
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -80,7 +81,7 @@ func (w *waiter) candidateOf(p *proxy, now time.Time) wait.Candidate {
 	}
 
 	// A pacer does not see the proxy's other hosts and tunnels.
-	if !p.hasRoom(now) {
+	if !p.hasRoom(w.Host, now) {
 		c.Slowness = float64(p.MaxLeases)
 	}
 
@@ -130,12 +131,18 @@ func (b *Broker) PublishFindings(ctx context.Context, findings []wait.Finding) {
 // hasPacer reports whether the API is available, and recent enough to have a pacer. It requires b.mu.
 func (b *Broker) hasPacer() bool { return !b.link.down && b.clock.Now().After(b.noPacerUntil) }
 
-func callPacer[Out, In any](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
+func callPacer[Out any, In interface{ Legacy() In }](ctx context.Context, b *Broker, token, path string, in In) (Out, error) {
 	// A canceled call could leave a turn open at the API.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait.Longest+probeTimeout)
 	defer cancel()
 
 	out, err := post[Out](ctx, b.api, token, path, in)
+
+	// An API of release 0.7.0 refuses the fields that it does not know.
+	if refusal, ok := errors.AsType[*Refusal](err); ok && refusal.Status == http.StatusBadRequest {
+		out, err = post[Out](ctx, b.api, token, path, in.Legacy())
+	}
+
 	if err == nil {
 		return out, nil
 	}

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -20,6 +21,13 @@ func (b *Broker) Saturated(r Request, s *Slot) bool {
 		return false
 	}
 
+	// Some vendors throttle a single host. The capacity binds the others only once a second one is refused.
+	if !p.capacity.Active() {
+		p.capacityHost = r.Host
+	} else if p.capacityHost != r.Host {
+		p.capacityHost = ""
+	}
+
 	accepted := min(float64(max(others, 1)), p.capacity.Value())
 	p.capacity = p.capacity.Measured(accepted, accepted, 0)
 	p.capacityUsed = b.clock.Now()
@@ -30,17 +38,19 @@ func (b *Broker) Saturated(r Request, s *Slot) bool {
 
 // The methods below require b.mu.
 
-// saturated reports whether the proxy would refuse a connection beside the given number.
-func (p *proxy) saturated(load int) bool { return p.capacity.Active() && !p.capacity.Admits(load) }
+// saturated reports whether the proxy would refuse a connection to a host beside the given number.
+func (p *proxy) saturated(host string, load int) bool {
+	return p.capacity.Active() && !p.capacity.Admits(load) && cmp.Or(p.capacityHost, host) == host
+}
 
 // hasRoom reports whether the proxy can probably take another request at once.
-func (p *proxy) hasRoom(now time.Time) bool {
-	return (len(p.idle) > 0 || p.hasCapacity(now)) && !p.saturated(p.load())
+func (p *proxy) hasRoom(host string, now time.Time) bool {
+	return (len(p.idle) > 0 || p.hasCapacity(now)) && !p.saturated(host, p.load())
 }
 
 // useCapacity lets a learned capacity grow while it is used up.
 func (p *proxy) useCapacity(now time.Time) {
-	if p.saturated(p.load()) {
+	if p.saturated(p.capacityHost, p.load()) {
 		p.capacity = p.capacity.Aged(now.Sub(p.capacityUsed))
 	}
 
@@ -64,4 +74,31 @@ func (b *Broker) mustYield(w *waiter, now time.Time) bool {
 	return w.full && len(b.accounts) > 1 && !slices.ContainsFunc(b.fleet.ring(w.pool), func(p *proxy) bool {
 		return w.allows(p) && !b.outranked(w.account, len(w.account.slots), p, now)
 	})
+}
+
+// neediestRun returns a request that can take over the free slot s, if its run holds fewer slots than the run that had s.
+func (b *Broker) neediestRun(s *Slot, now time.Time) (neediest *waiter) {
+	ofOtherRun := func(w *waiter) bool { return w.Run != s.run && w.account == s.account && w.full }
+	if !slices.ContainsFunc(b.waiters, ofOtherRun) || !s.valid(now) || now.Sub(s.granted) > maxAge {
+		return nil
+	}
+
+	held := map[string]int{}
+
+	for other := range s.account.slots {
+		if other.busy && other != s {
+			held[other.run]++
+		}
+	}
+
+	fewest := held[s.run]
+
+	for _, w := range b.waiters {
+		if ofOtherRun(w) && held[w.Run] < fewest && b.accepts(w, s, now) {
+			neediest = w
+			fewest = held[w.Run]
+		}
+	}
+
+	return neediest
 }

@@ -85,6 +85,8 @@ type proxy struct {
 	// capacity bounds the connections once the vendor has refused one too many. capacityUsed is the time of the latest.
 	capacity     pace.Limit
 	capacityUsed time.Time
+	// capacityHost, if set, is the only host that the capacity applies to.
+	capacityHost string
 	// exitVersion is set once the proxy has said that it reaches only one IP version (see Broker.Unroutable).
 	exitVersion string
 }

@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -55,6 +56,8 @@ type Request struct {
 	Token     string
 	Selection *Selection
 	Session   string
+	// Run identifies a run of `fairlead connect`, or is empty.
+	Run string
 	// Host is the normalized target.
 	Host string
 	// Exclude lists the UIDs of proxies that were tried. It cannot be combined with Session.
@@ -63,6 +66,8 @@ type Request struct {
 	Dropped string
 	// Waited is how long the earlier attempts waited for their slots. A retry does not lose its place in a queue.
 	Waited time.Duration
+	// MaxWait, if set, replaces Options.TurnWait for a client that does not wait that long.
+	MaxWait time.Duration
 	// Hurry makes Get fail instead of waiting for capacity. The error is ErrNoOther, or the API's refusal if the
 	// broker requested a new slot from the API.
 	Hurry bool
@@ -198,7 +203,12 @@ func (b *Broker) Rules(host string) reservation.Rules {
 
 // await waits for w's result. After the given limit, it continues only while w can still be served.
 func (b *Broker) await(ctx context.Context, w *waiter, limit time.Duration) {
-	deadline := time.Now().Add(b.options.TurnWait - w.Waited)
+	left := cmp.Or(w.MaxWait, b.options.TurnWait) - w.Waited
+	deadline := time.Now().Add(left)
+
+	if w.MaxWait > 0 && w.MaxWait < b.options.TurnWait {
+		limit = min(limit, max(left, slowOrder))
+	}
 
 	b.options.Waiting.Add(1)
 	defer b.options.Waiting.Add(-1)
@@ -302,6 +312,7 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 	s.proxy.useCapacity(now)
 	s.proxy.begin(s, w.Tunnel, now)
 	s.busy = true
+	s.run = w.Run
 	s.uses++
 }
 

@@ -110,7 +110,7 @@ func (f *fleet) excluded(w *waiter, now time.Time) []string {
 	}
 	excluded := slices.Clone(w.Exclude)
 	for _, p := range ring {
-		if len(excluded) < maxExcluded && w.allows(p) && (f.avoids(p, w.Host, now) || p.saturated(p.load()) || w.prefersWaiting(p, p.load(), now)) {
+		if len(excluded) < maxExcluded && w.allows(p) && (f.avoids(p, w.Host, now) || p.saturated(w.Host, p.load()) || w.prefersWaiting(p, p.load(), now)) {
 			excluded = append(excluded, p.UID)
 		}
 	}

@@ -111,7 +111,7 @@ func (b *Broker) handleGrant(w *waiter, s *Slot) {
 	switch g := b.gateOf(w.Host, now); {
 	case w.finished:
 		b.passOn(s, w.Host, now)
-	case s.fromShare && (!g.admits(w, s.proxy, now) || s.proxy.saturated(s.proxy.load()-s.proxy.ordering-1)): // another request has taken the turn meanwhile
+	case s.fromShare && (!g.admits(w, s.proxy, now) || s.proxy.saturated(w.Host, s.proxy.load()-s.proxy.ordering-1)): // another request has taken the turn meanwhile
 		b.offer(s, now)
 		b.advance(w, now)
 	default:

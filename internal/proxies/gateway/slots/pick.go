@@ -117,7 +117,7 @@ func (b *Broker) consider(c *choice, w *waiter, p *proxy, g *gate, mayOrder bool
 		return
 	}
 
-	if p.saturated(p.load()) {
+	if p.saturated(w.Host, p.load()) {
 		c.saturated = true
 		return
 	}
@@ -162,7 +162,7 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 	}
 	g := b.gateOf(w.Host, now)
 
-	return g.admits(w, p, now) && !p.saturated(p.load()-p.ordering-1) && !w.prefersWaiting(p, p.load()-1, now) && !b.placedByAPI(w, &g)
+	return g.admits(w, p, now) && !p.saturated(w.Host, p.load()-p.ordering-1) && !w.prefersWaiting(p, p.load()-1, now) && !b.placedByAPI(w, &g)
 }
 
 // isOutOfProxies reports whether w is restricted by w.Exclude or w.only, and none of the remaining proxies could

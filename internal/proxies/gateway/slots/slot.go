@@ -56,6 +56,8 @@ type Slot struct {
 	ttl  time.Duration
 	uses int
 	busy bool
+	// run is that of the latest request.
+	run string
 	// timed is true while the slot carries a request that counts towards its proxy's slowness.
 	timed bool
 	// A retired slot is released after its current use. A doubtful slot's lease may no longer be valid, so the
@@ -106,6 +108,13 @@ func (b *Broker) offer(s *Slot, now time.Time) {
 	// In a full pool, the place goes to the token that holds the fewest.
 	if b.outranked(s.account, len(s.account.slots)-1, s.proxy, now) && s.proxy.wanted {
 		s.release()
+
+		return
+	}
+
+	// The API cannot tell apart the runs that share a token.
+	if w := b.neediestRun(s, now); w != nil {
+		b.deliver(w, s, nil)
 
 		return
 	}

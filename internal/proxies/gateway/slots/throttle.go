@@ -5,11 +5,15 @@ import (
 	"slices"
 	"time"
 
+	"example.com/fairlead/internal/proxies/recent"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
 // spillAfter is how long the share of a site must have been too small before requests are ordered from the API.
 const spillAfter = time.Second
+
+// maxRuns bounds the runs that take turns at one site.
+const maxRuns = 64
 
 // throttle is the queue of the requests that wait for a turn at one site. The methods in this file require b.mu.
 type throttle struct {
@@ -25,6 +29,8 @@ type throttle struct {
 	// lastServed holds, for the accounts that had to wait, the number of their latest turn.
 	lastServed map[*account]int
 	turns      int
+	// lastRuns is the same for runs.
+	lastRuns recent.Map[string, int]
 }
 
 // gate holds what limits the requests to a host at one moment.
@@ -78,6 +84,7 @@ func (g *gate) spend(w *waiter, p *proxy, now time.Time) {
 	case w.throttle != nil:
 		t.turns++
 		t.lastServed = with(t.lastServed, w.account, t.turns)
+		t.lastRuns.Set(w.Run, t.turns)
 	case !slices.ContainsFunc(t.waiting, func(w *waiter) bool { return !w.finished }):
 		t.shortSince = time.Time{}
 	}
@@ -106,7 +113,7 @@ func (b *Broker) throttleUntil(w *waiter, g *gate, until, now time.Time) *thrott
 	id := g.balance.Site.ID
 	t, _ := b.throttles.Get(id)
 	if t == nil {
-		t = &throttle{}
+		t = &throttle{lastRuns: recent.Map[string, int]{Limit: maxRuns}}
 		b.throttles.Set(id, t)
 	}
 	if w.throttle != t {
@@ -140,14 +147,16 @@ func (b *Broker) throttleUntil(w *waiter, g *gate, until, now time.Time) *thrott
 	return t
 }
 
-// serveThrottled advances the requests that wait for a site. The tokens take turns, so that none gains from more
-// connections.
+// serveThrottled advances the requests that wait for a site. The tokens take turns, and so do the runs of each, so that none
+// gains from more connections.
 func (b *Broker) serveThrottled(t *throttle, now time.Time) {
 	waiting := slices.Clone(t.waiting)
 	for turns := -1; len(waiting) > 0 && !t.closed; waiting = waiting[1:] {
 		if turns != t.turns {
 			turns = t.turns
-			slices.SortStableFunc(waiting, func(v, w *waiter) int { return cmp.Compare(t.lastServed[v.account], t.lastServed[w.account]) })
+			slices.SortStableFunc(waiting, func(v, w *waiter) int {
+				return cmp.Or(cmp.Compare(t.lastServed[v.account], t.lastServed[w.account]), cmp.Compare(t.lastRuns.Peek(v.Run), t.lastRuns.Peek(w.Run)))
+			})
 		}
 		b.advance(waiting[0], now)
 	}

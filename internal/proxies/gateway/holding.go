@@ -1,0 +1,159 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"hash/crc32"
+	"hash/maphash"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/hold"
+	"example.com/fairlead/internal/proxies/recent"
+	"example.com/fairlead/internal/proxies/wait"
+)
+
+const maxHeld = 1 << 12
+
+// holding holds the state of package hold, by the hashes of its owners. It is safe for concurrent use.
+type holding struct {
+	seed maphash.Seed
+	// hungUp spares requests the lookup of their client until any has hung up.
+	hungUp atomic.Bool
+
+	mu      sync.Mutex
+	sites   recent.Map[uint64, *hold.Site]
+	clients recent.Map[uint64, *hold.Client]
+}
+
+// clientKey tells apart the programs that share a token.
+type clientKey struct{ token, run, address, agent string }
+
+// describe sets f.sections and f.held from the request.
+func (f *failover) describe() {
+	f.sections = sectionsOf(&f.request, f.target.path)
+	f.held = hold.Request{
+		Key: f.sections[wait.SectionKey], Cookie: f.sections[wait.SectionCookie], Page: crc32.ChecksumIEEE([]byte(f.target.path)),
+		Directory: f.sections[wait.SectionPath], Reads: f.request.Method == http.MethodGet || f.request.Method == http.MethodHead,
+	}
+}
+
+// lockSite returns what the request's host has shown to its token. The caller must unlock f.holding.mu.
+func (f *failover) lockSite() *hold.Site {
+	key := maphash.Comparable(f.holding.seed, [2]string{f.login.token, f.target.host})
+	f.holding.mu.Lock()
+
+	return entryOf(&f.holding.sites, key)
+}
+
+// lockClient is like lockSite for the request's client.
+func (f *failover) lockClient() *hold.Client {
+	address, _, _ := net.SplitHostPort(f.tcp.RemoteAddr().String()) // without one, the rest must do
+	key := maphash.Comparable(f.holding.seed, clientKey{f.login.token, f.crawl.idOrEmpty(), address, f.request.Get("User-Agent")})
+	f.holding.mu.Lock()
+
+	return entryOf(&f.holding.clients, key)
+}
+
+func entryOf[V hold.Site | hold.Client](all *recent.Map[uint64, *V], key uint64) *V {
+	entry, _ := all.Get(key)
+	if entry == nil {
+		entry = new(V)
+		all.Set(key, entry)
+	}
+
+	return entry
+}
+
+func (f *failover) recordServed(r *response) {
+	defer f.holding.mu.Unlock()
+
+	f.lockSite().Served(&f.held, r.head.Get("Set-Cookie") != "", r.latency, time.Now())
+}
+
+// recordRefusal is hold.Site.Refused.
+func (f *failover) recordRefusal(r *response, o classify.Outcome) (overtaken bool) {
+	defer f.holding.mu.Unlock()
+
+	return f.lockSite().Refused(&f.held, hold.Refusal{Outcome: o, At: time.Now(), SetsCookie: r.head.Get("Set-Cookie") != ""})
+}
+
+// recordEnd records what a request that was not served has shown about its client.
+func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
+	switch waited := x.waited + x.waitedInVain; {
+	case canceled && waited > pollSingle && ctx.Err() == nil:
+		// The client was last seen one poll ago.
+		x.lockClient().HungUp(time.Since(x.arrived)-pollSingle, time.Now())
+		x.holding.mu.Unlock()
+		x.holding.hungUp.Store(true)
+	case !canceled && x.held.Refusals > 0:
+		x.lockSite().Delivered(x.held, x.verdict.Concern == classify.Page, time.Now())
+		x.holding.mu.Unlock()
+	}
+}
+
+// decide is hold.Site.Decide.
+func (f *failover) decide() hold.Decision {
+	defer f.holding.mu.Unlock()
+
+	return f.lockSite().Decide(&f.held, time.Now())
+}
+
+// holdLeft returns how much longer a refusal may be withheld.
+func (f *failover) holdLeft() time.Duration {
+	if f.held.Refusals == 0 {
+		return hold.Unbounded
+	}
+
+	return f.decide().For - time.Since(f.held.FirstSent)
+}
+
+// needsOwnAnswer reports whether an untried request should be sent out of turn. tooLate means that it would otherwise get
+// the gateway's error, which a plain proxy would not send.
+func (f *failover) needsOwnAnswer(due time.Duration, tooLate bool) bool {
+	s := f.lockSite()
+	defer f.holding.mu.Unlock()
+
+	spentKey := f.held.Key != 0 && due > f.options.TurnWait
+
+	return s.AwaitsRenewal(&f.held) || tooLate && (spentKey || s.IsUntested(&f.held, time.Now()))
+}
+
+// served reports whether the site has served the token any page, and one in the request's directory.
+func (f *failover) served() (site, directory bool) {
+	s := f.lockSite()
+	defer f.holding.mu.Unlock()
+
+	return s.Works(), s.ServesDirectory(&f.held)
+}
+
+// maxWait returns the age up to which the request may wait, so that its client still gets the response.
+func (f *failover) maxWait() time.Duration {
+	timeout := cmp.Or(f.login.timeout, f.learnedTimeout())
+	if timeout == 0 {
+		return f.options.TurnWait
+	}
+
+	// A browser's timeout covers a page with all its images.
+	if f.request.Get("Sec-Fetch-Dest") == "image" {
+		timeout = min(timeout, hold.Prompt)
+	}
+
+	defer f.holding.mu.Unlock()
+
+	return min(hold.LastStart(timeout, f.lockSite().Latency), f.options.TurnWait)
+}
+
+func (f *failover) learnedTimeout() time.Duration {
+	if !f.holding.hungUp.Load() {
+		return 0
+	}
+
+	defer f.holding.mu.Unlock()
+
+	return f.lockClient().Timeout(f.arrived, time.Now())
+}

@@ -1,0 +1,164 @@
+package gateway
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/fairlead/internal/proxies/hold"
+)
+
+// promptly is how soon a client gets a refusal that there is no reason to hold.
+const promptly = hold.Prompt + time.Second
+
+var tenProxies = []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
+
+// getWith is like get for a request with one header, and returns "ok" for any page.
+func (s *virtualSite) getWith(login, path, header string) (result string, took time.Duration) {
+	started := time.Now()
+
+	result, _ = s.do(login, http.MethodGet, shop+path, header+"\r\n\r\n")
+	if len(result) == 1 {
+		result = "ok"
+	}
+
+	return result, time.Since(started)
+}
+
+// refusesAfter returns a site that serves n requests, and then refuses all for the given time.
+func refusesAfter(n int64, status int, d time.Duration) siteHandler {
+	var requests, until atomic.Int64
+
+	return func(w http.ResponseWriter, _ *http.Request, _ string) {
+		if requests.Add(1) == n+1 {
+			until.Store(time.Now().Add(d).UnixNano())
+		}
+
+		if time.Now().UnixNano() < until.Load() {
+			w.WriteHeader(status)
+		}
+	}
+}
+
+func TestExpiredLoginReachesItsClient(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		used := map[string]int{}
+
+		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
+			used[r.Header.Get("Cookie")]++
+			if used[r.Header.Get("Cookie")] > 30 {
+				w.WriteHeader(http.StatusForbidden)
+			}
+		}, tenProxies...)
+
+		started := time.Now()
+		logins := 0
+
+		for page := 0; page < 200 && !t.Failed(); {
+			got, took := s.getWith(anyProxy, fmt.Sprint("orders/", page), fmt.Sprint("Cookie: login=", logins))
+			expectBetween(t, "time of a request", took, 0, promptly)
+
+			if got == "403" {
+				logins++
+			} else {
+				page++
+			}
+		}
+
+		equal(t, "logins", logins, 6)
+		expectBetween(t, "time of the crawl", time.Since(started), 0, 250*roundTrip+promptly)
+	})
+}
+
+func TestRefusalWithoutAReasonToWaitIsDelivered(t *testing.T) {
+	for name, tt := range map[string]struct {
+		method, rest string
+		attempts     int
+	}{
+		"a refused User-Agent": {http.MethodGet, "\r\n", 4},
+		"no credit":            {http.MethodPost, "Authorization: Bearer k\r\n" + withBody, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, refusesAfter(0, http.StatusTooManyRequests, time.Hour), tenProxies...)
+
+				for range 10 {
+					started := time.Now()
+					got, _ := s.do(anyProxy, tt.method, shop, tt.rest)
+
+					equal(t, "response", got, "429")
+					expectBetween(t, "time", time.Since(started), 0, promptly)
+					expectBetween(t, "attempts", len(s.takeVisits()), 1, tt.attempts)
+				}
+			})
+		})
+	}
+}
+
+// A crawl with cookies or queries has no control.
+func TestBlockIsWaitedOutWithoutAControl(t *testing.T) {
+	for _, status := range []int{http.StatusTooManyRequests, http.StatusServiceUnavailable} {
+		t.Run(fmt.Sprint(status), func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, refusesAfter(10, status, time.Minute), "a", "b", "c")
+
+				for page := range 20 {
+					got, _ := s.getWith(anyProxy, fmt.Sprint("search?page=", page), "Cookie: visitor=1")
+					equal(t, "page", got, "ok")
+				}
+			})
+		})
+	}
+}
+
+func TestClientIsAnsweredBeforeItsTimeout(t *testing.T) {
+	const timeout = 10 * time.Second
+
+	for name, tt := range map[string]struct {
+		targets, login string
+		hangsUp        bool
+	}{
+		"stated":            {"", "timeout=10s:crawler-token", false},
+		"shown":             {"", anyProxy, true},
+		"under a set limit": {"targets: [{target: shop.example, perMinute: 1}]", "timeout=10s:crawler-token", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, tt.targets, func(t *testing.T, s *virtualSite) {
+				s.addProxies(10, refusesAfter(1, http.StatusTooManyRequests, time.Minute), "a", "b", "c")
+				s.get(tt.login, "0")
+
+				if tt.hangsUp {
+					conn := s.write(tt.login, http.MethodGet, shop+"1", "\r\n")
+					time.Sleep(timeout)
+					check(conn.Close())
+				}
+
+				for page := range 3 {
+					started := time.Now()
+					got, header := s.do(tt.login, http.MethodGet, fmt.Sprint(shop, page+2), "\r\n")
+
+					equal(t, got+" is a refusal", slices.Contains([]string{"429", "503 budget_exceeded"}, got), true)
+					equal(t, "it has Retry-After", header.Get("Retry-After") != "", true)
+					expectBetween(t, "time", time.Since(started), 0, timeout-roundTrip)
+				}
+			})
+		})
+	}
+}
+
+func TestAnotherProgramsTimeoutCostsNoPage(t *testing.T) {
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAfter(1, http.StatusTooManyRequests, time.Minute), "a", "b", "c")
+		s.get(anyProxy, "0")
+
+		conn := s.write(anyProxy, http.MethodGet, shop+"1", "User-Agent: curl\r\n\r\n")
+		time.Sleep(5 * time.Second)
+		check(conn.Close())
+
+		got, _ := s.getWith(anyProxy, "2", "User-Agent: Scrapy")
+		equal(t, "page", got, "ok")
+	})
+}

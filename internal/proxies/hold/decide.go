@@ -1,0 +1,178 @@
+package hold
+
+import (
+	"math"
+	"net/http"
+	"time"
+)
+
+const (
+	// Prompt bounds the attempts of a request that has no reason to wait.
+	Prompt = 2500 * time.Millisecond
+	// Unbounded leaves the decision to the pacer and to the client's timeout.
+	Unbounded time.Duration = math.MaxInt64
+	// longestBlock is a little more than the window of common limiters.
+	longestBlock = 70 * time.Second
+	// Refusals of blockFrom pages in a row suggest a block. Each further page doubles the time for which they are held.
+	blockFrom = 3
+	// A closed directory's pages are tried on a second address until closedFrom of them were forbidden.
+	closedFrom = 5
+	// leastAttempts applies to a request that has spent its time in a queue.
+	leastAttempts = 4
+	// falseWaits is how often a site that has served nothing may ask one request to wait.
+	falseWaits = 3
+)
+
+// Reason explains a Decision.
+type Reason string
+
+// The reasons to deliver a refusal.
+const (
+	// Closed means that the site serves nothing in the page's directory, and ProbablyClosed that few pages have shown
+	// that. Such refusals say nothing about an address or a limit.
+	Closed         Reason = "the directory is closed"
+	ProbablyClosed Reason = "the directory seems closed"
+	Renews         Reason = "the client cures such refusals"
+	Lasting        Reason = "waiting has not helped"
+	Unpaid         Reason = "the key may have no credit"
+	Unseen         Reason = "the client may be able to cure it"
+	Unexplained    Reason = "nothing suggests that it passes"
+)
+
+// The reasons to hold a request.
+const (
+	Announced Reason = "the site has asked for a wait"
+	Temporary Reason = "the status says that it passes"
+	Testable  Reason = "a control tells a limit from a forbidden page"
+	Passed    Reason = "a like refusal has passed"
+	Block     Reason = "several pages in a row are refused"
+)
+
+// Decision says for how long after its first attempt a request may be held. If that is 0, a second address is
+// still tried, except for Closed and Unpaid.
+type Decision struct {
+	For    time.Duration
+	Reason Reason
+}
+
+// Decide returns the current decision for a request that has been refused.
+func (s *Site) Decide(r *Request, now time.Time) Decision {
+	o := r.Refusal
+	forbidden := s.forbidden.Peek(closure{r.Directory, o.Status})
+	closed := forbidden > 0 && s.Works() && !s.ServesDirectory(r) && !o.Explicit()
+	personal := s.isPersonal(r)
+
+	switch {
+	case closed && forbidden >= closedFrom:
+		return Decision{0, Closed}
+	case closed:
+		return Decision{0, ProbablyClosed}
+	case personal && s.renews == o.Status:
+		return Decision{0, Renews}
+	case o.Wait > 0 && !s.Works() && r.Refusals > falseWaits:
+		return Decision{Prompt, Lasting}
+	case o.Wait > 0:
+		return Decision{Unbounded, Announced}
+	case personal:
+		return s.decidePersonal(r, now)
+	case r.Comparable:
+		return Decision{Unbounded, Testable}
+	}
+
+	return s.decideByStatus(r, now)
+}
+
+// isPersonal reports whether the client may be able to cure r's refusal with another key, login or cookie.
+func (s *Site) isPersonal(r *Request) bool {
+	switch o := r.Refusal; {
+	case o.Rule: // the user has said that this concerns the address
+		return false
+	case o.SetsCookie && !s.setsCookies:
+		return true
+	case o.Status == http.StatusForbidden:
+		return r.Key != 0 || r.Cookie != 0
+	default:
+		return r.Key != 0 && o.Status == http.StatusTooManyRequests
+	}
+}
+
+// decidePersonal lets the client see a refusal before any request is held for it.
+func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
+	k := s.longestStreak(r)
+	// seen is true if the client has got such a refusal, and has gone on as before.
+	seen := !k.delivered.IsZero() && r.FirstSent.After(k.delivered)
+
+	switch {
+	case k.isLasting(now):
+		return Decision{0, Lasting}
+	case s.passedStatus == r.Refusal.Status:
+	case r.Key != 0 && !r.Reads && (seen || !s.Works()):
+		return Decision{0, Unpaid}
+	case !seen:
+		return Decision{Prompt, Unseen}
+	}
+
+	return s.decideByStatus(r, now)
+}
+
+// decideByStatus decides for a refusal that no control can explain.
+func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
+	o := r.Refusal
+	k := s.longestStreak(r)
+	block := k.pages >= blockFrom && s.ServesDirectory(r)
+	temporary := o.Status != http.StatusForbidden
+
+	least := Decision{Prompt, Unexplained}
+	if s.passedStatus == o.Status {
+		least = Decision{max(2*s.passed, Prompt), Passed}
+	}
+
+	switch {
+	case o.Rule && block:
+		return Decision{Unbounded, Block}
+	case o.Explicit() || o.Rule:
+		return Decision{Unbounded, Temporary}
+	case k.isLasting(now):
+		return Decision{Prompt, Lasting}
+	case block && temporary:
+		return Decision{Unbounded, Block}
+	case block:
+		return Decision{max(least.For, Prompt<<min(k.pages-blockFrom, 6)), Block}
+	case temporary:
+		return Decision{Unbounded, Temporary}
+	}
+
+	return least
+}
+
+func (s *Site) longestStreak(r *Request) *streak {
+	streaks := s.streaksOf(r)
+	if streaks[1].pages > streaks[0].pages {
+		return streaks[1]
+	}
+
+	return streaks[0]
+}
+
+func (k *streak) isLasting(now time.Time) bool { return k.pages > 0 && now.Sub(k.first) > longestBlock }
+
+// AwaitsRenewal reports whether the client changes its key at a refusal, and r has a key that is being refused.
+func (s *Site) AwaitsRenewal(r *Request) bool {
+	return s.renews != 0 && r.Key != 0 && !s.streaksOf(r)[0].delivered.IsZero()
+}
+
+// IsUntested reports whether the site has not recently refused a request with r's credentials in r's directory.
+func (s *Site) IsUntested(r *Request, now time.Time) bool {
+	k := s.streaks.Peek(subject{r.Key, r.Directory})
+
+	return k == nil || now.Sub(k.latest) > forgetAfter || k.cookie != r.Cookie
+}
+
+// IsOver reports whether r has had all the attempts and the time that d allows.
+func (d Decision) IsOver(r *Request, now time.Time) bool {
+	if d.For == 0 {
+		return r.Refusals > 1 || d.Reason == Unpaid
+	}
+
+	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= leastAttempts
+}

@@ -1,0 +1,188 @@
+// Package hold decides how long the gateway may withhold a refusal from its client. It has no I/O, no lock and no clock.
+//
+// A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
+// request is therefore held only with a reason to expect that waiting cures it (Site.Decide), and only while its client
+// is still there (Client).
+package hold
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
+	"example.com/fairlead/internal/proxies/pace"
+	"example.com/fairlead/internal/proxies/recent"
+)
+
+const (
+	// maxStreaks bounds the keys and directories that a Site follows.
+	maxStreaks = 64
+	// renewWithin is how soon a client must repeat a refused page for that to count as its reaction.
+	renewWithin = 10 * time.Second
+	// forgetAfter ends a streak that has had no further refusal.
+	forgetAfter = 5 * time.Minute
+)
+
+// Request describes a client's request. The numbers are hashes, and 0 is none.
+type Request struct {
+	Key, Cookie, Page uint32
+	// Directory is the first level of the path.
+	Directory uint32
+	// Reads is true for GET and HEAD. Comparable is true if the gateway has a control for the request.
+	Reads, Comparable bool
+	// FirstSent is the start of the first attempt. Refusals counts the refused attempts, of which the latest got Refusal.
+	FirstSent time.Time
+	Refusals  int
+	Refusal   Refusal
+}
+
+// Refusal is a response that refuses a request.
+type Refusal struct {
+	classify.Outcome
+
+	At         time.Time
+	SetsCookie bool
+}
+
+// Site is what one host has shown to one token. The zero value is ready for use.
+type Site struct {
+	// directories is a Bloom filter of those in which a page was served.
+	directories [4]uint64
+	// setsCookies is true if the latest response that was served has set one.
+	setsCookies bool
+	// Latency is the longest time to a recent response.
+	Latency time.Duration
+
+	// streaks stays empty until the first refusal.
+	streaks recent.Map[subject, *streak]
+	// forbidden counts the pages that were found to be refused for their own sake.
+	forbidden recent.Map[closure, int]
+	// passed is the longest wait that has cured a refusal, and passedStatus that refusal's status.
+	passed       time.Duration
+	passedStatus int
+	// delivered is the latest request that got its refusal. The client has cured refusals with the status `renews`
+	// by changing its credential.
+	delivered *Request
+	renews    int
+}
+
+// subject is the requests with one key, either in one directory or in all.
+type subject struct{ key, directory uint32 }
+
+type closure struct {
+	directory uint32
+	status    int
+}
+
+// streak is a subject's refusals since it was last served.
+type streak struct {
+	served, first, latest time.Time
+	// delivered is when a client first got one of the refusals.
+	delivered time.Time
+	// pages counts the refused requests.
+	pages int
+	// page and cookie are those of the latest refusal, which outlasts the streak.
+	page, cookie uint32
+}
+
+// Served records a response that is not a refusal.
+func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.Time) {
+	s.setsCookies = setsCookie
+	s.Latency = max(took, s.Latency-s.Latency/32)
+	s.directories[r.Directory/64%4] |= 1 << (r.Directory % 64)
+
+	if s.streaks.Limit == 0 {
+		return
+	}
+
+	if s.repeatsDelivered(r) && r.Refusals == 0 && r.credential() != s.delivered.credential() {
+		s.renews = s.delivered.Refusal.Status
+	}
+
+	// A refusal that another address has cured at once says nothing about waiting.
+	streaks := s.streaksOf(r)
+	waited := now.Sub(pace.Later(r.FirstSent, streaks[1].first)) - took
+
+	if r.Refusals > 0 && streaks[1].pages > 0 && waited > max(s.passed, time.Second) {
+		s.passed = waited
+		s.passedStatus = r.Refusal.Status
+	}
+
+	for _, k := range streaks {
+		*k = streak{served: now.Add(-took), latest: k.latest, cookie: k.cookie}
+	}
+}
+
+// Refused adds a refusal to r and to the site. It reports whether a like request was served since r's previous one.
+func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
+	s.streaks.Limit = maxStreaks
+	s.forbidden.Limit = maxStreaks
+	streaks := s.streaksOf(r)
+	overtaken = r.Refusals > 0 && streaks[1].served.After(r.Refusal.At)
+
+	for _, k := range streaks {
+		if k.pages == 0 || refusal.At.Sub(k.latest) > forgetAfter {
+			*k = streak{served: k.served, first: refusal.At}
+		}
+
+		if r.Refusal.At.Before(k.first) && r.Page != k.page {
+			k.pages++
+		}
+
+		k.latest = refusal.At
+		k.page = r.Page
+		k.cookie = r.Cookie
+	}
+
+	// The client's reaction has not helped.
+	if s.repeatsDelivered(r) && r.Refusals > 0 {
+		s.renews = 0
+	}
+
+	r.Refusals++
+	r.Refusal = refusal
+
+	return overtaken
+}
+
+// Delivered records that the client gets r's refusal. forbidden is true if that concerns the page.
+func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
+	r.Refusal.At = now
+	s.delivered = &r
+
+	for _, k := range s.streaksOf(&r) {
+		if k.delivered.IsZero() {
+			k.delivered = now
+		}
+	}
+
+	if key := (closure{r.Directory, r.Refusal.Status}); forbidden {
+		s.forbidden.Set(key, s.forbidden.Peek(key)+1)
+	}
+}
+
+// Works reports whether the site has served any request.
+func (s *Site) Works() bool { return s.directories != [4]uint64{} }
+
+// ServesDirectory reports whether the site has served a page in r's top directory. It rarely errs, and only towards true.
+func (s *Site) ServesDirectory(r *Request) bool {
+	return s.directories[r.Directory/64%4]&(1<<(r.Directory%64)) != 0
+}
+
+func (s *Site) repeatsDelivered(r *Request) bool {
+	return s.delivered != nil && s.delivered.Page == r.Page && r.FirstSent.Sub(s.delivered.Refusal.At) < renewWithin
+}
+
+// streaksOf returns the streaks of r's key on the whole site, and in r's top directory.
+func (s *Site) streaksOf(r *Request) (streaks [2]*streak) {
+	for i, of := range []subject{{key: r.Key}, {r.Key, r.Directory}} {
+		streaks[i], _ = s.streaks.Get(of)
+		if streaks[i] == nil {
+			streaks[i] = &streak{}
+			s.streaks.Set(of, streaks[i])
+		}
+	}
+
+	return streaks
+}
+
+func (r *Request) credential() [2]uint32 { return [2]uint32{r.Key, r.Cookie} }
