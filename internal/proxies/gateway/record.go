@@ -68,6 +68,8 @@ func (f *failover) count(a attempt, u *usage) {
 }
 
 func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {
+	f.crawl.countHost(f.target.host, RunHost{Bytes: e.Sent + e.Received, Served: e.Result == traffic.OK || e.Result == traffic.Tunnel})
+
 	if f.meter != nil {
 		e.Key = traffic.Key{Host: f.target.host, Proxy: s.Proxy.Name}
 		e.Token = s.Token()
@@ -121,6 +123,11 @@ func (p *peer) countRefusal(r traffic.Refused, f *failover) {
 // recordFailure lists a request that ended without a successful response. The attempt has no slot if no proxy was
 // tried. The message must not quote the request.
 func (f *failover) recordFailure(a attempt, status int, reason, message string) {
+	// A missing page, or a lack of proxies, says nothing about the host.
+	if a.Slot != nil && status != http.StatusNotFound {
+		f.crawl.countHost(f.target.host, RunHost{Failed: true})
+	}
+
 	if f.meter == nil || f.login == nil || f.target.host == "" {
 		return
 	}

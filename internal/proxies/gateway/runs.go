@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -25,6 +27,8 @@ const (
 	maxRunID = 32
 	// maxRunAddresses bounds RunSummary.Addresses.
 	maxRunAddresses = 10_000
+	// maxRunHosts bounds RunSummary.Hosts.
+	maxRunHosts = 64
 )
 
 // RunSummary is what one gateway has done for a run.
@@ -39,6 +43,15 @@ type RunSummary struct {
 	Refused map[string]int `json:"refused,omitempty"`
 	// Waits has an entry for each cause that has delayed a request.
 	Waits map[WaitCause]RunWait `json:"waits,omitempty"`
+	// Hosts has the hosts with the most traffic.
+	Hosts map[string]RunHost `json:"hosts,omitempty"`
+}
+
+// RunHost is a run's traffic to one host. Served and Failed are true if any request or tunnel has ended that way.
+type RunHost struct {
+	Bytes  int64 `json:"bytes"`
+	Served bool  `json:"served,omitempty"`
+	Failed bool  `json:"failed,omitempty"`
 }
 
 // WaitCause is what a request waited for.
@@ -95,7 +108,7 @@ func (p *peer) joinRun() {
 
 	p.crawl, _ = p.runs.latest.Get(key)
 	if p.crawl == nil {
-		summary := RunSummary{Refused: map[string]int{}, Waits: map[WaitCause]RunWait{}}
+		summary := RunSummary{Refused: map[string]int{}, Waits: map[WaitCause]RunWait{}, Hosts: map[string]RunHost{}}
 		p.crawl = &run{id: key.id, name: strings.Clone(name), summary: summary, addresses: map[string]struct{}{}}
 		p.runs.latest.Set(key, p.crawl)
 	}
@@ -161,6 +174,20 @@ func (r *run) used(a attempt) {
 		}
 
 		s.Addresses = len(r.addresses)
+	})
+}
+
+// countHost adds to a host's entry. In a full table, a new host replaces the one with the least traffic.
+func (r *run) countHost(name string, add RunHost) {
+	r.update(func(s *RunSummary) {
+		h, known := s.Hosts[name]
+		if !known && len(s.Hosts) == maxRunHosts {
+			byTraffic := func(a, b string) int { return cmp.Compare(s.Hosts[a].Bytes, s.Hosts[b].Bytes) }
+			delete(s.Hosts, slices.MinFunc(slices.Collect(maps.Keys(s.Hosts)), byTraffic))
+		}
+
+		// As a substring, the name would retain the request's whole head.
+		s.Hosts[strings.Clone(name)] = RunHost{Bytes: h.Bytes + add.Bytes, Served: h.Served || add.Served, Failed: h.Failed || add.Failed}
 	})
 }
 

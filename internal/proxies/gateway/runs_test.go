@@ -40,6 +40,7 @@ func TestRunsThatShareATokenAreCountedApart(t *testing.T) {
 		body, _ := w.do(login, http.MethodGet, PathRun, nightly)
 		check(json.Unmarshal([]byte(body), &s))
 		s.Waits = nil
+		s.Hosts = nil
 
 		return s
 	}
@@ -63,6 +64,22 @@ func TestRunsThatShareATokenAreCountedApart(t *testing.T) {
 
 	ofSite := must(operator.Site(t.Context(), "shop.example", client.SiteQuery{})).Runs
 	equal(t, "runs of a site", describe(ofSite), []string{"scrapy on laptop, crawler: 2"})
+}
+
+func TestARunRetainsItsBusiestHosts(t *testing.T) {
+	r := &run{summary: RunSummary{Hosts: map[string]RunHost{}}}
+	r.countHost("shop.example", RunHost{Bytes: 500, Served: true})
+
+	for i := range 2 * maxRunHosts {
+		r.countHost(fmt.Sprint(i), RunHost{Bytes: 1})
+	}
+
+	r.countHost("store.example", RunHost{Bytes: 900})
+	r.countHost("shop.example", RunHost{Bytes: 1, Failed: true})
+
+	equal(t, "hosts", len(r.summary.Hosts), maxRunHosts)
+	equal(t, "an early host", r.summary.Hosts["shop.example"], RunHost{Bytes: 501, Served: true, Failed: true})
+	equal(t, "a late host", r.summary.Hosts["store.example"], RunHost{Bytes: 900})
 }
 
 func TestARefusedPrivateHostNamesNoProxy(t *testing.T) {
