@@ -139,3 +139,15 @@ func TestOtherProxiesVouchForATargetThatTheWorkerCannotReach(t *testing.T) {
 	broken := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
 	runEngine(t, "http://"+porttest.Address(t), nil, serve(t, echo), broken)("true healthy", "false dead")
 }
+
+func TestARejectedLoginNamesTheAccountAndTheVendorsCode(t *testing.T) {
+	vendor := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Brd-Err-Code", "client_10020")
+		w.WriteHeader(http.StatusProxyAuthRequired)
+	})
+
+	r := probe.New(probe.Options{}).Probe(t.Context(), targetFor(t, endpoint(t, vendor), serve(t, echo)))
+	if !strings.Contains(r.Message, "407 client_10020") || !strings.Contains(r.Message, "plan may be used up") {
+		t.Errorf("message = %q, want the vendor's code and plan", r.Message)
+	}
+}

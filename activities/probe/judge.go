@@ -9,18 +9,19 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 
 	"example.com/fairlead/internal/pkg/foreign"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/exitrefusal"
+	"example.com/fairlead/internal/proxies/vendorerror"
 )
 
 const maxMessage = 512
 
-// squidErrorCode matches the value that Squid gives the header squidError. Any other value may echo the login.
-var squidErrorCode = regexp.MustCompile(`^ERR_[A-Z_]+( \d{1,4})?$`)
+// rejectedLogin names both causes, because some vendors report an unpaid account as a wrong login.
+const rejectedLogin = "the proxy rejected the login (%s). If the login has worked before, the vendor's plan may be used up or suspended, so check the account. " +
+	"Otherwise correct it in the proxy's Secret, or run `fairlead pool import` again with a corrected list or --login"
 
 func (resp response) judge(c Check) Result {
 	if r, refused := resp.judgeExitRefusal(); refused {
@@ -72,7 +73,7 @@ func (resp response) judgeError() Result {
 	socks := errors.As(resp.err, &op) && op.Op == "socks connect"
 	switch {
 	case socks && strings.Contains(op.Err.Error(), "authentication"):
-		return failed(Auth, "the proxy rejected the login (%s); correct it in the pool's list and run `fairlead pool import` again, or in the proxy's Secret", op.Err)
+		return failed(Auth, rejectedLogin, op.Err)
 	case socks && strings.Contains(op.Err.Error(), "not allowed by ruleset"):
 		return failed(Forbidden, "the proxy refused to connect to %s; check its access rules", origin(resp.url))
 	}
@@ -80,12 +81,12 @@ func (resp response) judgeError() Result {
 }
 
 func (resp response) judgeProxyResponse() Result {
-	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", squidErrorCode.FindString(resp.header.Get(squidError))))
+	status := strings.TrimSpace(fmt.Sprint(resp.status, " ", vendorerror.Code(resp.header)))
 	switch {
 	case resp.status == http.StatusProxyAuthRequired, resp.status == http.StatusUnauthorized, resp.header.Get("Proxy-Authenticate") != "":
-		return failed(Auth, "the proxy rejected the login (%s); correct it in the pool's list and run `fairlead pool import` again, or in the proxy's Secret", status)
+		return failed(Auth, rejectedLogin, status)
 	case resp.status == http.StatusPaymentRequired:
-		return failed(Forbidden, "the proxy answered 402; the vendor's plan may be used up, so check the account")
+		return failed(Forbidden, "the proxy answered %s; the vendor's plan may be used up, or may not include %s, so check the account", status, origin(resp.url))
 	case isClientError(resp.status):
 		return failed(Forbidden, "the proxy refused to fetch %s (%s); check the login and the proxy's access rules", origin(resp.url), status)
 	}

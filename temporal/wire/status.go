@@ -98,6 +98,7 @@ var verdicts = []struct{ verdict, reason string }{
 	{"slow", "Slow"},
 	{"dead", ReasonDead},
 	// The proxy rejected the login, or its Secret is unusable. Correct the login in `authSecretRef` or the pool's list.
+	// If it has worked before, check whether the vendor's plan is used up or suspended.
 	{"auth", "AuthenticationRequired"},
 	// The proxy refused the request. Check the login, the proxy's access rules and the vendor account.
 	{"forbidden", "ForbiddenByProxy"},

@@ -81,7 +81,7 @@ func TestVendorHeadersAndReasonsPass(t *testing.T) {
 	resp, _ := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
 	equal(t, "refusal", []string{resp.Status, resp.Header.Get("X-Vendor-Error"), string(must(io.ReadAll(resp.Body)))}, []string{
 		"502 Bad Gateway (proxy: 402 Traffic limit reached)", "plan used up",
-		"fairlead gateway: proxy ns/a: CONNECT returned HTTP 402 Traffic limit reached (the vendor's plan may be used up): top up your account\n",
+		"fairlead gateway: proxy ns/a: CONNECT returned HTTP 402 Traffic limit reached (the vendor's plan may be used up, or may not include this site): top up your account\n",
 	})
 }
 

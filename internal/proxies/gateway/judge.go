@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/vendorerror"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 var (
 	errProxyLogin = errors.New("the proxy rejected its configured credentials")
 	// proxyErrorHeaders mark an error page of Squid or of a vendor.
-	proxyErrorHeaders = []string{"X-Squid-Error", "X-Luminati-Error", "X-Brd-Error", "X-Proxy-Error"}
+	proxyErrorHeaders = []string{"X-Squid-Error", "X-Luminati-Error", "X-Brd-Error", "X-Brd-Err-Code", "X-Webshare-Error", "X-Webshare-Reason", "X-Proxy-Error"}
 	// proxyStatuses are the status codes with which proxies refuse requests. Such a response counts as the proxy's
 	// if it has no Date header.
 	proxyStatuses = []int{http.StatusPaymentRequired, http.StatusForbidden, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
@@ -76,7 +77,8 @@ func (x *exchange) handleProxyLogin(ctx context.Context, r *response) bool {
 		return false
 	}
 	unsent := !r.tunneled && x.stream == nil
-	x.needsAttempt = x.failRequest(ctx, r, errProxyLogin) && (unsent || x.movable())
+	err := fmt.Errorf("%w%s", errProxyLogin, vendorerror.Explain(r.head.Status, &r.head))
+	x.needsAttempt = x.failRequest(ctx, r, err) && (unsent || x.movable())
 	x.finish(ctx, r)
 	return true
 }
@@ -117,7 +119,11 @@ func fromProxy(h *http1.Head) bool {
 	if h.Status < http.StatusBadRequest {
 		return false
 	}
-	return slices.ContainsFunc(proxyErrorHeaders, func(name string) bool { return h.Get(name) != "" }) ||
+
+	// Oxylabs' header has a name that sites use too. Those mostly name their server, or explain the error in JSON.
+	oxylabs := h.Get("X-Error-Description") != "" && h.Get("Server") == "" && !strings.Contains(h.Get("Content-Type"), "json")
+
+	return oxylabs || slices.ContainsFunc(proxyErrorHeaders, func(name string) bool { return h.Get(name) != "" }) ||
 		strings.Contains(h.Get("Proxy-Status"), "error=") || strings.HasPrefix(h.Get("Server"), "tinyproxy") ||
 		slices.Contains(proxyStatuses, h.Status) && h.Get("Date") == ""
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/vendorerror"
 )
 
 const (
@@ -31,9 +32,7 @@ type RefusedError struct {
 
 func (e *RefusedError) Error() string {
 	text := strings.TrimSpace(fmt.Sprintf("CONNECT returned HTTP %d %s", e.Head.Status, e.Head.Reason))
-	if e.Head.Status == http.StatusPaymentRequired {
-		text += " (the vendor's plan may be used up)"
-	}
+	text += vendorerror.Explain(e.Head.Status, e.Head)
 
 	if e.Explanation != "" {
 		text += ": " + e.Explanation
@@ -58,11 +57,11 @@ func (c *Conn) refusal() *RefusedError {
 }
 
 // withholdText removes from a proxy's response whatever could repeat the route's login. A search would miss some
-// encoding of the login, so only fields that hold an IP address or a short code are retained.
+// encoding of the login, so only fields that hold an IP address or a short or known code are retained.
 func (r *Route) withholdText(h *http1.Head) {
 	h.Reason = http.StatusText(h.Status)
 	h.Fields = slices.DeleteFunc(h.Fields, func(f http1.Field) bool {
-		harmless := len(f.Value) <= maxCode || isAddress(f.Value)
+		harmless := len(f.Value) <= maxCode || isAddress(f.Value) || h.Status >= http.StatusBadRequest && vendorerror.IsCode(f.Value)
 		return !harmless || f.Value == r.Username || f.Value == r.Password
 	})
 }
