@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/vendorerror"
 )
 
 // minSearchedPassword is the length from which a password is unlikely to occur in a site's page by chance.
@@ -27,7 +28,7 @@ func withholdProxyPage(r *response) error {
 	}
 	return &slots.Refusal{
 		Status: r.head.Status, Code: "upstream_failed",
-		Message: fmt.Sprintf("proxy %s returned HTTP %d: %s", r.Proxy.Name, r.head.Status, upstream.Withheld),
+		Message: fmt.Sprintf("proxy %s returned HTTP %d%s: %s", r.Proxy.Name, r.head.Status, vendorerror.Explain(r.head.Status, &r.head), upstream.Withheld),
 	}
 }
 
