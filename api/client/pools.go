@@ -63,6 +63,8 @@ type PoolImport struct {
 	// stored in a Secret. The import does not download it, so its result has no entries.
 	Link            string `json:"link,omitempty"`
 	RefreshInterval string `json:"refreshInterval,omitempty"`
+	// Login is user:password for the entries that have none, and is stored in a Secret. The value none removes it.
+	Login string `json:"login,omitempty"`
 	// Add retains the entries of the pool's current list.
 	Add bool `json:"add,omitempty"`
 	// Scheme applies to the entries that do not specify one.

@@ -1480,6 +1480,7 @@ components:
         file: {type: string, description: "A file in base64, which may be UTF-16 or gzip-compressed."}
         link: {type: string, writeOnly: true, description: "A URL from which the pool downloads its list. It is stored in a Secret, and not downloaded by this request, so the result has no entries, and counts all those of a stored list as removed."}
         refreshInterval: {type: string, description: "The time between the downloads of link, such as 1h. Defaults to 10m."}
+        login: {type: string, writeOnly: true, description: "user:password for the entries that have none. It is stored in a Secret. The value none removes it."}
         add: {type: boolean, description: Retain the entries of the current list.}
         scheme: {type: string, description: "http, https or socks5, for entries that do not specify a scheme."}
         format: {type: string, description: "The fields of an entry in order, such as user:password:host:port."}

@@ -92,3 +92,23 @@ func TestALinkIsStoredInThePoolsSecret(t *testing.T) {
 	// Without a key, as in the chart, the workers' list of hosts decides.
 	importing(t, server.Pools{})(`{"link":"`+link+`"}`, "--pool-list-hosts must allow lists.example")
 }
+
+func TestASharedLoginIsStoredBesideTheList(t *testing.T) {
+	const link = `{"link":"https://lists.example/"`
+
+	put := importing(t, server.Pools{})
+	put(link+`,"login":"c4nary"}`, "user:password")
+	put(link+`,"login":"bob-{session}:c4nary"}`, "rotating pool")
+	put(link+`,"login":"bob:c4nary:1"}`, `"created":true`)
+
+	secret := put(`{"list":"192.0.2.1:80"}`, `"hasLogin":true`)
+	if diff := cmp.Diff(map[string][]byte{"list": []byte("192.0.2.1:80"), "username": []byte("bob"), "password": []byte("c4nary:1")}, secret.Data); diff != "" {
+		t.Error(diff)
+	}
+
+	put(`{"list":"192.0.2.2:80","add":true,"login":"eve:c4nary"}`, "would also apply to the pool's current proxies")
+
+	if secret := put(`{"list":"192.0.2.1:80","login":"none"}`, `"hasLogin":false`); len(secret.Data) != 1 {
+		t.Errorf("the Secret has %d keys, want only the list", len(secret.Data))
+	}
+}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -29,6 +30,8 @@ type importPage struct {
 	// Loaded is the list in base64. The form carries it from one submission to the next without displaying the
 	// credentials in it.
 	Loaded string
+	// Login is the shared login, which is carried in the same way.
+	Login string
 	// IsLink means that Loaded holds a download link instead.
 	IsLink  bool
 	Preview *client.PoolImportResult
@@ -56,6 +59,7 @@ func importPool(r *request) error {
 	var page importPage
 	i, err := r.readImport()
 	page.Loaded = base64.StdEncoding.EncodeToString(append(i.File, i.Link...))
+	page.Login = base64.StdEncoding.EncodeToString([]byte(i.Login))
 
 	page.IsLink = i.Link != ""
 	if err != nil {
@@ -90,6 +94,9 @@ func (r *request) readImport() (i client.PoolImport, err error) {
 	field := func(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
 	i.Scheme, i.Format, i.ProbeURL, i.Attributes = field("scheme"), field("format"), field("probeURL"), map[string]string{}
 	i.Add = field("add") != ""
+
+	loadedLogin, _ := base64.StdEncoding.DecodeString(field("loadedLogin")) // the form has encoded it
+	i.Login = cmp.Or(r.Form.Get("login"), string(loadedLogin))
 
 	i.RefreshInterval = field("refreshInterval")
 	if field("name") == "" || field("namespace") == "" {

@@ -74,7 +74,8 @@ command imports through the HTTP API.`,
 		Example: `  fairlead pool import vendor proxies.txt --dry-run
   fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50
   fairlead pool import vendor extra.txt --add
-  fairlead pool import vendor 'https://vendor.example/download/KEY' --refresh 1h`,
+  fairlead pool import vendor 'https://vendor.example/download/KEY' --refresh 1h
+  fairlead pool import vendor 'https://user:password@vendor.example/list' --login user:password`,
 		Args: cli.Needs(2, "missing pool name", "missing list file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("rotating") {
@@ -106,6 +107,7 @@ command imports through the HTTP API.`,
 	f.StringVarP(&i.Namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's)")
 	f.StringVar(&i.Scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5")
 	f.StringVar(&i.Format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
+	f.StringVar(&i.Login, "login", "", "`user:password` for the entries that have no login; none removes it")
 	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy; set it if the vendor limits connections (default 100)")

@@ -37,7 +37,7 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 	i.Namespace = cmp.Or(i.Namespace, metav1.NamespaceDefault)
 	request := client.PoolImport{
 		File: data, Scheme: i.Scheme, Format: i.Format, Attributes: i.Attributes, MaxLeases: i.MaxLeases, Rotating: i.Rotating, ProbeURL: i.ProbeURL, DryRun: true,
-		Link: i.link, RefreshInterval: i.refresh, Add: i.add,
+		Link: i.link, RefreshInterval: i.refresh, Add: i.add, Login: i.Login,
 	}
 	preview, err := api.ImportPool(ctx, i.Namespace, i.Name, request)
 	if err != nil {

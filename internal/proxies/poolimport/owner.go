@@ -53,7 +53,12 @@ func OwnerWarning(pool *crawl.ProxyPool) string {
 
 // OnlyImported reports whether a pool's list Secret holds nothing but what an import stored for that pool.
 func OnlyImported(pool *crawl.ProxyPool, secret *corev1.Secret) bool {
-	if _, ok := secret.Data[pool.Spec.List.SecretRef.Key]; !ok || len(secret.Data) > 1 || Owner(secret) != "" {
+	keys := 1
+	if secret.Annotations[annotationLogin] != "" {
+		keys += 2 // the user name and the password
+	}
+
+	if _, ok := secret.Data[pool.Spec.List.SecretRef.Key]; !ok || len(secret.Data) > keys || Owner(secret) != "" {
 		return false
 	}
 	if name, ok := secret.Annotations[annotationImportedFor]; ok {

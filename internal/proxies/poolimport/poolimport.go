@@ -58,6 +58,8 @@ type Import struct {
 	RotatingRemedy string
 	// Who is the API's caller, for the activity timeline. It may be empty.
 	Who string
+	// Login is user:password for the entries that have none, or NoLogin.
+	Login string
 	// Refresh is the time between the downloads of a link.
 	Refresh *metav1.Duration
 
@@ -190,6 +192,8 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		}
 		annotated = i.Who != "" && pool.Status.List != nil && changes && !i.isLink
 		i.fill(secret, ref.Key)
+		i.fillLogin(secret)
+
 		if annotated { // annotate before writing the Secret, so that the pool cannot load the new list first
 			return i.annotate(ctx, c, new(pool.Status.List.Revision+" "+i.Who))
 		}
@@ -246,7 +250,8 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 			t.HealthCheck = cmp.Or(t.HealthCheck, &crawl.HealthCheck{})
 			t.HealthCheck.URL, t.HealthCheck.URLs, t.HealthCheck.Quorum = i.ProbeURL, nil, 0
 		}
-		return i.CheckRotating(t.Rotating)
+
+		return cmp.Or(i.setLogin(pool), i.CheckRotating(t.Rotating))
 	})
 	if errors.Is(err, errNoListSecret) {
 		return nil, result, err

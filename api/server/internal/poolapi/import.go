@@ -35,7 +35,7 @@ func (s Routes) importPool(r *http.Request) (result apiclient.PoolImportResult, 
 	}
 	i := poolimport.Import{
 		Namespace: httpapi.PathParam(r, "namespace"), Name: httpapi.PathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
-		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
+		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating, Login: body.Login,
 		RotatingRemedy: "import it as a rotating pool", Who: httpapi.CallerOf(r).Name,
 	}
 	// An existing pool keeps its scheme if the request names none. Parse the list with that scheme, so that the
@@ -105,7 +105,7 @@ func (s Routes) previewImport(i *poolimport.Import, pool *crawl.ProxyPool, list 
 		Warning: joinWarnings(warnings),
 	}
 	for _, e := range list.Entries[:min(len(list.Entries), previewedProxies)] {
-		result.Entries = append(result.Entries, apiclient.PoolEntry{Scheme: e.Scheme, Host: e.Host, Port: e.Port, HasLogin: e.Username != "", Attributes: e.Attributes})
+		result.Entries = append(result.Entries, apiclient.PoolEntry{Scheme: e.Scheme, Host: e.Host, Port: e.Port, HasLogin: e.Username != "" || i.SharesLogin(pool), Attributes: e.Attributes})
 	}
 
 	return result
