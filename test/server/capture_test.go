@@ -50,7 +50,7 @@ func TestSoakNodeNoClientCrawlsFromItsOwnAddress(t *testing.T) {
 
 	w.step("summary and name", func(t *testing.T) {
 		line := w.run(`script -qec '%s%s --name nightly -- %s > /dev/null' /dev/null`, w.user, w.connect, clients()["aiohttp"])
-		if !regexp.MustCompile(`^fairlead: 2 requests, 2 pages served, 2 addresses, [\d.]+ \w+$`).MatchString(line) {
+		if !regexp.MustCompile(`^fairlead: 2 requests, 2 pages served, 2 addresses, [\d.]+ \w+; most traffic: shop\.example [\d.]+ \w+$`).MatchString(line) {
 			t.Errorf("the summary is %q", line)
 		}
 

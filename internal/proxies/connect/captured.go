@@ -2,6 +2,7 @@ package connect
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,7 +13,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -45,11 +45,11 @@ func (r *relay) serveCaptured(ctx context.Context, c *crawler) {
 	case first >= 'A' && first <= 'Z' && originRequest.Match(c.Peek(methodBytes, time.Now().Add(greetingWait))):
 		r.routes.foundWebsite(c.to)
 		r.serveRequests(ctx, c)
-	case first == 'P' && c.to.Port() == 80: // HTTP/2 without TLS
-		r.tunnel(ctx, c, c.to.String(), c, "")
+	case first == 'P' && c.to.Port() == 80:
+		r.carry(ctx, c, c, c.describe(sentHTTP2, ""))
 	default:
-		r.routes.foundService(c.to, "")
-		r.join(ctx, c, c, c.to.String())
+		r.routes.foundService(c.to)
+		r.carry(ctx, c, c, c.describe(sentOther, ""))
 	}
 }
 
@@ -62,11 +62,9 @@ func (r *relay) awaitFirstByte(ctx context.Context, c *crawler) (first byte, ok 
 	}
 
 	first, err := c.Await(greetingWait)
-	if !errors.Is(err, os.ErrDeadlineExceeded) {
+	if !errors.Is(err, os.ErrDeadlineExceeded) || r.routes.routeOf(c.describe(sentNothing, "")) != routeDirect {
 		return first, err == nil
 	}
-
-	r.routes.nameDirect(c.to.String(), "its client seems to wait for the server to speak first")
 
 	server, err := dialDirectly(ctx, c.to.String())
 	if err != nil {
@@ -85,7 +83,7 @@ func (r *relay) awaitFirstByte(ctx context.Context, c *crawler) (first byte, ok 
 
 		greeting, closed := http1.Pending(server, make([]byte, 1))
 		if greeting > 0 {
-			r.routes.foundService(c.to, "")
+			r.routes.foundService(c.to)
 			pump(ctx, c, server, new(atomic.Int64), copyFrom(c))
 		}
 
@@ -99,22 +97,21 @@ func (r *relay) serveCapturedTLS(ctx context.Context, c *crawler) {
 	var consumed bytes.Buffer
 
 	name, protocols := readHello(ctx, helloConn{Conn: c.tcp, data: io.TeeReader(c, &consumed)})
-	data := io.MultiReader(&consumed, c)
-	authority := c.authorityFor(name)
+	facts := c.describe(sentTLS, name)
+	facts.protocols = protocols
 
-	route := routeOfHello(name, protocols, c.to.Port())
+	r.carry(ctx, c, io.MultiReader(&consumed, c), facts)
+}
 
-	switch {
-	case r.routes.isExempt(authority):
-		r.routes.nameDirect(authority, "NO_PROXY lists it")
+// carry sends data, which c sends, along the route for the facts.
+func (r *relay) carry(ctx context.Context, c *crawler, data io.Reader, facts connection) {
+	switch authority := facts.authority(); r.routes.routeOf(facts) {
+	case routeDirect:
 		r.join(ctx, c, data, authority)
-	case route == asWebsite:
+	case routeGateway:
 		r.tunnel(ctx, c, authority, data, r.trust.optionFor(c.program, authority))
-	case route == asTunnel:
-		r.tunnel(ctx, c, authority, data, "")
 	default:
-		r.routes.foundService(c.to, name)
-		r.join(ctx, c, data, authority)
+		r.tunnel(ctx, c, authority, data, "")
 	}
 }
 
@@ -183,14 +180,11 @@ func copyFrom(data io.Reader) func(*upstream) bool {
 	}
 }
 
-// authorityFor returns the host that a captured client has named, or else its address, with the port that it dialed.
-func (c *crawler) authorityFor(name string) string {
-	host, err := hostname.Normalize(name)
-	if err != nil || host == "" {
-		return c.to.String()
-	}
+// describe returns the facts of a captured connection. name is the host that its client has sent, or "".
+func (c *crawler) describe(o opening, name string) connection {
+	host, _ := hostname.Normalize(name) // an invalid name is empty
 
-	return net.JoinHostPort(host, strconv.Itoa(int(c.to.Port())))
+	return connection{opening: o, host: cmp.Or(host, c.to.Addr().String()), port: c.to.Port()}
 }
 
 // readHello returns the server name and the application protocols of a ClientHello, if there is a valid one.

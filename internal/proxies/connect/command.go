@@ -2,7 +2,7 @@
 // the gateway.
 //
 // A connection arrives as a proxy's client (relay.go), or was captured on its way to a public address (captured.go).
-// routes.go decides between the gateway and a direct connection, and trust.go whether HTTPS is intercepted.
+// choose.go decides between the gateway and a direct connection, and trust.go whether HTTPS is intercepted.
 package connect
 
 import (
@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,6 +30,7 @@ import (
 	"example.com/fairlead/api/leasecli"
 	"example.com/fairlead/internal/pkg/foreground"
 	"example.com/fairlead/internal/proxies/connect/capture"
+	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -42,7 +44,9 @@ type options struct {
 	pool, session, name                string
 	opaque, noPassword, allowPlaintext bool
 	intercept, noCapture, proxyPrivate bool
-	requirePassword                    bool
+	requirePassword, daemons           bool
+	sites                              []string
+	clientTimeout                      time.Duration
 	port                               uint16
 }
 
@@ -61,6 +65,7 @@ The command gets a proxy on loopback with a password for this run, which adds th
 uses TLS to the gateway. Without a command, connect prints that proxy's URL and runs until
 it is stopped. See docs/proxies/crawlers.md.`,
 		Example: `  fairlead connect -- scrapy crawl shop
+  fairlead connect --site shop.example --client-timeout 30s -- node crawl.js
   fairlead connect --api-url https://proxy.example.com --token-file shop.token --pool vendor -- python3 crawl.py
   fairlead connect --session browser-1 --port 9001    # for a browser`,
 		Args: o.checkArguments,
@@ -70,6 +75,8 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	o.AddFlags(f)
 	f.StringVar(&o.pool, "pool", "", "use only this `pool`; own>vendor falls back to vendor")
 	f.StringVar(&o.session, "session", "", "keep one address, under this `name`")
+	f.Func("site", "send only this `host` and its subdomains through the gateway, and reach all others directly; repeatable", o.addSite)
+	f.DurationVar(&o.clientTimeout, "client-timeout", 0, "`time` after which the crawler gives up on a request, so that the gateway does not hold one that long")
 	f.BoolVar(&o.opaque, "opaque", false, "do not intercept HTTPS: sites see the client's own TLS, and each tunnel stays on one address")
 	f.BoolVar(&o.intercept, "intercept", false, "also intercept HTTPS for programs that do not read the CA bundle, such as a browser that has the CA")
 	f.BoolVar(&o.noCapture, "no-capture", false, "only set the variables, for a command that runs sudo; programs that ignore them connect directly")
@@ -81,15 +88,41 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.StringVar(&o.gateway, "gateway", "", "`URL` of the gateway, such as https://proxy.example.com:8091 (default: ask the API)")
 	f.StringVar(&o.caFile, "ca-file", "", "PEM `file` of certificates that verify the API and the gateway, besides the system's roots")
 	f.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "send the token to another machine without TLS, which exposes it to the network")
+	f.BoolVar(&o.daemons, flagDaemons, false, "")
+	f.Lookup(flagDaemons).Hidden = true
+
 	// The default client would not trust --ca-file, so run creates its own.
-	cmd.RunE = o.Runs(func(ctx context.Context, _ *client.Client, cmd *cobra.Command, args []string) error {
+	run := o.Runs(func(ctx context.Context, _ *client.Client, cmd *cobra.Command, args []string) error {
 		err := o.run(ctx, cmd, args)
 		if ended, ok := errors.AsType[*leasecli.Ended](err); ok && ctx.Err() != nil {
 			foreground.DieIfInterrupted(ended.Code)
 		}
 		return err
 	})
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if o.daemons {
+			o.serveDaemons()
+
+			return nil
+		}
+
+		return run(cmd, args)
+	}
+
 	return cmd
+}
+
+func (o *options) addSite(text string) error {
+	// An empty value is usually an unset variable, and would send the whole crawl directly.
+	host, err := hostname.Normalize(text)
+	if err != nil || host == "" {
+		return errors.New("give one host, such as shop.example, without a scheme, path or wildcard")
+	}
+
+	o.sites = append(o.sites, host)
+
+	return nil
 }
 
 func (o *options) checkArguments(cmd *cobra.Command, _ []string) error {
@@ -102,6 +135,10 @@ func (o *options) checkArguments(cmd *cobra.Command, _ []string) error {
 
 	if !traffic.ValidRunName(o.name) {
 		return fmt.Errorf("--name must have at most %d bytes, and only printable characters", traffic.MaxRunName)
+	}
+
+	if o.clientTimeout < 0 {
+		return errors.New("--client-timeout cannot be negative")
 	}
 
 	if o.opaque && o.intercept {
@@ -123,6 +160,11 @@ func (o *options) user() string {
 	if o.session != "" {
 		user += ",session=" + o.session
 	}
+
+	if o.clientTimeout > 0 {
+		user += ",timeout=" + o.clientTimeout.String()
+	}
+
 	return user
 }
 
@@ -166,6 +208,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	r := newRelay(gateway, addressOf(l.Addr()), trust, log)
 	r.requirePassword = o.requirePassword
 	r.routes.proxyPrivate = o.proxyPrivate
+	r.routes.sites = o.sites
 
 	proxy := "http://" + l.Addr().String()
 	if !o.noPassword {
@@ -174,8 +217,14 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 	}
 
 	if child != nil {
+		modules := ""
+		if !o.noCapture && runtime.GOOS == "linux" {
+			modules = writeSignalsModule()
+			defer func() { _ = os.RemoveAll(modules) }()
+		}
+
 		hosts := directHosts(gateway.reachesLoopback, log.warn)
-		child.Env = environment(proxy, l.Addr().String(), bundle, hosts)
+		child.Env = environment(proxy, l.Addr().String(), bundle, modules, hosts)
 		r.routes.exempt(hosts)
 	}
 
@@ -200,6 +249,7 @@ func (o *options) run(ctx context.Context, cmd *cobra.Command, args []string) er
 // supervise runs child until it exits.
 func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) error {
 	captured := false
+	r.capture.Successor = o.daemonServer()
 
 	code, err := foreground.RunWith(ctx, child, func() error {
 		if o.noCapture {
@@ -222,13 +272,16 @@ func (o *options) supervise(ctx context.Context, child *exec.Cmd, r *relay) erro
 
 	exited := time.Now()
 	if r.capture.Stop(func() bool { return code == 0 && ctx.Err() == nil && r.use.crawlsInBackground(exited) }) {
-		r.log.warn("the command left processes running, which can no longer open connections; if they crawl, have the command wait for them")
+		r.log.warn("the command left processes running, which can no longer reach websites; if they crawl, have the command wait for them. " +
+			"If a daemon cannot connect, pass --no-capture")
 	}
 
 	switch {
 	case code != 0:
 		return &leasecli.Ended{Code: code}
 	case err != nil || r.connections.Load() > 0:
+	case len(o.sites) > 0:
+		r.log.warn("the command sent no request through the gateway; if --site lacks a host that it crawled, that site saw this machine's address")
 	case captured:
 		r.log.warn("the command sent no request through the gateway; if it used a browser or a proxy that it did not start, sites saw that one's address")
 	default:

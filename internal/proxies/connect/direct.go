@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 
@@ -19,17 +20,22 @@ var connectionField = regexp.MustCompile(`(?im)^(proxy-)?connection:.*\n`)
 
 // directAddress returns the host and port to connect to if a request bypasses the gateway, and otherwise "".
 func (r *relay) directAddress(ctx context.Context, c *crawler, request *http1.Head) string {
-	authority := request.Target
-
-	switch {
-	case c.captured && r.routes.isExempt(c.authorityFor(request.Get("Host"))):
-		authority = c.authorityFor(request.Get("Host"))
-		r.routes.nameDirect(authority, "NO_PROXY lists it")
-
-		return authority
-	case c.captured:
+	facts, valid := r.describeRequest(ctx, c, request)
+	if !valid || r.routes.routeOf(facts) != routeDirect {
 		return ""
-	case request.Method != http.MethodConnect:
+	}
+
+	return facts.authority()
+}
+
+// describeRequest returns the facts of a request. If its target is not valid, the gateway says why.
+func (r *relay) describeRequest(ctx context.Context, c *crawler, request *http1.Head) (facts connection, valid bool) {
+	if c.captured {
+		return c.describe(sentHTTP, request.Get("Host")), true
+	}
+
+	authority := request.Target
+	if request.Method != http.MethodConnect {
 		authority, _ = splitURL(request.Target)
 	}
 
@@ -43,19 +49,16 @@ func (r *relay) directAddress(ctx context.Context, c *crawler, request *http1.He
 	}
 
 	host, err := hostname.Normalize(authority)
-	_, port, _ := net.SplitHostPort(authority)
-	port = cmp.Or(port, "80")
-	writes := request.Method == http.MethodPut || request.Method == http.MethodDelete
-	suspect := writes || request.Get("Authorization") != "" || port != "80" && port != "443"
-
-	if err != nil || host == "" || !r.routes.isOwn(ctx, host, suspect) {
-		return ""
+	if err != nil || host == "" {
+		return facts, false
 	}
 
-	address := net.JoinHostPort(host, port)
-	r.routes.nameDirect(address, "it is private; --proxy-private sends it through the gateway")
+	_, digits, _ := net.SplitHostPort(authority)
+	port, _ := strconv.ParseUint(cmp.Or(digits, "80"), 10, 16) // Normalize has checked it
+	writes := request.Method == http.MethodPut || request.Method == http.MethodDelete
+	suspect := writes || request.Get("Authorization") != "" || port != 80 && port != 443
 
-	return address
+	return connection{opening: sentToProxy, host: host, port: uint16(port), own: r.routes.isOwn(ctx, host, suspect)}, true
 }
 
 // serveDirectly serves one request or tunnel without the gateway.

@@ -26,6 +26,11 @@ const (
 //go:embed certifi.py
 var certifiModule []byte
 
+// signalsModule makes Python repeat a captured call that a signal has interrupted.
+//
+//go:embed sitecustomize.py
+var signalsModule []byte
+
 // bundleVariables name the certificates that OpenSSL and httpx, requests, curl, Node.js and git trust.
 var bundleVariables = []string{"SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "GIT_SSL_CAINFO"}
 
@@ -35,8 +40,9 @@ var systemBundles = []string{
 	"/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem",
 }
 
-// environment returns this process's variables, changed to use the proxy at address. bundle may be "".
-func environment(proxy, address, bundle string, hosts []string) []string {
+// environment returns this process's variables, changed to use the proxy at address. modules is a directory for
+// Python. It and bundle may be "".
+func environment(proxy, address, bundle, modules string, hosts []string) []string {
 	// The last duplicate wins. Node.js's fetch ignores the proxy variables without the first.
 	env := append(os.Environ(), "NODE_USE_ENV_PROXY=1")
 	// The proxy's own address is listed because axios connects to it through Node.js, which would proxy that again.
@@ -50,11 +56,32 @@ func environment(proxy, address, bundle string, hosts []string) []string {
 		}
 
 		env = append(env, wgetVariable+"="+filepath.Join(filepath.Dir(bundle), wgetName))
-
-		// An empty entry would add the working directory.
-		env = append(env, "PYTHONPATH="+strings.TrimSuffix(filepath.Dir(bundle)+":"+os.Getenv("PYTHONPATH"), ":"))
+		modules += ":" + filepath.Dir(bundle)
 	}
+
+	// An empty entry would add the working directory.
+	if modules != "" {
+		env = append(env, "PYTHONPATH="+strings.Trim(modules+":"+os.Getenv("PYTHONPATH"), ":"))
+	}
+
 	return env
+}
+
+// writeSignalsModule returns a new temporary directory with signalsModule, or "". Few programs need the module, so the
+// command also runs without it.
+func writeSignalsModule() string {
+	temporary, _ := filepath.Abs(os.TempDir())
+
+	dir, err := os.MkdirTemp(temporary, "fairlead-python-")
+	if err != nil {
+		return ""
+	}
+
+	// The command may switch to another user.
+	file := filepath.Join(dir, "sitecustomize.py")
+	_ = errors.Join(os.WriteFile(file, signalsModule, 0o600), os.Chmod(file, 0o644), os.Chmod(dir, 0o755)) // #nosec G302
+
+	return dir
 }
 
 // directHosts returns the hosts in both spellings of NO_PROXY, because programs disagree on which one counts.

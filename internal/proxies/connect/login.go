@@ -16,6 +16,8 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
 
+var urllib3Agent = regexp.MustCompile(`^($|python-urllib3|sentry)`)
+
 // optionsOf returns the user name of a request, which may add options to those of the flags. ok reports whether the
 // request has the password, or needs none.
 func (r *relay) optionsOf(c *crawler, request *http1.Head) (options string, ok bool) {
@@ -35,29 +37,40 @@ func (r *relay) optionsOf(c *crawler, request *http1.Head) (options string, ok b
 		return options, r.password == "" || subtle.ConstantTimeCompare([]byte(password), []byte(r.password)) == 1
 	}
 
-	c.ignoresLogin = c.ignoresLogin || r.admits(c)
+	c.ignoresLogin = c.ignoresLogin || r.admits(c, request)
 
 	return options, c.ignoresLogin
 }
 
-// admits reports whether a client may go without the password. A browser takes the proxy's address from the variables,
-// but not its login, and fails if it is asked for one. Other clients are asked, and then send their options.
-func (r *relay) admits(c *crawler) bool {
+// admits reports whether a client may go without the password. Browsers and urllib3 take the proxy's address from the
+// variables, but not its login, and fail if they are asked for one. Other clients are asked, and then send their options.
+func (r *relay) admits(c *crawler, request *http1.Head) bool {
 	ownUser := c.pid != 0 || isOwnUser(addressOf(c.tcp.RemoteAddr()), r.routes.listener)
-	if !ownUser || r.requirePassword || r.trust.understandsVariables(c.program) {
+	if !ownUser || r.requirePassword {
 		return false
 	}
 
 	name := nameOf(c.pid)
 	notice := name + " sends no proxy login; if it has one with options, pass --require-password"
 
+	if r.trust.understandsVariables(c.program) {
+		return isUrllib3(c.pid, request)
+	}
+
 	if !r.trust.opaque && !r.trust.always {
-		notice += ". Its HTTPS is not intercepted: " + opaqueCost
+		notice += ". Its HTTPS is not intercepted: " + opaqueCost + interceptAdvice
 	}
 
 	r.log.once(kindOpaque, name, notice)
 
 	return true
+}
+
+// isUrllib3 recognizes the Python library that Sentry's SDK uses. Its CONNECT requests have no User-Agent.
+func isUrllib3(pid int, request *http1.Head) bool {
+	maps, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
+
+	return urllib3Agent.MatchString(request.Get("User-Agent")) && strings.Contains(string(maps), "python")
 }
 
 // isOwnUser reports whether the local socket between two addresses belongs to the user of this process. It is false on

@@ -61,7 +61,7 @@ type crawler struct {
 }
 
 func newRelay(gateway *remote, listener netip.AddrPort, t *trust, log *notices) *relay {
-	routes := &routes{gateway: gateway, listener: listener, log: log}
+	routes := &routes{rules: rules{gatewayAddress: gateway.url.Host}, gateway: gateway, listener: listener, log: log}
 	routes.services.Limit = maxRemembered
 	routes.public.Limit = maxRemembered
 
@@ -135,7 +135,7 @@ func (r *relay) serveRequests(ctx context.Context, c *crawler) {
 	}
 
 	if _, ok := r.optionsOf(c, &request); !ok {
-		refuse(c.tcp, http.StatusProxyAuthRequired, "unauthorized", "the password of this run is missing or wrong; for a browser, pass --no-password")
+		refuse(c.tcp, http.StatusProxyAuthRequired, "unauthorized", "the password of this run is missing or wrong; if the client cannot send it, pass --no-password")
 
 		return
 	}
@@ -197,7 +197,7 @@ func (r *relay) sendRequest(up *upstream, c *crawler, request *http1.Head) bool 
 
 	target := request.Target
 	if c.captured {
-		target = "http://" + strings.TrimSuffix(c.authorityFor(request.Get("Host")), ":80") + target
+		target = "http://" + strings.TrimSuffix(c.describe(sentHTTP, request.Get("Host")).authority(), ":80") + target
 	}
 
 	intercept := r.trust.defaultOption()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,91 +22,33 @@ import (
 const (
 	lookupTimeout = 2 * time.Second
 	maxRemembered = 1 << 12
-	portDNS       = 53
-	// Hosted databases and queues get ports in this range, where websites are rare.
-	firstHostedPort = 10000
-	lastHostedPort  = 32767
 )
 
 var (
-	// metadataHosts give a cloud's instances their credentials: on most clouds, ECS, EKS, Alibaba Cloud and Azure.
-	metadataHosts = []string{
-		"169.254.169.254", "fd00:ec2::254", "metadata.google.internal", "metadata", "169.254.170.2", "169.254.170.23", "fd00:ec2::23",
-		"100.100.100.200", "168.63.129.16",
-	}
-
-	// webPorts carry a website, unless the client's first bytes show otherwise.
-	webPorts = []uint16{80, 81, 443, 3000, 4443, 8000, 8008, 8080, 8081, 8443, 8888, 9443}
-
-	// servicePorts belong to mail, directories, databases and queues. Their connections are not inspected.
-	servicePorts = []uint16{
-		21, 22, 25, 110, 143, 389, 465, 587, 636, 853, 993, 995, 1433, 1521, 1883, 2484, 3306, 4222, 5432, 5671, 5672, 5984, 6379, 6380, 6432,
-		6514, 7233, 7687, 8086, 8123, 8883, 9042, 9092, 9093, 9094, 9096, 9098, 9142, 9200, 9243, 9440, 11211, 26257, 27017,
-	}
-
-	// proxyPorts are those of SOCKS, Squid and Privoxy.
-	proxyPorts = []uint16{1080, 3128, 8118}
-
-	// serviceName matches the hosts of hosted databases and queues, and privateName those that companies resolve internally.
-	serviceName = regexp.MustCompile(`redis|valkey|cache|mongo|db\b|\bdb|database|sql|kafka|amqp|rabbit|mq|queue|nats|cassandra|aiven|upstash|rlwy`)
+	// privateName matches the hosts that companies resolve internally.
 	privateName = regexp.MustCompile(`\b(corp|internal|intra|intranet|lan|local|home|priv|private|vpc|svc)\b`)
 
 	// hostsFile resolves names without a query.
 	hostsFile = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
 
-	// quicPorts are those of HTTP/3. Programs also connect UDP sockets to port 80, only to learn their own address.
-	quicPorts = []uint16{443, 8443}
-
 	// stunCookie marks the packets of WebRTC, with which a page learns its visitor's address (RFC 8489).
 	stunCookie = []byte{0x21, 0x12, 0xa4, 0x42}
 )
 
-// helloRoute is where a captured TLS connection goes.
-type helloRoute int
-
-const (
-	asService helloRoute = iota
-	asWebsite
-	// asTunnel goes through the gateway without interception, which carries any protocol.
-	asTunnel
-)
-
-// routes decides which connections bypass the gateway. It implements capture.Policy, and is safe for concurrent use.
+// routes gathers the facts for its rules, and reports direct routes. It implements capture.Policy, and is safe for
+// concurrent use.
 type routes struct {
+	rules
+
 	gateway  *remote
 	listener netip.AddrPort
 	log      *notices
-	// proxyPrivate is the flag --proxy-private.
-	proxyPrivate bool
-	// noProxy returns nil for a URL that NO_PROXY lists.
-	noProxy func(*url.URL) (*url.URL, error)
 
 	mu sync.Mutex
 	// services holds, for addresses on other than webPorts, whether they have turned out not to be websites.
 	services recent.Map[netip.AddrPort, bool]
 	// public holds until when a name is taken to have no private address.
 	public recent.Map[string, time.Time]
-}
-
-// routeOfHello judges a ClientHello by its server name and protocols. Many HTTP clients name no protocol, and neither
-// do those of databases. In doubt, the connection uses the gateway.
-func routeOfHello(name string, protocols []string, port uint16) helloRoute {
-	hosted := port >= firstHostedPort && port <= lastHostedPort
-
-	switch {
-	case slices.Contains(protocols, "http/1.1"), slices.Contains(protocols, "http/1.0"):
-		return asWebsite
-	case slices.Contains(protocols, "h2"): // an intercepted tunnel speaks only HTTP/1
-		return asTunnel
-	case len(protocols) > 0:
-		return asService
-	case slices.Contains(webPorts, port):
-		return asWebsite
-	case serviceName.MatchString(name), name == "" && hosted:
-		return asService
-	}
-
-	return asTunnel
 }
 
 // exempt sets the hosts of NO_PROXY. Call it before the command starts.
@@ -120,42 +61,22 @@ func (r *routes) exempt(hosts []string) {
 
 // Decide implements capture.Policy.
 func (r *routes) Decide(call capture.Call) capture.Action {
-	ip := call.To.Addr()
-	port := call.To.Port()
-	private := hostname.IsPrivate(ip)
+	c := connection{host: call.To.Addr().String(), port: call.To.Port()}
 
 	switch {
-	case call.To == r.listener && !call.UDP:
+	case !call.UDP && call.To == r.listener:
 		return capture.Redirect // only to learn which program this is
-	case private && !call.UDP && slices.Contains(proxyPorts, port) && !r.isExempt(call.To.String()):
-		r.nameDirect(call.To.String(), "it is private. If it is a proxy in the crawler's settings, sites see its address")
-	case private && (!r.proxyPrivate || call.UDP || !ip.IsGlobalUnicast()), port == portDNS, slices.Contains(metadataHosts, ip.String()):
-		return capture.Allow
-	case call.UDP:
-		return r.decideDatagram(call)
-	case r.isExempt(call.To.String()):
-		r.nameDirect(call.To.String(), "NO_PROXY lists it")
-	case slices.Contains(servicePorts, port) || r.isService(call.To):
-		r.nameDirect(call.To.String(), "it is not a website")
+	case !call.UDP:
+		c.service = r.isService(call.To)
+	case bytes.HasSuffix(call.Payload, stunCookie):
+		c.opening = sentSTUN
+	case call.Sends:
+		c.opening = sentUDP
 	default:
-		return capture.Redirect
+		c.opening = openedUDP
 	}
 
-	return capture.Allow
-}
-
-func (r *routes) decideDatagram(call capture.Call) capture.Action {
-	revealing := slices.Contains(quicPorts, call.To.Port()) || bytes.HasSuffix(call.Payload, stunCookie)
-	if revealing && !r.isExempt(call.To.String()) {
-		return capture.Refuse
-	}
-
-	// A resolver connects a socket to each address of a name, and sends nothing.
-	if call.Sends {
-		r.nameDirect(call.To.String(), "it gets UDP")
-	}
-
-	return capture.Allow
+	return map[route]capture.Action{routeDirect: capture.Allow, routeInspect: capture.Redirect, routeRefuse: capture.Refuse}[r.routeOf(c)]
 }
 
 // Failed implements capture.Policy.
@@ -168,14 +89,14 @@ func (r *routes) Failed(call capture.Call, err error) {
 	r.log.once(kindRefused, subject, fmt.Sprintf("refused the connection of %s to %s, which would have bypassed the gateway: %v", nameOf(call.PID), subject, err))
 }
 
-// isExempt reports whether NO_PROXY lists a host and port.
-func (r *routes) isExempt(authority string) bool {
-	proxy, _ := r.noProxy(&url.URL{Scheme: "http", Host: authority}) // only an invalid name fails
+// routeOf chooses a route, and prints its reason once for each destination.
+func (r *routes) routeOf(c connection) route {
+	chosen, reason := r.choose(c)
+	if reason != "" {
+		r.log.once(kindDirect, c.authority(), c.authority()+" is reached directly, because "+reason)
+	}
 
-	// A site must not get a direct connection by calling itself localhost.
-	host, _, _ := net.SplitHostPort(authority)
-
-	return proxy == nil && !hostname.IsLoopback(host) || authority == r.gateway.url.Host
+	return chosen
 }
 
 func (r *routes) isService(to netip.AddrPort) bool {
@@ -204,18 +125,12 @@ func (r *routes) foundWebsite(to netip.AddrPort) {
 	r.services.Set(to, false)
 }
 
-// foundService names a public address that is not a website. Its later connections are not inspected.
-func (r *routes) foundService(to netip.AddrPort, name string) {
-	r.log.once(kindDirect, to.String(), strings.TrimSpace(name+" "+to.String())+" is reached directly, because it is not a website")
-
+// foundService records a public address that is not a website. Its later connections are not inspected.
+func (r *routes) foundService(to netip.AddrPort) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	r.services.Set(to, !slices.Contains(webPorts, to.Port()))
-}
-
-func (r *routes) nameDirect(subject, reason string) {
-	r.log.once(kindDirect, subject, subject+" is reached directly, because "+reason)
 }
 
 // isOwn reports whether a request that a client has sent to the proxy is for the user's own network. suspect is true if

@@ -101,7 +101,7 @@ func TestPrivateHostsBypassTheGatewayUnlessItsProxiesArePrivate(t *testing.T) {
 }
 
 func TestNoProxyHasTheMetadataServices(t *testing.T) {
-	env := "\n" + strings.Join(environment("http://127.0.0.1:9001", "127.0.0.1:9001", "", []string{"localhost"}), "\n")
+	env := "\n" + strings.Join(environment("http://127.0.0.1:9001", "127.0.0.1:9001", "", "", []string{"localhost"}), "\n")
 
 	for _, name := range []string{"no_proxy", "NO_PROXY"} {
 		if !strings.Contains(env, "\n"+name+"=localhost,169.254.169.254,fd00:ec2::254,metadata.google.internal,") {
@@ -111,20 +111,68 @@ func TestNoProxyHasTheMetadataServices(t *testing.T) {
 }
 
 func TestAHelloWithoutAProtocolUsesTheGatewayInDoubt(t *testing.T) {
+	r := newTestRoutes(remote{}, nil)
+
 	for _, tt := range []struct {
-		name string
+		host string
 		port uint16
-		want helloRoute
+		want route
 	}{
-		{"shop.example", 443, asWebsite},
-		{"imdb.example", 443, asWebsite},
-		{"shop.example", 10443, asTunnel},
-		{"", 4567, asTunnel},
-		{"redis-14567.cloud.example", 14567, asService},
-		{"", 14567, asService},
+		{"shop.example", 443, routeGateway},
+		{"db.example", 443, routeGateway},
+		{"shop.example", 10443, routeOpaque},
+		{"moviedb.example", 10443, routeOpaque},
+		{"geocache.example", 10443, routeOpaque},
+		{"rabbitfood.example", 10443, routeOpaque},
+		{"198.51.100.1", 4567, routeOpaque},
+		{"2001:db8::1", 4567, routeOpaque},
+		{"redis-14567.cloud.example", 14567, routeDirect},
+		{"jobs.aivencloud.example", 14567, routeDirect},
+		{"shard-00.mongodb.example", 27016, routeDirect},
+		{"db2.example", 25061, routeDirect},
+		{"198.51.100.1", 14567, routeDirect},
 	} {
-		if got := routeOfHello(tt.name, nil, tt.port); got != tt.want {
-			t.Errorf("%s:%d: route = %d, want %d", tt.name, tt.port, got, tt.want)
+		if got, _ := r.choose(connection{opening: sentTLS, host: tt.host, port: tt.port}); got != tt.want {
+			t.Errorf("%s:%d: route = %d, want %d", tt.host, tt.port, got, tt.want)
+		}
+	}
+}
+
+func TestOnlyTheNamedSitesUseTheGateway(t *testing.T) {
+	r := newTestRoutes(remote{}, nil)
+	r.sites = []string{"shop.example", "corp.example", "198.51.100.2"}
+
+	for _, tt := range []struct {
+		opening opening
+		host    string
+		port    uint16
+		want    route
+	}{
+		{sentToProxy, "shop.example", 443, routeGateway},
+		{sentHTTP, "a.b.shop.example", 80, routeGateway},
+		{sentTLS, "198.51.100.2", 443, routeGateway},
+		{sentTLS, hiddenName, 443, routeGateway},
+		{sentTLS, "db.shop.example", 10443, routeOpaque},
+		{openedTCP, "198.51.100.1", 443, routeInspect},
+		{sentUDP, "198.51.100.1", 443, routeRefuse},
+		{sentToProxy, "myshop.example", 443, routeDirect},
+		{sentHTTP, "shop.example.com", 80, routeDirect},
+		{sentTLS, "198.51.100.1", 443, routeDirect},
+		{sentTLS, "corp.example", 443, routeDirect}, // NO_PROXY lists it
+	} {
+		got, reason := r.choose(connection{opening: tt.opening, host: tt.host, port: tt.port})
+		if got != tt.want || got == routeDirect && reason == "" {
+			t.Errorf("%s:%d: route = %d because %q, want %d", tt.host, tt.port, got, reason, tt.want)
+		}
+	}
+}
+
+func TestADaemonReachesNoWebsite(t *testing.T) {
+	policy := daemonPolicy{newTestRoutes(remote{}, func(string) {})}
+
+	for address, want := range map[string]capture.Action{"127.0.0.1:80": capture.Allow, "198.51.100.1:5432": capture.Allow, "198.51.100.1:443": capture.Refuse} {
+		if got := policy.Decide(capture.Call{To: netip.MustParseAddrPort(address)}); got != want {
+			t.Errorf("%s: action = %d, want %d", address, got, want)
 		}
 	}
 }

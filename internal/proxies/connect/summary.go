@@ -60,16 +60,20 @@ func defaultName(args []string) string {
 	return name
 }
 
-// summarize writes one line about the run, if w is a terminal.
+// summarize names the hosts that only failed. If w is a terminal, it also writes one line about the run.
 func (r *relay) summarize(ctx context.Context, w io.Writer) {
-	if file, ok := w.(*os.File); !ok || !term.IsTerminal(int(file.Fd())) { // #nosec G115 -- a descriptor
-		return
+	line, failures := r.summary(ctx)
+
+	if file, ok := w.(*os.File); ok && term.IsTerminal(int(file.Fd())) { // #nosec G115 -- a descriptor
+		r.log.warn(line)
 	}
 
-	r.log.warn(r.summary(ctx))
+	if failures != "" {
+		r.log.warn(failures)
+	}
 }
 
-func (r *relay) summary(ctx context.Context) string {
+func (r *relay) summary(ctx context.Context) (line, failures string) {
 	ctx, cancel := context.WithTimeout(ctx, summaryTimeout)
 	defer cancel()
 
@@ -77,7 +81,7 @@ func (r *relay) summary(ctx context.Context) string {
 	var s gateway.RunSummary
 
 	body, _ := r.gateway.get(ctx, gateway.PathRun, "application/json", "")
-	line := count(int(r.connections.Load()), "connection", "connections") + ", " + text.Bytes(r.bytes.Load())
+	line = count(int(r.connections.Load()), "connection", "connections") + ", " + text.Bytes(r.bytes.Load())
 
 	if json.Unmarshal(body, &s) == nil {
 		line = describeTraffic(&s) + ", " + text.Bytes(r.bytes.Load())
@@ -94,10 +98,44 @@ func (r *relay) summary(ctx context.Context) string {
 		refused = append(refused, fmt.Sprint(s.Refused[code], " ", code))
 	}
 
+	busiest, failed := rankHosts(s.Hosts)
+	if len(r.routes.sites) == 0 {
+		line += list("; most traffic: ", busiest[:min(len(busiest), maxNamed)])
+	}
+
 	line += list("; refused: ", append(refused, r.log.subjects(kindRefused)...))
 	line += list("; direct: ", r.log.subjects(kindDirect))
 
-	return line + describeWait(s.Waits)
+	return line + describeWait(s.Waits), r.describeFailures(failed)
+}
+
+// rankHosts returns every host with its traffic, and the hosts that only failed. The busiest come first.
+func rankHosts(hosts map[string]gateway.RunHost) (busiest, failed []string) {
+	byTraffic := func(a, b string) int { return cmp.Or(cmp.Compare(hosts[b].Bytes, hosts[a].Bytes), cmp.Compare(a, b)) }
+
+	for _, name := range slices.SortedFunc(maps.Keys(hosts), byTraffic) {
+		busiest = append(busiest, name+" "+text.Bytes(hosts[name].Bytes))
+
+		if hosts[name].Failed && !hosts[name].Served {
+			failed = append(failed, name)
+		}
+	}
+
+	return busiest, failed
+}
+
+func (r *relay) describeFailures(hosts []string) string {
+	message := list("every request failed for ", hosts)
+
+	if message != "" && len(r.routes.sites) == 0 {
+		message += ". For a service of your own, " + ownServiceAdvice
+	}
+
+	if message != "" && !r.trust.opaque {
+		message += ". For a site that requires the client's own TLS handshake, its certificate or HTTP/2, try --opaque"
+	}
+
+	return message
 }
 
 func describeTraffic(s *gateway.RunSummary) string {

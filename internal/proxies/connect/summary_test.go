@@ -31,6 +31,9 @@ func TestSummary(t *testing.T) {
 			"site": {"total": 9e9, "longest": 42e8, "host": "shop.example"}, "proxy": {"total": 5e9, "longest": 5e9, "host": "cdn.example"}}}`: "" +
 			"9 requests, 7 pages served, 4 addresses, 0 B; refused: 2 no_proxy; direct: db.example:5432; waited up to 4.2s for the limit of shop.example",
 		`{"connections": 2, "tunnels": 1, "addresses": 1}`: "at least 1 opaque tunnel, 1 address, 0 B; direct: db.example:5432",
+		`{"connections": 3, "requests": 4, "served": 2, "addresses": 1, "hosts": {"a": {"bytes": 5, "served": true, "failed": true},
+			"b": {"bytes": 900, "served": true}, "c": {"bytes": 7}, "d": {"failed": true}}}`: "" +
+			"4 requests, 2 pages served, 1 address, 0 B; most traffic: b 900 B, c 7 B, a 5 B; direct: db.example:5432\nevery request failed for d",
 		"a gateway of 0.6.0": "2 connections, 0 B; direct: db.example:5432",
 	} {
 		r := newTestRelay(t, func(w http.ResponseWriter, _ *http.Request) {
@@ -38,9 +41,12 @@ func TestSummary(t *testing.T) {
 			_, _ = io.WriteString(w, strings.NewReplacer("9e9", "9000000000", "42e8", "4200000000", "5e9", "5000000000").Replace(response))
 		})
 		r.connections.Store(2)
-		r.routes.nameDirect("db.example:5432", "")
+		r.log.once(kindDirect, "db.example:5432", "")
 
-		if got := r.summary(t.Context()); got != want {
+		line, failures := r.summary(t.Context())
+		failed, _, _ := strings.Cut(failures, ". ")
+
+		if got := strings.TrimSpace(line + "\n" + failed); got != want {
 			t.Errorf("summary = %q, want %q", got, want)
 		}
 	}

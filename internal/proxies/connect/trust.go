@@ -20,8 +20,10 @@ import (
 )
 
 const (
-	optionIntercept = "intercept"
-	opaqueCost      = "each connection stays on one address, and bans go unnoticed"
+	optionIntercept  = "intercept"
+	opaqueCost       = "each connection stays on one address, and bans go unnoticed"
+	interceptAdvice  = ". If it has the gateway's CA or ignores certificate errors, pass --intercept"
+	ownServiceAdvice = "add it to NO_PROXY, or name the crawled sites with --site"
 
 	tlsHandshake = 0x16
 	recordHeader = 5
@@ -121,7 +123,7 @@ func (t *trust) optionFor(p program, authority string) string {
 		return optionIntercept
 	}
 
-	t.log.once(kindOpaque, key.name, key.name+" does not read the CA bundle, so its HTTPS is not intercepted: "+opaqueCost)
+	t.log.once(kindOpaque, key.name, key.name+" does not read the CA bundle, so its HTTPS is not intercepted: "+opaqueCost+interceptAdvice)
 
 	return ""
 }
@@ -217,16 +219,18 @@ func (h *handshake) clientClosed() {
 
 	// The site's own certificate may be at fault, if the gateway does not intercept that site.
 	scope := "its HTTPS"
+	subject := h.key.name
 
 	if h.trust.accepts[h.key] {
-		scope += " to " + h.authority
-		h.trust.rejected.Set(h.key.name+" "+h.authority, true)
+		scope += " to that host"
+		subject += " " + h.authority
+		h.trust.rejected.Set(subject, true)
 	} else {
 		h.trust.accepts[h.key] = false
 	}
 
-	h.trust.log.once(kindOpaque, h.key.name,
-		h.key.name+" rejected a certificate, so "+scope+" is no longer intercepted: "+opaqueCost+". If it lost a request, pass --opaque")
+	h.trust.log.once(kindOpaque, subject, h.key.name+" rejected the certificate for "+h.authority+", so "+scope+" is no longer intercepted: "+opaqueCost+
+		". If that is your own service, "+ownServiceAdvice+". If the crawl lost a request, pass --opaque")
 }
 
 // understandsVariables reports whether p is known to be a client that reads the variables in full.

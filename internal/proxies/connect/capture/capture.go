@@ -8,6 +8,7 @@ package capture
 import (
 	"errors"
 	"net/netip"
+	"os/exec"
 	"sync"
 
 	"example.com/fairlead/internal/proxies/recent"
@@ -52,6 +53,8 @@ type Capture struct {
 	// Listener is an IPv4 loopback address.
 	Listener netip.AddrPort
 	Policy   Policy
+	// Successor is optional. Stop starts it if processes may remain, and it must call Resume.
+	Successor *exec.Cmd
 
 	// replacements holds the names of the latest sockets that took the place of a program's.
 	replacements recent.Map[string, bool]
@@ -76,7 +79,7 @@ func (c *Capture) Origin(peer netip.AddrPort) (call Call, ok bool) {
 }
 
 // Stop ends the capture after the command has exited. It waits for the processes that the command left behind while await
-// returns true, and reports whether any remain. Those can no longer open connections.
+// returns true, and reports whether any remain. Without a Successor, those can no longer open connections.
 func (c *Capture) Stop(await func() bool) (orphans bool) {
 	return c.stop != nil && c.stop(await)
 }

@@ -77,17 +77,21 @@ func (c *Capture) startOnThisThread(child *exec.Cmd) error {
 
 	var serving sync.WaitGroup
 
-	serving.Go(func() {
-		c.serve(listener.Fd(), stopped.Fd())
-
-		_ = errors.Join(listener.Close(), stopped.Close())
-	})
+	serving.Go(func() { c.serve(listener.Fd(), stopped.Fd()) })
 
 	c.stop = func(await func() bool) bool {
-		defer serving.Wait()
-		defer func() { _ = stop.Close() }()
+		orphans := stopReaping(await)
+		_ = stop.Close()
 
-		return stopReaping(await)
+		serving.Wait()
+
+		if c.Successor != nil && (orphans || inherited) {
+			c.handOver(listener)
+		}
+
+		_ = errors.Join(listener.Close(), stopped.Close())
+
+		return orphans
 	}
 
 	return nil
@@ -123,7 +127,7 @@ func install() (*os.File, error) {
 		case errno == unix.EBUSY:
 			return nil, errors.New("another program already does, as in WSL's mirrored mode")
 		default:
-			return nil, fmt.Errorf("seccomp of Linux 5.7 or later is required: %w", errno)
+			return nil, fmt.Errorf("this kernel is older than Linux 5.7, or a sandbox such as gVisor refuses the seccomp filter: %w", errno)
 		}
 	}
 }

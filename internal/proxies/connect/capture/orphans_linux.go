@@ -1,8 +1,10 @@
 package capture
 
 import (
+	"math"
 	"os"
 	"os/signal"
+	"strconv"
 	"sync"
 	"time"
 	"unsafe"
@@ -17,6 +19,29 @@ const (
 	// offsetPID is that of si_pid in a siginfo_t, on 64-bit systems.
 	offsetPID = 16
 )
+
+// Resume answers calls in a Successor, until no captured process remains. The policy must not redirect them. Where Yama
+// restricts ptrace, a successor cannot read addresses, and so refuses every connection over IP.
+func Resume(policy Policy) {
+	const never = math.MaxUint32 // poll ignores the descriptor -1
+
+	(&Capture{Policy: policy}).serve(os.Stdin.Fd(), never)
+}
+
+// handOver starts the successor, which outlives this process. If that fails, so do the orphans' calls.
+func (c *Capture) handOver(listener *os.File) {
+	// The successor must not retain a lock or a pipe that this process has inherited.
+	descriptors, _ := os.ReadDir("/proc/self/fd")
+	for _, entry := range descriptors {
+		if fd, _ := strconv.Atoi(entry.Name()); fd > unix.Stderr {
+			unix.CloseOnExec(fd)
+		}
+	}
+
+	c.Successor.Stdin = listener
+	c.Successor.SysProcAttr = &unix.SysProcAttr{Setsid: true}
+	_ = c.Successor.Start()
+}
 
 // reapOrphans collects the exit status of every child but the command, so that adopted processes leave no zombies.
 // stop reports whether any are still running, which it cannot know beside inherited children.

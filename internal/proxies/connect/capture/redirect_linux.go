@@ -117,7 +117,7 @@ func replaceSocket(listener uintptr, n *notification) (int, error) {
 	// #nosec G115 -- descriptors and flags
 	add := addition{id: n.id, flags: unix.SECCOMP_ADDFD_FLAG_SETFD, source: uint32(socket), target: uint32(n.descriptor()), mode: uint32(flags & unix.O_CLOEXEC)}
 	if err := ioctl(listener, unix.SECCOMP_IOCTL_NOTIF_ADDFD, &add); err != nil {
-		return 0, errors.Join(fmt.Errorf("replace its socket: %w", err), unix.Close(socket))
+		return 0, errors.Join(fmt.Errorf("replace its socket, which requires Linux 5.9: %w; pass --no-capture, or in Docker --cap-add SYS_PTRACE", err), unix.Close(socket))
 	}
 
 	return socket, nil

@@ -12,3 +12,6 @@ import (
 func (*Capture) Start(*exec.Cmd) error {
 	return fmt.Errorf("%w on %s", ErrUnavailable, runtime.GOOS)
 }
+
+// Resume does nothing, because no command has been captured.
+func Resume(Policy) {}
