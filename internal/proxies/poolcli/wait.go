@@ -14,6 +14,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
+// recoveryTime allows for the probes that follow a new login. Until then, the pool reports the failures of the old one.
+const recoveryTime = time.Minute
+
 // readiness returns the pool's conditions, or nil if the pool has not applied the list yet.
 type readiness func(context.Context) ([]metav1.Condition, error)
 
@@ -34,6 +37,10 @@ func (i *importer) readinessOf(revision string) readiness {
 // finish waits until the pool is Ready. If its exit addresses turn out to change with each connection, it marks the pool
 // as rotating by calling store again. It only warns if the pool is not new, or if the user has said otherwise.
 func (i *importer) finish(ctx context.Context, created bool, read readiness, store func() error) error {
+	if i.Login != "" && !created && i.timeout > 0 {
+		i.printf("waiting for probes with the new login; earlier failures are shown until then")
+	}
+
 	conditions, err := i.wait(ctx, read)
 
 	rotation := meta.FindStatusCondition(conditions, crawl.ConditionExitsRotate)
@@ -67,6 +74,7 @@ func (i *importer) wait(ctx context.Context, read readiness) (conditions []metav
 		return nil, nil
 	}
 	last := "the pool has not been reconciled; check that the starter and worker are running"
+	started := time.Now()
 
 	err = wait.PollUntilContextTimeout(ctx, 500*time.Millisecond, i.timeout, true, func(ctx context.Context) (_ bool, err error) {
 		conditions, err = read(ctx)
@@ -79,7 +87,9 @@ func (i *importer) wait(ctx context.Context, read readiness) (conditions []metav
 			last = ready.Message
 			i.printf("%s", last)
 		}
-		if ready.Reason == crawl.ReasonProxiesFailing || ready.Reason == crawl.ReasonInvalidHealthCheck {
+
+		failing := ready.Reason == crawl.ReasonProxiesFailing && (i.Login == "" || time.Since(started) > recoveryTime)
+		if failing || ready.Reason == crawl.ReasonInvalidHealthCheck {
 			return false, errors.New("the list is imported, but no proxy has passed its health check yet")
 		}
 		return ready.Status == metav1.ConditionTrue, nil
