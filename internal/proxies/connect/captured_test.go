@@ -12,9 +12,12 @@ import (
 	"net/netip"
 	"net/url"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
 )
@@ -171,6 +174,31 @@ func TestAClientThatRejectsTheCertificateGetsOpaqueTunnels(t *testing.T) {
 			t.Errorf("tunnel %d: %q, want the option %q", i+1, got, want)
 		}
 	}
+}
+
+func TestARejectionWithoutAnAlertConcernsOnlyItsHost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		trust := newTrust(&options{}, nil, &notices{warn: func(string) {}})
+		tunnel := func(authority string, afterHello int) {
+			h := &handshake{Writer: io.Discard, trust: trust, key: program{}.key(), authority: authority}
+			_, _ = h.Write(append([]byte{tlsHandshake, 3, 1, 0, 0}, make([]byte, afterHello)...))
+			h.clientClosed()
+		}
+
+		tunnel("shop.example:443", 0)
+		tunnel("shop.example:443", 500)
+
+		for _, want := range []string{optionIntercept, ""} {
+			time.Sleep(doubtFor)
+			tunnel("shop.example:443", 0)
+			tunnel("own.example:443", 0)
+
+			got := append(trust.unusedHosts(), trust.optionFor(program{}, "shop.example:443"), trust.optionFor(program{}, "own.example:443"))
+			if want := []string{"own.example:443", optionIntercept, want}; !slices.Equal(got, want) {
+				t.Errorf("unused hosts and options = %q, want %q", got, want)
+			}
+		}
+	})
 }
 
 func TestOneConnectionReachesASiteAndThenTheOwnNetwork(t *testing.T) {

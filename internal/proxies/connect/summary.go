@@ -18,6 +18,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/proxies/hostname"
 	"example.com/fairlead/internal/proxies/traffic"
 )
 
@@ -99,6 +100,14 @@ func (r *relay) summary(ctx context.Context) (line, failures string) {
 	}
 
 	busiest, failed := rankHosts(s.Hosts)
+
+	// The gateway sees no request from a client that rejects its certificate.
+	for _, authority := range r.trust.unusedHosts() {
+		if host, _ := hostname.Normalize(authority); s.Hosts[host] == (gateway.RunHost{}) {
+			failed = append(failed, authority)
+		}
+	}
+
 	if len(r.routes.sites) == 0 {
 		line += list("; most traffic: ", busiest[:min(len(busiest), maxNamed)])
 	}
@@ -132,7 +141,7 @@ func (r *relay) describeFailures(hosts []string) string {
 	}
 
 	if message != "" && !r.trust.opaque {
-		message += ". For a site that requires the client's own TLS handshake, its certificate or HTTP/2, try --opaque"
+		message += ". For a site that needs HTTP/2, or the client's own TLS handshake or certificates, try --opaque"
 	}
 
 	return message

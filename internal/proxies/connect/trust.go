@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -72,10 +73,13 @@ type trust struct {
 	mu sync.Mutex
 	// accepts has the clients that have sent a request through an intercepted tunnel, or have rejected one.
 	accepts map[clientKey]bool
-	// rejected has the exceptions of clients that accept: their name, a space, and a host and port.
+	// rejected is true for the exceptions of clients that accept, and false where they have sent a request. Its key is their
+	// name, a space, and a host and port.
 	rejected recent.Map[string, bool]
 	// doubts holds when a client first closed an intercepted tunnel without an alert or a request.
 	doubts map[clientKey]time.Time
+	// unused is like doubts, for each host and port that has not been sent a request.
+	unused map[string]time.Time
 	// mentions records whether a file names a variable that leads to the bundle.
 	mentions map[string]bool
 }
@@ -85,6 +89,7 @@ func newTrust(o *options, args []string, log *notices) *trust {
 	t.accepts = map[clientKey]bool{}
 	t.rejected.Limit = maxRemembered
 	t.doubts = map[clientKey]time.Time{}
+	t.unused = map[string]time.Time{}
 	t.mentions = map[string]bool{}
 
 	if len(args) > 0 {
@@ -193,14 +198,20 @@ func (h *handshake) Write(p []byte) (int, error) {
 		if _, known := h.trust.accepts[h.key]; !known {
 			h.trust.accepts[h.key] = true
 		}
+
+		h.trust.rejected.Set(h.pair(), h.trust.rejected.Peek(h.pair()))
+		delete(h.trust.unused, h.authority)
 		h.trust.mu.Unlock()
 	}
 
 	return h.Writer.Write(p)
 }
 
-// clientClosed concludes a tunnel that the client has ended. Some clients reject a certificate without an alert, but a
-// client that has accepted one before has only canceled a request.
+// pair returns the key in trust.rejected.
+func (h *handshake) pair() string { return h.key.name + " " + h.authority }
+
+// clientClosed concludes a tunnel that the client has ended. Some clients, such as aiohttp, reject a certificate without
+// an alert. But a client that has accepted one for this host before has only canceled a request.
 func (h *handshake) clientClosed() {
 	after := h.sent - h.hello
 	alerted := after >= minAlert && after <= maxAlert
@@ -208,12 +219,23 @@ func (h *handshake) clientClosed() {
 	h.trust.mu.Lock()
 	defer h.trust.mu.Unlock()
 
-	if h.trust.always || h.hello == 0 || after > maxFinished || h.trust.accepts[h.key] && !alerted {
+	_, decided := h.trust.rejected.Get(h.pair())
+	if h.trust.always || h.hello == 0 || after > maxFinished || decided && !alerted {
 		return
 	}
 
-	h.trust.doubts[h.key] = cmp.Or(h.trust.doubts[h.key], time.Now())
-	if !alerted && time.Since(h.trust.doubts[h.key]) < doubtFor {
+	since := cmp.Or(h.trust.unused[h.authority], time.Now())
+	if len(h.trust.unused) < maxRemembered {
+		h.trust.unused[h.authority] = since
+	}
+
+	// Until a client has accepted a certificate, its tunnels to all hosts count together.
+	if !h.trust.accepts[h.key] {
+		since = cmp.Or(h.trust.doubts[h.key], time.Now())
+		h.trust.doubts[h.key] = since
+	}
+
+	if !alerted && time.Since(since) < doubtFor {
 		return
 	}
 
@@ -223,7 +245,7 @@ func (h *handshake) clientClosed() {
 
 	if h.trust.accepts[h.key] {
 		scope += " to that host"
-		subject += " " + h.authority
+		subject = h.pair()
 		h.trust.rejected.Set(subject, true)
 	} else {
 		h.trust.accepts[h.key] = false
@@ -231,6 +253,14 @@ func (h *handshake) clientClosed() {
 
 	h.trust.log.once(kindOpaque, subject, h.key.name+" rejected the certificate for "+h.authority+", so "+scope+" is no longer intercepted: "+opaqueCost+
 		". If that is your own service, "+ownServiceAdvice+". If the crawl lost a request, pass --opaque")
+}
+
+// unusedHosts returns each host and port whose intercepted tunnels have all closed before a request.
+func (t *trust) unusedHosts() []string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	return slices.Sorted(maps.Keys(t.unused))
 }
 
 // understandsVariables reports whether p is known to be a client that reads the variables in full.
