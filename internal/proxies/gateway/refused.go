@@ -23,8 +23,7 @@ const maxAccountWait = 4 * time.Second
 // handleRefusal has the pacer judge a refusal, and carries out the verdict.
 func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Outcome) {
 	c := x.usableControl()
-	x.held.Comparable = c != nil
-	v := x.judgeRefusal(ctx, r, o)
+	v := x.judgeRefusal(ctx, r, o, c)
 
 	x.refusedBy = r.Proxy.UID
 	x.repeats++
@@ -60,8 +59,11 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 	}
 }
 
-// judgeRefusal combines the decision of package hold with the pacer's verdict.
-func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Outcome) classify.Verdict {
+// judgeRefusal combines the decision of package hold with the pacer's verdict. c may be nil.
+func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Outcome, c *control) classify.Verdict {
+	// The early trial of a banned address needs no control to explain its refusal.
+	x.held.Comparable = c != nil || r.turn.banned
+
 	overtaken := x.recordRefusal(r, o)
 	d := x.decide()
 	final := d.IsOver(&x.held, time.Now())
@@ -80,7 +82,7 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 
 	evidence := classify.Evidence{Overtaken: overtaken, Block: d.Reason == hold.Block, Final: final, Path: wait.ShowablePath(endpointOf(x.target.path))}
 
-	return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: !x.held.Comparable, NoRetry: noRetry, Evidence: evidence})
+	return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
 }
 
 // handleClose treats a connection that closed without a response, or that a proxy could not open, as a refusal. It reports

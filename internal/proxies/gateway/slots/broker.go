@@ -83,8 +83,10 @@ type Broker struct {
 	slotsToFree int
 	share       shares.Spender
 	throttles   recent.Map[shares.SiteID, *throttle]
-	link        link
-	deferred    []deferredReport
+	// runServed holds when each run last got a slot.
+	runServed recent.Map[string, time.Time]
+	link      link
+	deferred  []deferredReport
 	// Until noPacerUntil, the gateway does not call the API's pacer.
 	noPacerUntil time.Time
 }
@@ -100,6 +102,7 @@ func New(o Options) (*Broker, error) {
 	b.sessions.bindings.Limit = maxRemembered
 	b.sessions.moves.Limit = maxRemembered
 	b.throttles.Limit = maxRemembered
+	b.runServed.Limit = maxRuns
 	return b, err
 }
 

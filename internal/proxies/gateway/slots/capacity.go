@@ -75,30 +75,3 @@ func (b *Broker) mustYield(w *waiter, now time.Time) bool {
 		return w.allows(p) && !b.outranked(w.account, len(w.account.slots), p, now)
 	})
 }
-
-// neediestRun returns a request that can take over the free slot s, if its run holds fewer slots than the run that had s.
-func (b *Broker) neediestRun(s *Slot, now time.Time) (neediest *waiter) {
-	ofOtherRun := func(w *waiter) bool { return w.Run != s.run && w.account == s.account && w.full }
-	if !slices.ContainsFunc(b.waiters, ofOtherRun) || !s.valid(now) || now.Sub(s.granted) > maxAge {
-		return nil
-	}
-
-	held := map[string]int{}
-
-	for other := range s.account.slots {
-		if other.busy && other != s {
-			held[other.run]++
-		}
-	}
-
-	fewest := held[s.run]
-
-	for _, w := range b.waiters {
-		if ofOtherRun(w) && held[w.Run] < fewest && b.accepts(w, s, now) {
-			neediest = w
-			fewest = held[w.Run]
-		}
-	}
-
-	return neediest
-}

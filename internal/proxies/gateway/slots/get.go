@@ -313,6 +313,7 @@ func (b *Broker) beginUse(w *waiter, s *Slot) {
 	s.proxy.begin(s, w.Tunnel, now)
 	s.busy = true
 	s.run = w.Run
+	b.runServed.Set(w.Run, now)
 	s.uses++
 }
 

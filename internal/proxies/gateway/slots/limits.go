@@ -124,10 +124,15 @@ const maxExcluded = 64
 // stand for a turn at a limited host, which would be lost otherwise.
 func (b *Broker) passOn(s *Slot, host string, now time.Time) {
 	for _, w := range b.waiters[:min(len(b.waiters), maxOffers)] {
-		if w.Host == host && !s.fromShare && b.owns(w, s) && w.allows(s.proxy) && w.selects(s.proxy) {
+		if b.inherits(w, s, host) {
 			b.deliver(w, s, nil)
 			return
 		}
 	}
 	b.offer(s, now)
+}
+
+// inherits reports whether w can use a new slot that the API has counted against the limit of a host.
+func (b *Broker) inherits(w *waiter, s *Slot, host string) bool {
+	return w.Host == host && !s.fromShare && s.uses == 0 && b.owns(w, s) && w.allows(s.proxy) && w.selects(s.proxy)
 }

@@ -108,7 +108,13 @@ func (b *Broker) awaitOrder(w *waiter, p *proxy, order reservation.Order, sent t
 
 func (b *Broker) handleGrant(w *waiter, s *Slot) {
 	now := b.clock.Now()
+	s.run = w.Run
+	needier := b.neediestRun(s, w.Host, now)
+
 	switch g := b.gateOf(w.Host, now); {
+	case needier != nil && w.only == "" && !w.Hurry:
+		b.deliver(needier, s, nil)
+		b.advance(w, now)
 	case w.finished:
 		b.passOn(s, w.Host, now)
 	case s.fromShare && (!g.admits(w, s.proxy, now) || s.proxy.saturated(w.Host, s.proxy.load()-s.proxy.ordering-1)): // another request has taken the turn meanwhile

@@ -112,8 +112,7 @@ func (b *Broker) offer(s *Slot, now time.Time) {
 		return
 	}
 
-	// The API cannot tell apart the runs that share a token.
-	if w := b.neediestRun(s, now); w != nil {
+	if w := b.neediestRun(s, "", now); w != nil {
 		b.deliver(w, s, nil)
 
 		return

@@ -5,15 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/recent"
 	"example.com/fairlead/internal/proxies/shares"
 )
 
 // spillAfter is how long the share of a site must have been too small before requests are ordered from the API.
 const spillAfter = time.Second
-
-// maxRuns bounds the runs that take turns at one site.
-const maxRuns = 64
 
 // throttle is the queue of the requests that wait for a turn at one site. The methods in this file require b.mu.
 type throttle struct {
@@ -29,8 +25,6 @@ type throttle struct {
 	// lastServed holds, for the accounts that had to wait, the number of their latest turn.
 	lastServed map[*account]int
 	turns      int
-	// lastRuns is the same for runs.
-	lastRuns recent.Map[string, int]
 }
 
 // gate holds what limits the requests to a host at one moment.
@@ -84,7 +78,6 @@ func (g *gate) spend(w *waiter, p *proxy, now time.Time) {
 	case w.throttle != nil:
 		t.turns++
 		t.lastServed = with(t.lastServed, w.account, t.turns)
-		t.lastRuns.Set(w.Run, t.turns)
 	case !slices.ContainsFunc(t.waiting, func(w *waiter) bool { return !w.finished }):
 		t.shortSince = time.Time{}
 	}
@@ -113,7 +106,7 @@ func (b *Broker) throttleUntil(w *waiter, g *gate, until, now time.Time) *thrott
 	id := g.balance.Site.ID
 	t, _ := b.throttles.Get(id)
 	if t == nil {
-		t = &throttle{lastRuns: recent.Map[string, int]{Limit: maxRuns}}
+		t = &throttle{}
 		b.throttles.Set(id, t)
 	}
 	if w.throttle != t {
@@ -155,7 +148,7 @@ func (b *Broker) serveThrottled(t *throttle, now time.Time) {
 		if turns != t.turns {
 			turns = t.turns
 			slices.SortStableFunc(waiting, func(v, w *waiter) int {
-				return cmp.Or(cmp.Compare(t.lastServed[v.account], t.lastServed[w.account]), cmp.Compare(t.lastRuns.Peek(v.Run), t.lastRuns.Peek(w.Run)))
+				return cmp.Or(cmp.Compare(t.lastServed[v.account], t.lastServed[w.account]), b.compareRuns(v.Run, w.Run))
 			})
 		}
 		b.advance(waiting[0], now)
