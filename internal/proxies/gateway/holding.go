@@ -86,8 +86,7 @@ func (f *failover) recordRefusal(r *response, o classify.Outcome) (overtaken boo
 func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 	switch waited := x.waited + x.waitedInVain; {
 	case canceled && waited > pollSingle && ctx.Err() == nil:
-		// The client was last seen one poll ago.
-		x.lockClient().HungUp(time.Since(x.arrived)-pollSingle, time.Now())
+		x.lockClient().HungUp(x.seen.Sub(x.arrived), time.Now())
 		x.holding.mu.Unlock()
 		x.holding.hungUp.Store(true)
 	case !canceled && x.held.Refusals > 0:

@@ -33,6 +33,8 @@ type peer struct {
 	idle atomic.Bool
 	// unread is true if the client may still be sending a request.
 	unread bool
+	// seen is when Gone last found the client connected.
+	seen time.Time
 
 	// login is the client's current login. authorization is the latest Proxy-Authorization header, stored so
 	// that a repeated header is not parsed again.
@@ -165,7 +167,13 @@ func (p *peer) startTLS(ctx context.Context, config *tls.Config) error {
 // another goroutine is reading.
 func (p *peer) Gone() bool {
 	_, err := p.conn.Await(time.Millisecond)
-	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+
+	gone := err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
+	if !gone {
+		p.seen = time.Now()
+	}
+
+	return gone
 }
 
 // abort resets the connection, so that the client cannot mistake the close for the normal end of a response.

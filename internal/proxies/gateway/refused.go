@@ -124,7 +124,7 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcom
 	}
 
 	if o.Wait == 0 {
-		v.After = max(min(v.After, x.holdLeft()), 0)
+		v.After = max(min(v.After, x.holdLeft(), x.maxWait()-time.Since(x.arrived)-roundPause), 0)
 	}
 
 	switch {
@@ -139,7 +139,10 @@ func (x *exchange) planRetry(ctx context.Context, r *response, o classify.Outcom
 		x.needsAttempt = x.rest(ctx, v.After)
 		x.countWait(WaitSite, v.After)
 	default:
-		x.retryAfter = v.After
+		if v.Action != classify.Deliver {
+			x.retryAfter = max(v.After, time.Second)
+		}
+
 		x.lastTry = true
 		x.needsAttempt = x.fallback == nil
 	}

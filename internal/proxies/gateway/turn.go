@@ -173,8 +173,10 @@ func (f *failover) giveUp(due, waited time.Duration) error {
 	maxWait := f.maxWait()
 	untried := f.refusedBy == "" && !f.control
 
-	// A request without a response is not refused at once, because a crawler would use up its retries within seconds.
-	tooLate := waited+due > maxWait && (!untried || waited >= min(f.options.Wait, maxWait)) || due > slots.FutileWait
+	// A request without a response is not refused at once, because a crawler would use up its retries within seconds. For
+	// the same reason, a client with a short timeout gets its answer only just in time.
+	hopeless := waited+due > f.options.TurnWait && (!untried || waited >= f.options.Wait) || due > slots.FutileWait
+	tooLate := hopeless || waited >= maxWait || f.held.Refusal.Wait > 0 && waited+due > maxWait
 
 	switch {
 	case untried && !f.opaque && !f.rules.PauseSite && f.needsOwnAnswer(due, tooLate):

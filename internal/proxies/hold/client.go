@@ -18,16 +18,21 @@ type Client struct {
 	returned bool
 }
 
-// HungUp records that the client has abandoned a request of the given age.
+// HungUp records that the client has abandoned a request, which it was last seen to await at the given age.
 func (c *Client) HungUp(age time.Duration, now time.Time) {
-	// A client that stops abandons requests of all ages, and its timeout is at least the greatest.
-	if now.Sub(c.hungUp) < minTimeout {
-		age = max(age, c.timeout)
+	// Most timeouts are whole seconds.
+	timeout := (age - 1).Truncate(time.Second) + time.Second
+
+	switch {
+	case age < minTimeout:
+		return
+	case now.Sub(c.hungUp) < minTimeout: // a client that stops abandons requests of all ages
+		timeout = max(timeout, c.timeout)
+	case timeout == c.timeout: // that has proved too long
+		timeout = age
 	}
 
-	if age >= minTimeout {
-		*c = Client{timeout: age, hungUp: now}
-	}
+	*c = Client{timeout: timeout, hungUp: now}
 }
 
 // Timeout returns the timeout for one of the client's requests that is in progress, or 0 if it is unknown.
@@ -45,5 +50,5 @@ func (c *Client) Timeout(arrived, now time.Time) time.Duration {
 
 // LastStart returns the age up to which a request can be sent, so that a response with the given latency arrives in time.
 func LastStart(timeout, latency time.Duration) time.Duration {
-	return max(timeout*9/10-latency*3/2, timeout/4)
+	return max(timeout*19/20-latency*3/2, timeout/4)
 }
