@@ -53,6 +53,8 @@ type Evidence struct {
 	// were refused. They stand in for a control that is served, and for one that is refused.
 	Overtaken bool `json:"overtaken,omitempty"`
 	Block     bool `json:"block,omitempty"`
+	// Excused is true if the address explains the refusal, and the request can use a better one later.
+	Excused bool `json:"excused,omitempty"`
 	// Final is true if there is no reason to expect that waiting helps.
 	Final bool `json:"final,omitempty"`
 	// Path is the start of the request's path, for a finding.
@@ -183,13 +185,7 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	q.Refusals++
 	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
 
-	// Another request says nothing about this page on an address that is refused anyway.
-	attempt.Evidence.Overtaken = attempt.Evidence.Overtaken && a.Known() && !a.Paused()
-
-	if attempt.Evidence.Block && attempt.NoControl {
-		q.Contradictions = 0
-		q.Cleared = true
-	}
+	attempt.weighEvidence(a)
 
 	if t.mustTestWait(attempt, now) {
 		return Verdict{Action: Control}
@@ -219,6 +215,17 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	}
 
 	return v
+}
+
+// weighEvidence applies what the client's other requests say about a refusal on an address.
+func (attempt *Attempt) weighEvidence(a *Address) {
+	// Another request says nothing about this page on an address that is refused anyway.
+	attempt.Evidence.Overtaken = attempt.Evidence.Overtaken && a.Known() && !a.Paused()
+
+	if attempt.Evidence.Block && attempt.NoControl {
+		attempt.Inquiry.Contradictions = 0
+		attempt.Inquiry.Cleared = true
+	}
 }
 
 // mustTestWait reports whether a refusal asks for a long wait that may concern only its page.
@@ -351,7 +358,7 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 	}
 
 	switch {
-	case attempt.Evidence.Block:
+	case attempt.Evidence.Block, attempt.Evidence.Excused:
 		return retry
 	case recently(h.stuck, now) && !recently(h.passed, now):
 		return Verdict{Concern: Page}

@@ -229,7 +229,7 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 		s.strangers++
 
 		return certain, 0
-	case a.Paused() && !recovered, s.isOutcast(a), s.NoSlowDown, weight < 1:
+	case a.Paused() && !recovered, s.IsOutcast(a), s.NoSlowDown, weight < 1:
 		return weight, 0
 	}
 

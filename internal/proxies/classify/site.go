@@ -95,7 +95,7 @@ func (s *Site) Next(a *Address, now time.Time) time.Time {
 	}
 
 	switch {
-	case s.all.Paused() && s.isOutcast(a): // any other address is a better probe
+	case s.all.Paused() && s.IsOutcast(a): // any other address is a better probe
 		next = next.Add(outcastDelay)
 	case !s.all.Paused() && a.Probes() > 0:
 		next = pace.Later(next, s.nextProbe)
@@ -165,8 +165,8 @@ func (s *Site) use(a *Address, now time.Time) {
 
 func (s *Site) works() bool { return !s.all.lastServed.IsZero() }
 
-// isOutcast reports whether the site has only ever refused an address, although it has served others.
-func (s *Site) isOutcast(a *Address) bool {
+// IsOutcast reports whether the site has only ever refused an address, although it has served others.
+func (s *Site) IsOutcast(a *Address) bool {
 	return !s.Rotating && a.Paused() && !a.Known() && s.works()
 }
 

@@ -15,7 +15,7 @@ const maxPins = 64
 
 var (
 	// credentialNames are the parts of header names that mark credentials, as in Cookie, X-Api-Key or X-CSRF-Token.
-	credentialNames = []string{"cookie", "auth", "token", "session", "api-key", "apikey"}
+	credentialNames = []string{"cookie", "auth", "token", "session", "api-key", "apikey", "api_key", "access-key", "subscription-key"}
 	// commonFields spares most fields the search for those.
 	commonFields = []string{"Host", "User-Agent", "Accept", "Accept-Encoding", "Accept-Language", "Proxy-Authorization", "Proxy-Connection"}
 	// connectionSchemes are the authentication schemes that sign in a connection instead of a request (RFC 4559).

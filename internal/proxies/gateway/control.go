@@ -26,7 +26,12 @@ const (
 	controlFor   = 5 * time.Minute
 )
 
-var privateDirective = regexp.MustCompile(`(?i)private|no-store`)
+var (
+	privateDirective = regexp.MustCompile(`(?i)private|no-store`)
+	// plainField matches the request headers that are known to hold no credential.
+	plainField = regexp.MustCompile(`(?i)^((accept|proxy-|sec-|if-|fairlead-).*|host|user-agent|from|referer|origin|connection|keep-alive|` +
+		`cache-control|pragma|priority|te|dnt|upgrade-insecure-requests|content-type|content-length|x-requested-with)$`)
+)
 
 // controls holds a served request for each token, selection of proxies and origin. It is safe for concurrent use.
 type controls struct {
@@ -72,6 +77,10 @@ func (x *exchange) recordControl(r *response) {
 
 	keys := x.controlKeys()
 	if x.controls.find(keys[0], renewControl) != nil || x.request.Size > maxControlHead || isCached(&r.head) || isPrivate(&r.head) {
+		return
+	}
+
+	if slices.ContainsFunc(x.request.Fields, func(f http1.Field) bool { return !plainField.MatchString(f.Name) }) {
 		return
 	}
 

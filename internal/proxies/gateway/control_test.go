@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/fairlead/api/client"
 )
@@ -15,14 +16,15 @@ func TestOnlyAPublicPageIsReplayed(t *testing.T) {
 		targets, query, request, response string
 		replayed                          bool
 	}{
-		"public":        {replayed: true},
-		"query":         {query: "?cursor=a"},
-		"cookie":        {request: "Cookie: login=1"},
-		"key":           {request: "X-Api-Key: k"},
-		"private":       {response: "Cache-Control: max-age=0, Private"},
-		"not stored":    {response: "Cache-Control: no-store"},
-		"sets a cookie": {response: "Set-Cookie: cart=1"},
-		"turned off":    {targets: "targets: [{target: shop.example, replay: false}]"},
+		"public":         {replayed: true},
+		"query":          {query: "?cursor=a"},
+		"cookie":         {request: "Cookie: login=1"},
+		"key":            {request: "X-Api-Key: k"},
+		"unknown header": {request: "X-Customer: 7"},
+		"private":        {response: "Cache-Control: max-age=0, Private"},
+		"not stored":     {response: "Cache-Control: no-store"},
+		"sets a cookie":  {response: "Set-Cookie: cart=1"},
+		"turned off":     {targets: "targets: [{target: shop.example, replay: false}]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, tt.targets, func(t *testing.T, s *virtualSite) {
@@ -67,4 +69,12 @@ func TestTrafficListsReplaysApart(t *testing.T) {
 	if len(runs) != 1 || runs[0].Name != replayRun {
 		t.Errorf("runs = %+v, want only %s", runs, replayRun)
 	}
+}
+
+func TestSlowRequestIsSentOnceIfReplaysAreOff(t *testing.T) {
+	inVirtualTime(t, "targets: [{target: shop.example, replay: false}]", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, func(http.ResponseWriter, *http.Request, string) { time.Sleep(8 * time.Second) }, "a", "b")
+		s.get(anyProxy, "next?cursor=a")
+		equal(t, "requests", len(s.takeVisits()), 1)
+	})
 }

@@ -35,7 +35,7 @@ func (x *exchange) mustHedge(waited time.Duration) bool {
 	case x.opaque || x.pending[latest].dialed != nil:
 		return waited > x.options.HedgeAfter
 	default:
-		return x.movable() && waited > x.overdueAfter()<<latest
+		return x.movable() && !x.rules.NoReplay && waited > x.overdueAfter()<<latest
 	}
 }
 

@@ -79,14 +79,16 @@ func (f *failover) recordServed(r *response) {
 func (f *failover) recordRefusal(r *response, o classify.Outcome) (overtaken bool) {
 	defer f.holding.mu.Unlock()
 
-	return f.lockSite().Refused(&f.held, hold.Refusal{Outcome: o, At: time.Now(), SetsCookie: r.head.Get("Set-Cookie") != ""})
+	refusal := hold.Refusal{Outcome: o, At: time.Now(), SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned}
+
+	return f.lockSite().Refused(&f.held, refusal)
 }
 
 // recordEnd records what a request that was not served has shown about its client.
 func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 	switch waited := x.waited + x.waitedInVain; {
 	case canceled && waited > pollSingle && ctx.Err() == nil:
-		x.lockClient().HungUp(x.seen.Sub(x.arrived), time.Now())
+		x.lockClient().HungUp(x.seen.Sub(x.arrived), x.crawl != nil, time.Now())
 		x.holding.mu.Unlock()
 		x.holding.hungUp.Store(true)
 	case !canceled && x.held.Refusals > 0:
@@ -104,11 +106,16 @@ func (f *failover) decide() hold.Decision {
 
 // holdLeft returns how much longer a refusal may be withheld.
 func (f *failover) holdLeft() time.Duration {
+	s := f.lockSite()
+	defer f.holding.mu.Unlock()
+
 	if f.held.Refusals == 0 {
+		s.Arrived(&f.held, f.arrived)
+
 		return hold.Unbounded
 	}
 
-	return f.decide().For - time.Since(f.held.FirstSent)
+	return s.Decide(&f.held, time.Now()).For - time.Since(f.held.FirstSent)
 }
 
 // needsOwnAnswer reports whether an untried request should be sent out of turn. tooLate means that it would otherwise get
@@ -137,14 +144,15 @@ func (f *failover) maxWait() time.Duration {
 		return f.options.TurnWait
 	}
 
-	// A browser's timeout covers a page with all its images.
-	if f.request.Get("Sec-Fetch-Dest") == "image" {
+	s := f.lockSite()
+	defer f.holding.mu.Unlock()
+
+	// A browser's timeout covers a page with all its images, so those do not wait out a long block.
+	if f.request.Get("Sec-Fetch-Dest") == "image" && s.RefusedFor(&f.held, time.Now()) > timeout/2 {
 		timeout = min(timeout, hold.Prompt)
 	}
 
-	defer f.holding.mu.Unlock()
-
-	return min(hold.LastStart(timeout, f.lockSite().Latency), f.options.TurnWait)
+	return min(hold.LastStart(timeout, s.Latency), f.options.TurnWait)
 }
 
 func (f *failover) learnedTimeout() time.Duration {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -85,13 +86,16 @@ func TestRefusalWithoutAReasonToWaitIsDelivered(t *testing.T) {
 			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
 				s.addProxies(10, refusesAfter(0, http.StatusTooManyRequests, time.Hour), tenProxies...)
 
-				for range 10 {
+				for request := range 10 {
 					started := time.Now()
 					got, _ := s.do(anyProxy, tt.method, shop, tt.rest)
 
 					equal(t, "response", got, "429")
 					expectBetween(t, "time", time.Since(started), 0, promptly)
-					expectBetween(t, "attempts", len(s.takeVisits()), 1, tt.attempts)
+
+					if attempts := len(s.takeVisits()); request > 0 {
+						expectBetween(t, "attempts", attempts, 1, tt.attempts)
+					}
 				}
 			})
 		})
@@ -161,4 +165,52 @@ func TestAnotherProgramsTimeoutCostsNoPage(t *testing.T) {
 		got, _ := s.getWith(anyProxy, "2", "User-Agent: Scrapy")
 		equal(t, "page", got, "ok")
 	})
+}
+
+// Such a refusal may be an expired login or a forbidden page, so the client gets the first ones.
+func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
+	const visitor = "Cookie: visitor=1\r\n\r\n"
+
+	for name, tt := range map[string]struct {
+		method, path, rest string
+		status, clients    int
+		maxLost            int32
+	}{
+		"one directory":    {http.MethodGet, "items/%[1]d", visitor, http.StatusForbidden, 16, 3},
+		"many directories": {http.MethodGet, "item%[1]d/", visitor, http.StatusForbidden, 16, 3},
+		"a new directory":  {http.MethodGet, "part%[2]d/%[1]d", visitor, http.StatusForbidden, 1, 6},
+		"queries":          {http.MethodGet, "search?page=%[1]d", "\r\n", http.StatusForbidden, 1, 2},
+		"POSTs with a key": {http.MethodPost, "graphql?id=%[1]d", "X-Api-Key: k\r\n" + withBody, http.StatusTooManyRequests, 1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				var (
+					windows    sync.Map
+					clients    sync.WaitGroup
+					next, lost atomic.Int32
+				)
+
+				// Each address gets 6 pages in 20 s.
+				s.addProxies(10, func(w http.ResponseWriter, _ *http.Request, proxy string) {
+					if used, _ := windows.LoadOrStore(fmt.Sprint(proxy, time.Now().Unix()/20), new(atomic.Int32)); used.(*atomic.Int32).Add(1) > 6 {
+						w.WriteHeader(tt.status)
+					}
+				}, tenProxies...)
+
+				for range tt.clients {
+					clients.Go(func() {
+						for n := next.Add(1); n <= 150; n = next.Add(1) {
+							if got, _ := s.do(anyProxy, tt.method, shop+fmt.Sprintf(tt.path, n, (n-1)/60), tt.rest); len(got) > 1 {
+								lost.Add(1)
+							}
+						}
+					})
+				}
+
+				clients.Wait()
+				t.Logf("lost %d pages in %d requests", lost.Load(), len(s.takeVisits()))
+				expectBetween(t, "lost pages", lost.Load(), 0, tt.maxLost)
+			})
+		})
+	}
 }

@@ -36,7 +36,9 @@ type turn struct {
 	// proxy is a UID. banned is true if that proxy is still in a ban's cooldown.
 	proxy  string
 	banned bool
-	own    wait.Turn
+	// outcast is wait.Result.Outcast.
+	outcast bool
+	own     wait.Turn
 	// id is set if the turn is the API's.
 	id, token, host string
 }
@@ -113,7 +115,7 @@ func (p *pacing) await(ctx context.Context, token string, r *wait.Request) (t tu
 
 	banned := slices.ContainsFunc(r.Candidates, func(c wait.Candidate) bool { return c.Banned && c.Proxy == result.Proxy })
 
-	return turn{proxy: result.Proxy, banned: banned, own: t.own, id: result.ID, token: token, host: r.Host}, result.Due
+	return turn{proxy: result.Proxy, banned: banned, outcast: result.Outcast, own: t.own, id: result.ID, token: token, host: r.Host}, result.Due
 }
 
 // observe ends a turn, and returns what follows from its attempt.

@@ -61,12 +61,13 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 
 // judgeRefusal combines the decision of package hold with the pacer's verdict. c may be nil.
 func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Outcome, c *control) classify.Verdict {
-	// The early trial of a banned address needs no control to explain its refusal.
-	x.held.Comparable = c != nil || r.turn.banned
+	x.held.Comparable = c != nil
 
 	overtaken := x.recordRefusal(r, o)
 	d := x.decide()
-	final := d.IsOver(&x.held, time.Now())
+
+	// The refusal of an address that has never been served says nothing about the page.
+	final := d.IsOver(&x.held, time.Now()) && !r.turn.outcast
 	noRetry := final || x.lastTry || !x.mayRepeatRefused(o)
 
 	switch {
@@ -80,7 +81,10 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 		return classify.Verdict{Concern: classify.Page}
 	}
 
-	evidence := classify.Evidence{Overtaken: overtaken, Block: d.Reason == hold.Block, Final: final, Path: wait.ShowablePath(endpointOf(x.target.path))}
+	evidence := classify.Evidence{
+		Overtaken: overtaken, Block: d.Reason == hold.Block, Excused: r.turn.banned || r.turn.outcast, Final: final,
+		Path: wait.ShowablePath(endpointOf(x.target.path)),
+	}
 
 	return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
 }

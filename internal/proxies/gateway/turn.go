@@ -57,7 +57,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 		}
 
 		switch {
-		case err != nil && (t.proxy == "" || r.Hurry || f.control || !t.banned && !errors.Is(err, slots.ErrNoOther)):
+		case err != nil && (r.Hurry || f.control || !t.explains(err)):
 			return attempt{}, err
 		case err != nil: // the turn's proxy is full, or has just become unusable
 			r.Saturated = time.Since(started)
@@ -77,6 +77,11 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 
 		mustQueue = true
 	}
+}
+
+// explains reports whether the broker's error may concern only the proxy of the turn.
+func (t turn) explains(err error) bool {
+	return t.proxy != "" && (t.banned || errors.Is(err, slots.ErrNoOther))
 }
 
 // pauseRound spaces and bounds the rounds of acquire, because the pacer and the broker can keep disagreeing about a proxy.

@@ -11,9 +11,11 @@ const (
 	Prompt = 2500 * time.Millisecond
 	// Unbounded leaves the decision to the pacer and to the client's timeout.
 	Unbounded time.Duration = math.MaxInt64
+	// reactWithin is how long other requests wait to see what the client does about the first refusal that it gets.
+	reactWithin = time.Second
 	// longestBlock is a little more than the window of common limiters.
 	longestBlock = 70 * time.Second
-	// Refusals of blockFrom pages in a row suggest a block. Each further page doubles the time for which they are held.
+	// Refusals of blockFrom pages in a row suggest a block. In doubt, each further page doubles the hold.
 	blockFrom = 3
 	// A closed directory's pages are tried on a second address until closedFrom of them were forbidden.
 	closedFrom = 5
@@ -44,6 +46,7 @@ const (
 	Announced Reason = "the site has asked for a wait"
 	Temporary Reason = "the status says that it passes"
 	Testable  Reason = "a control tells a limit from a forbidden page"
+	Address   Reason = "the address is refused anyway"
 	Passed    Reason = "a like refusal has passed"
 	Block     Reason = "several pages in a row are refused"
 )
@@ -67,6 +70,8 @@ func (s *Site) Decide(r *Request, now time.Time) Decision {
 		return Decision{0, Closed}
 	case closed:
 		return Decision{0, ProbablyClosed}
+	case o.Banned:
+		return Decision{Unbounded, Address}
 	case personal && s.renews == o.Status:
 		return Decision{0, Renews}
 	case o.Wait > 0 && !s.Works() && r.Refusals > falseWaits:
@@ -96,20 +101,20 @@ func (s *Site) isPersonal(r *Request) bool {
 	}
 }
 
-// decidePersonal lets the client see a refusal before any request is held for it.
+// decidePersonal lets the client see one refusal before any request is held for it.
 func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 	k := s.longestStreak(r)
-	// seen is true if the client has got such a refusal, and has gone on as before.
-	seen := !k.delivered.IsZero() && r.FirstSent.After(k.delivered)
 
 	switch {
 	case k.isLasting(now):
 		return Decision{0, Lasting}
 	case s.passedStatus == r.Refusal.Status:
-	case r.Key != 0 && !r.Reads && (seen || !s.Works()):
-		return Decision{0, Unpaid}
-	case !seen:
+	case k.delivered.IsZero():
 		return Decision{Prompt, Unseen}
+	case !k.ignored:
+		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Unseen}
+	case !r.Reads && !s.ServesDirectory(r):
+		return Decision{0, Unpaid}
 	}
 
 	return s.decideByStatus(r, now)
@@ -119,8 +124,10 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	o := r.Refusal
 	k := s.longestStreak(r)
-	block := k.pages >= blockFrom && s.ServesDirectory(r)
+	block := k.pages >= blockFrom && s.ServesDirectory(r) || s.streaksOf(r)[0].pages >= blockFrom && s.Works()
 	temporary := o.Status != http.StatusForbidden
+	// A row of forbidden pages is likely in a new directory, and at a site that has others.
+	mayBeForbidden := !temporary && (s.forbids || !s.ServesDirectory(r))
 
 	least := Decision{Prompt, Unexplained}
 	if s.passedStatus == o.Status {
@@ -134,10 +141,10 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 		return Decision{Unbounded, Temporary}
 	case k.isLasting(now):
 		return Decision{Prompt, Lasting}
-	case block && temporary:
-		return Decision{Unbounded, Block}
-	case block:
+	case block && mayBeForbidden:
 		return Decision{max(least.For, Prompt<<min(k.pages-blockFrom, 6)), Block}
+	case block:
+		return Decision{Unbounded, Block}
 	case temporary:
 		return Decision{Unbounded, Temporary}
 	}
@@ -175,4 +182,13 @@ func (d Decision) IsOver(r *Request, now time.Time) bool {
 	}
 
 	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= leastAttempts
+}
+
+// RefusedFor returns for how long the site has refused every request with r's key.
+func (s *Site) RefusedFor(r *Request, now time.Time) time.Duration {
+	if k := s.streaks.Peek(subject{key: r.Key}); k != nil && k.pages > 0 {
+		return now.Sub(k.first)
+	}
+
+	return 0
 }

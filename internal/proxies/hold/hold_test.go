@@ -26,8 +26,10 @@ func TestDecide(t *testing.T) {
 		want    Decision
 	}{
 		"with a control":           {Request{Comparable: true}, forbidden, 0, Decision{Unbounded, Testable}},
+		"a banned address":         {Request{Key: 1}, Refusal{Outcome: forbidden.Outcome, Banned: true}, 0, Decision{Unbounded, Address}},
 		"a lone page":              {Request{}, forbidden, 0, Decision{Prompt, Unexplained}},
-		"five pages":               {Request{}, forbidden, 4, Decision{4 * Prompt, Block}},
+		"five pages":               {Request{}, forbidden, 4, Decision{Unbounded, Block}},
+		"five in a new directory":  {Request{Directory: 1}, forbidden, 4, Decision{4 * Prompt, Block}},
 		"a block without end":      {Request{}, forbidden, 80, Decision{Prompt, Lasting}},
 		"a challenge":              {Request{Comparable: true}, challenge, 0, Decision{Prompt, Unseen}},
 		"a login":                  {Request{Cookie: 1}, forbidden, 0, Decision{Prompt, Unseen}},
@@ -35,10 +37,11 @@ func TestDecide(t *testing.T) {
 		"a key":                    {Request{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, Unseen}},
 		"a key that stays in use":  {Request{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, Temporary}},
 		"a key that stays refused": {Request{Key: 1, Reads: true}, tooMany, 80, Decision{0, Lasting}},
-		"a second POST":            {Request{Key: 1}, tooMany, 1, Decision{0, Unpaid}},
+		"a second POST":            {Request{Key: 1, Directory: 1}, tooMany, 1, Decision{0, Unpaid}},
+		"a POST that was served":   {Request{Key: 1}, tooMany, 1, Decision{Unbounded, Temporary}},
 		"Retry-After":              {Request{Key: 1}, announced, 0, Decision{Unbounded, Announced}},
-		"a second image":           {Request{Directory: 1}, forbidden, 1, Decision{0, ProbablyClosed}},
-		"a sixth image":            {Request{Directory: 1}, forbidden, 5, Decision{0, Closed}},
+		"a second image":           {Request{Directory: 1, Comparable: true}, forbidden, 1, Decision{0, ProbablyClosed}},
+		"a sixth image":            {Request{Directory: 1, Comparable: true}, forbidden, 5, Decision{0, Closed}},
 	} {
 		var (
 			s   Site
@@ -55,6 +58,7 @@ func TestDecide(t *testing.T) {
 			r := tt.request
 			r.FirstSent = now
 
+			s.Arrived(&r, now)
 			s.Refused(&r, tt.refusal)
 			got = s.Decide(&r, now)
 			s.Delivered(r, true, now)
@@ -71,15 +75,16 @@ func TestTimeoutIsLearnedOnlyFromAClientThatReturns(t *testing.T) {
 		ages        []time.Duration
 		pause, want time.Duration
 	}{
-		"a timeout":      {[]time.Duration{9 * time.Second}, time.Second, 9 * time.Second},
+		"a timeout":      {[]time.Duration{9500 * time.Millisecond}, time.Second, 10 * time.Second},
+		"an interrupt":   {[]time.Duration{7 * time.Second}, time.Second, 0},
 		"a cancellation": {[]time.Duration{time.Second}, time.Second, 0},
-		"a stop":         {[]time.Duration{9 * time.Second}, time.Minute, 0},
+		"a stop":         {[]time.Duration{10 * time.Second}, time.Minute, 0},
 		"a restart":      {[]time.Duration{time.Minute, 3 * time.Second}, time.Second, time.Minute},
 	} {
 		var c Client
 
 		for _, age := range tt.ages {
-			c.HungUp(age, start)
+			c.HungUp(age, false, start)
 		}
 
 		if got := c.Timeout(start.Add(tt.pause), start.Add(tt.pause)); got != tt.want {

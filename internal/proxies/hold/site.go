@@ -41,6 +41,8 @@ type Refusal struct {
 
 	At         time.Time
 	SetsCookie bool
+	// Banned is true for the early trial of a banned address.
+	Banned bool
 }
 
 // Site is what one host has shown to one token. The zero value is ready for use.
@@ -56,6 +58,7 @@ type Site struct {
 	streaks recent.Map[subject, *streak]
 	// forbidden counts the pages that were found to be refused for their own sake.
 	forbidden recent.Map[closure, int]
+	forbids   bool
 	// passed is the longest wait that has cured a refusal, and passedStatus that refusal's status.
 	passed       time.Duration
 	passedStatus int
@@ -63,6 +66,8 @@ type Site struct {
 	// by changing its credential.
 	delivered *Request
 	renews    int
+	// doubted is true while that request's page may yet prove forbidden.
+	doubted bool
 }
 
 // subject is the requests with one key, either in one directory or in all.
@@ -78,6 +83,8 @@ type streak struct {
 	served, first, latest time.Time
 	// delivered is when a client first got one of the refusals.
 	delivered time.Time
+	// ignored is true if the client has then sent a further request.
+	ignored bool
 	// pages counts the refused requests.
 	pages int
 	// page and cookie are those of the latest refusal, which outlasts the streak.
@@ -97,6 +104,12 @@ func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.
 	if s.repeatsDelivered(r) && r.Refusals == 0 && r.credential() != s.delivered.credential() {
 		s.renews = s.delivered.Refusal.Status
 	}
+
+	if s.doubted && r.Page != s.delivered.Page && r.Refusals == 0 && now.Sub(s.delivered.Refusal.At) < renewWithin {
+		s.countForbidden()
+	}
+
+	s.doubted = false
 
 	// A refusal that another address has cured at once says nothing about waiting.
 	streaks := s.streaksOf(r)
@@ -144,7 +157,7 @@ func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
 	return overtaken
 }
 
-// Delivered records that the client gets r's refusal. forbidden is true if that concerns the page.
+// Delivered records that the client gets r's refusal. forbidden is true if that seems to concern the page.
 func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
 	r.Refusal.At = now
 	s.delivered = &r
@@ -155,9 +168,28 @@ func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
 		}
 	}
 
-	if key := (closure{r.Directory, r.Refusal.Status}); forbidden {
-		s.forbidden.Set(key, s.forbidden.Peek(key)+1)
+	// Unless a control or a later response shows otherwise, a block may have begun at this page.
+	s.doubted = forbidden && !r.Comparable
+	if forbidden && r.Comparable {
+		s.countForbidden()
 	}
+}
+
+// Arrived records that the client has sent r at the given time.
+func (s *Site) Arrived(r *Request, at time.Time) {
+	if s.delivered == nil {
+		return
+	}
+
+	for _, k := range s.streaksOf(r) {
+		k.ignored = k.ignored || !k.delivered.IsZero() && !at.Before(k.delivered)
+	}
+}
+
+func (s *Site) countForbidden() {
+	key := closure{s.delivered.Directory, s.delivered.Refusal.Status}
+	s.forbidden.Set(key, s.forbidden.Peek(key)+1)
+	s.forbids = true
 }
 
 // Works reports whether the site has served any request.

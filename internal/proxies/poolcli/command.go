@@ -75,7 +75,7 @@ command imports through the HTTP API.`,
   fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50
   fairlead pool import vendor extra.txt --add
   fairlead pool import vendor 'https://vendor.example/download/KEY' --refresh 1h
-  fairlead pool import vendor 'https://user:password@vendor.example/list' --login user:password`,
+  fairlead pool import vendor "https://$ACCOUNT@vendor.example/list" --login user:password`,
 		Args: cli.Needs(2, "missing pool name", "missing list file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("rotating") {

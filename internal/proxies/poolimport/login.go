@@ -10,7 +10,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// NoLogin, as Import.Login, removes a pool's shared login.
+// NoLogin is the value of Import.Login that removes a pool's shared login.
 const NoLogin = "none"
 
 // annotationLogin marks a Secret whose login an import has written. One that a person has added is never deleted.

@@ -78,6 +78,8 @@ type Result struct {
 	// candidate is usable.
 	Proxy string        `json:"proxy,omitempty"`
 	Due   time.Duration `json:"due,omitempty"`
+	// Outcast is true if the site has only ever refused that proxy, and has served another candidate.
+	Outcast bool `json:"outcast,omitempty"`
 	// ID names a turn at the API.
 	ID string `json:"id,omitempty"`
 }

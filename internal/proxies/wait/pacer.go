@@ -158,8 +158,10 @@ func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 		p.await(ctx, w)
 	}
 
-	if w.turn.Valid() {
-		return w.turn, Result{Proxy: w.turn.address.proxy}
+	if a := w.turn.address; a != nil {
+		outcast := a.site.IsOutcast(&a.Address) && w.hasKnown()
+
+		return w.turn, Result{Proxy: a.proxy, Outcast: outcast}
 	}
 
 	h.remove(w)

@@ -140,9 +140,12 @@ func (w *waiter) choose(now time.Time) (best *option) {
 	w.due = time.Time{}
 	lastRank := w.lastRank()
 
+	// A request's last attempt shows nothing on an address that has never been served.
+	onlyKnown := w.Control && w.hasKnown()
+
 	for i := range w.options {
 		o := &w.options[i]
-		if o.Rank > lastRank || o.Banned && !o.address.banned {
+		if o.Rank > lastRank || o.Banned && !o.address.banned || onlyKnown && !o.address.Known() {
 			continue
 		}
 
@@ -157,6 +160,13 @@ func (w *waiter) choose(now time.Time) (best *option) {
 	}
 
 	return best
+}
+
+// hasKnown reports whether the site has served an address that the request may use.
+func (w *waiter) hasKnown() bool {
+	lastRank := w.lastRank()
+
+	return slices.ContainsFunc(w.options, func(o option) bool { return o.address.Known() && !o.Banned && o.Rank <= lastRank })
 }
 
 // lastRank returns the highest rank that the request may use.

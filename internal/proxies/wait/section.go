@@ -100,7 +100,11 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 		return mainLanes
 	}
 
-	unannounced := func(o option) bool { return o.address.site.Announced(&o.address.Address).Sub(now) <= trialMargin }
+	unannounced := func(o option) bool {
+		a := o.address
+
+		return a.site.Announced(&a.Address).Sub(now) <= trialMargin && !a.site.IsOutcast(&a.Address)
+	}
 	open := func(o option) bool { return unannounced(o) && !o.address.site.Paused() && !o.address.Paused() }
 
 	for i, hash := range w.Sections {
@@ -128,6 +132,7 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 	used := t.address.site.lanes
 	refused := attempt.Refused()
+	concernsAddress := refused && !attempt.Explicit() && t.address.site.IsOutcast(&t.address.Address)
 	exhausted := refused || attempt.Reset > 0 && attempt.Remaining == 0
 
 	if exhausted && (h.refusals == nil || now.After(h.refusals.until)) {
@@ -135,7 +140,7 @@ func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 	}
 
 	all := h.refusals
-	if all == nil || attempt.Status == 0 {
+	if all == nil || attempt.Status == 0 || concernsAddress {
 		return
 	}
 

@@ -282,7 +282,7 @@ func checkRanges(f wait.Finding) error {
 	knownScope := f.Scope == "" || f.Scope == classify.ScopeAddress || f.Scope == classify.ScopeSite
 	negative := f.PerMinute < 0 || f.Next < 0 || min(f.Concurrent, f.Refusals, f.Status, f.Pages) < 0
 
-	if !knownScope || negative || f.Next > maxWait || !f.Subject.Valid() {
+	if !knownScope || negative || f.Next > maxWait || !f.Valid() {
 		return httpapi.BadRequest("invalid_body", "the finding for %s is out of range", f.Host)
 	}
 

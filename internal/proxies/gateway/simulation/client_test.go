@@ -152,7 +152,7 @@ func (c *client) get(page int, credential string) reply {
 	sent := time.Now()
 	_ = c.conn.SetDeadline(sent.Add(c.site.timeout)) // if the gateway has closed the connection, the read fails
 	login := base64.StdEncoding.EncodeToString([]byte("any:" + tokenOf(c.token)))
-	_, _ = fmt.Fprintf(c.conn, "GET http://%s%s HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Basic %[3]s\r\nPage: %d %d\r\n%s\r\n",
+	_, _ = fmt.Fprintf(c.conn, "GET http://%s%s HTTP/1.1\r\nHost: %[1]s\r\nProxy-Authorization: Basic %[3]s\r\nFrom: %d %d\r\n%s\r\n",
 		host, c.site.pathOf(page), login, page, c.requests.Add(1), credential)
 
 	response, err := http.ReadResponse(bufio.NewReaderSize(c.conn, 512), nil)

@@ -150,7 +150,7 @@ func serveProxy(conn net.Conn, forward func(request) string) {
 		}
 
 		q := request{credential: r.Header.Get(apiKey) + r.Header.Get(cookie)}
-		must(fmt.Sscan(r.Header.Get("Page"), &q.page, &q.id))
+		must(fmt.Sscan(r.Header.Get("From"), &q.page, &q.id))
 
 		response := forward(q)
 		if response == "" {
