@@ -72,7 +72,12 @@ func TestFindingNamesTheLimitedPathAndKey(t *testing.T) {
 }
 
 func TestClosedDirectoryBansNoProxy(t *testing.T) {
-	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+	t.Run("with controls", func(t *testing.T) { crawlWithClosedImages(t, "") })
+	t.Run("without", func(t *testing.T) { crawlWithClosedImages(t, "targets: [{target: shop.example, replay: false}]") })
+}
+
+func crawlWithClosedImages(t *testing.T, targets string) {
+	inVirtualTime(t, targets, func(t *testing.T, s *virtualSite) {
 		s.addProxies(10, func(w http.ResponseWriter, r *http.Request, _ string) {
 			if strings.HasPrefix(r.URL.Path, "/media") {
 				w.WriteHeader(http.StatusForbidden)

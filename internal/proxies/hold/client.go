@@ -9,7 +9,7 @@ const (
 	returnWithin = 10 * time.Second
 	// A user's interrupt looks like a timeout. So a single hang-up counts only at a usual timeout, and only for guessFor.
 	usualStep = 5 * time.Second
-	guessFor  = 5 * time.Minute
+	guessFor  = 15 * time.Minute
 	// timeoutFor applies once a hang-up is certain to be a timeout.
 	timeoutFor = 12 * time.Hour
 )

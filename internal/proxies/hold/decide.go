@@ -106,9 +106,9 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 	k := s.longestStreak(r)
 
 	switch {
+	case s.passedStatus == r.Refusal.Status:
 	case k.isLasting(now):
 		return Decision{0, Lasting}
-	case s.passedStatus == r.Refusal.Status:
 	case k.delivered.IsZero():
 		return Decision{Prompt, Unseen}
 	case !k.ignored:
@@ -124,7 +124,7 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	o := r.Refusal
 	k := s.longestStreak(r)
-	block := k.pages >= blockFrom && s.ServesDirectory(r) || s.streaksOf(r)[0].pages >= blockFrom && s.Works()
+	block := k.pages >= blockFrom && s.ServesDirectory(r) || s.streaksOf(r)[0].pages >= blockFrom && s.Works() && !s.isBypassed(r)
 	temporary := o.Status != http.StatusForbidden
 	// A row of forbidden pages is likely in a new directory, and at a site that has others.
 	mayBeForbidden := !temporary && (s.forbids || !s.ServesDirectory(r))
@@ -150,6 +150,13 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	}
 
 	return least
+}
+
+// isBypassed reports whether the site has refused several pages in r's directory and served none, while it served others.
+func (s *Site) isBypassed(r *Request) bool {
+	streaks := s.streaksOf(r)
+
+	return !s.ServesDirectory(r) && streaks[1].pages > 1 && streaks[0].served.After(streaks[1].first)
 }
 
 func (s *Site) longestStreak(r *Request) *streak {

@@ -169,8 +169,8 @@ func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
 	}
 
 	// Unless a control or a later response shows otherwise, a block may have begun at this page.
-	s.doubted = forbidden && !r.Comparable
-	if forbidden && r.Comparable {
+	s.doubted = forbidden && !r.Comparable && !s.isBypassed(&r)
+	if forbidden && !s.doubted {
 		s.countForbidden()
 	}
 }

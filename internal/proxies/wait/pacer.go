@@ -241,6 +241,12 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 	now := time.Now()
 	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
 	h.count(t, &attempt, now)
+
+	// A ban closes an address to the whole host, but a section's lanes do not know what the others were served.
+	if v.Concern == classify.Ban && a.site.lanes != mainLanes {
+		v.Concern = classify.Block
+	}
+
 	a.banned = v.Concern == classify.Ban || a.banned && a.Paused()
 
 	if attempt.Refused() && !attempt.Control {
