@@ -53,7 +53,7 @@ type Evidence struct {
 	// were refused. They stand in for a control that is served, and for one that is refused.
 	Overtaken bool `json:"overtaken,omitempty"`
 	Block     bool `json:"block,omitempty"`
-	// Excused is true if the address explains the refusal, and the request can use a better one later.
+	// Excused is true if a later attempt will show more, as after a refusal of an address that was never served.
 	Excused bool `json:"excused,omitempty"`
 	// Final is true if there is no reason to expect that waiting helps.
 	Final bool `json:"final,omitempty"`

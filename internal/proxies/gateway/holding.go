@@ -75,13 +75,26 @@ func (f *failover) recordServed(r *response) {
 	f.lockSite().Served(&f.held, r.head.Get("Set-Cookie") != "", r.latency, time.Now())
 }
 
-// recordRefusal is hold.Site.Refused.
-func (f *failover) recordRefusal(r *response, o classify.Outcome) (overtaken bool) {
+// recordRefusal returns the decision on a refusal, and what that tells the pacer.
+func (f *failover) recordRefusal(r *response, o classify.Outcome) (d hold.Decision, e classify.Evidence) {
+	e.Path = wait.ShowablePath(endpointOf(f.target.path))
+
+	s := f.lockSite()
 	defer f.holding.mu.Unlock()
 
-	refusal := hold.Refusal{Outcome: o, At: time.Now(), SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned}
+	now := time.Now()
+	e.Overtaken = s.Refused(&f.held, hold.Refusal{Outcome: o, At: now, SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned})
+	d = s.Decide(&f.held, now)
+	e.Block = d.Reason == hold.Block
+	e.Excused = r.turn.banned || r.turn.outcast || d.Reason == hold.Reacting
 
-	return f.lockSite().Refused(&f.held, refusal)
+	// The refusal of an address that has never been served says nothing about the page.
+	e.Final = d.IsOver(&f.held, now) && !r.turn.outcast
+	if e.Final {
+		s.Delivers(&f.held, now)
+	}
+
+	return d, e
 }
 
 // recordEnd records what a request that was not served has shown about its client.

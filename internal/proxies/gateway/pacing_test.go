@@ -174,7 +174,11 @@ func TestBanPageCountsAgainstTheProxyThatWasRedirected(t *testing.T) {
 				http.Redirect(w, r, "/captcha?continue="+r.URL.Path, http.StatusFound)
 			}
 		}, "a", "b", "c")
+
+		started := time.Now()
+
 		fetch(s.client(), http.MethodGet, shop, 6)
+		expectBetween(t, "time", time.Since(started), 0, 5*time.Second)
 		equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a shop.example banned"})
 
 		// The ban page is known now, so the next such redirect loses no page.

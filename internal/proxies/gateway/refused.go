@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/upstream"
 	"example.com/fairlead/internal/proxies/hold"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/wait"
 )
 
 // maxAccountWait is how long the wait of a signed-in request keeps others off its address.
@@ -62,13 +61,10 @@ func (x *exchange) handleRefusal(ctx context.Context, r *response, o classify.Ou
 // judgeRefusal combines the decision of package hold with the pacer's verdict. c may be nil.
 func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Outcome, c *control) classify.Verdict {
 	x.held.Comparable = c != nil
+	x.held.Redirected = x.afterRedirect
 
-	overtaken := x.recordRefusal(r, o)
-	d := x.decide()
-
-	// The refusal of an address that has never been served says nothing about the page.
-	final := d.IsOver(&x.held, time.Now()) && !r.turn.outcast
-	noRetry := final || x.lastTry || !x.mayRepeatRefused(o)
+	d, evidence := x.recordRefusal(r, o)
+	noRetry := evidence.Final || x.lastTry || !x.mayRepeatRefused(o)
 
 	switch {
 	case d.Reason == hold.ProbablyClosed && !noRetry:
@@ -79,11 +75,6 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 		r.result = traffic.HTTPError
 
 		return classify.Verdict{Concern: classify.Page}
-	}
-
-	evidence := classify.Evidence{
-		Overtaken: overtaken, Block: d.Reason == hold.Block, Excused: r.turn.banned || r.turn.outcast, Final: final,
-		Path: wait.ShowablePath(endpointOf(x.target.path)),
 	}
 
 	return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})

@@ -47,6 +47,7 @@ const (
 	Temporary Reason = "the status says that it passes"
 	Testable  Reason = "a control tells a limit from a forbidden page"
 	Address   Reason = "the address is refused anyway"
+	Reacting  Reason = "the client has just got such a refusal"
 	Passed    Reason = "a like refusal has passed"
 	Block     Reason = "several pages in a row are refused"
 )
@@ -82,6 +83,8 @@ func (s *Site) Decide(r *Request, now time.Time) Decision {
 		return s.decidePersonal(r, now)
 	case r.Comparable:
 		return Decision{Unbounded, Testable}
+	case r.Redirected: // every visitor gets such a page
+		return Decision{Prompt, Unexplained}
 	}
 
 	return s.decideByStatus(r, now)
@@ -112,7 +115,7 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 	case k.delivered.IsZero():
 		return Decision{Prompt, Unseen}
 	case !k.ignored:
-		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Unseen}
+		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Reacting}
 	case !r.Reads && !s.ServesDirectory(r):
 		return Decision{0, Unpaid}
 	}

@@ -29,6 +29,8 @@ type Request struct {
 	Directory uint32
 	// Reads is true for GET and HEAD. Comparable is true if the gateway has a control for the request.
 	Reads, Comparable bool
+	// Redirected is true if a redirect has led to this page, which matches a ban rule.
+	Redirected bool
 	// FirstSent is the start of the first attempt. Refusals counts the refused attempts, of which the latest got Refusal.
 	FirstSent time.Time
 	Refusals  int
@@ -157,16 +159,21 @@ func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
 	return overtaken
 }
 
+// Delivers records that r's client is about to get its refusal, so that other requests wait for its reaction.
+func (s *Site) Delivers(r *Request, now time.Time) {
+	for _, k := range s.streaksOf(r) {
+		if k.delivered.IsZero() {
+			k.delivered = now
+		}
+	}
+}
+
 // Delivered records that the client gets r's refusal. forbidden is true if that seems to concern the page.
 func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
 	r.Refusal.At = now
 	s.delivered = &r
 
-	for _, k := range s.streaksOf(&r) {
-		if k.delivered.IsZero() {
-			k.delivered = now
-		}
-	}
+	s.Delivers(&r, now)
 
 	// Unless a control or a later response shows otherwise, a block may have begun at this page.
 	s.doubted = forbidden && !r.Comparable && !s.isBypassed(&r)

@@ -243,7 +243,7 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 	h.count(t, &attempt, now)
 
 	// A ban closes an address to the whole host, but a section's lanes do not know what the others were served.
-	if v.Concern == classify.Ban && a.site.lanes != mainLanes {
+	if v.Concern == classify.Ban && a.site.lanes.level > 0 {
 		v.Concern = classify.Block
 	}
 

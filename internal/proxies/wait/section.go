@@ -62,8 +62,10 @@ type refusals struct {
 	// were last served.
 	status            int
 	until, mainServed time.Time
-	nextTrial         time.Time
-	trialGap          time.Duration
+	// latest is the latest refusedAt of any section.
+	latest    time.Time
+	nextTrial time.Time
+	trialGap  time.Duration
 }
 
 // The methods below require the pacer's mutex.
@@ -100,11 +102,8 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 		return mainLanes
 	}
 
-	unannounced := func(o option) bool {
-		a := o.address
-
-		return a.site.Announced(&a.Address).Sub(now) <= trialMargin && !a.site.IsOutcast(&a.Address)
-	}
+	announced := func(o option) bool { return o.address.site.Announced(&o.address.Address).Sub(now) > trialMargin }
+	unannounced := func(o option) bool { return !announced(o) && !o.address.site.IsOutcast(&o.address.Address) }
 	open := func(o option) bool { return unannounced(o) && !o.address.site.Paused() && !o.address.Paused() }
 
 	for i, hash := range w.Sections {
@@ -113,10 +112,10 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 
 		// A response that was already on its way does not end a refusal.
 		switch refused := !s.refusedAt.IsZero() && all.mainServed.Sub(s.refusedAt) < maxTrialGap; {
-		case refused:
+		case refused, !s.refusedAt.Before(all.latest):
 		case i == SectionKey && !slices.ContainsFunc(w.options, open):
 			return own
-		case now.Before(all.nextTrial) || w.PauseSite || slices.ContainsFunc(w.options, unannounced):
+		case now.Before(all.nextTrial), w.PauseSite, !slices.ContainsFunc(w.options, announced), slices.ContainsFunc(w.options, unannounced):
 			return mainLanes
 		default:
 			all.nextTrial = now.Add(max(all.trialGap, minTrialGap))
@@ -167,6 +166,7 @@ func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 
 		if exhausted {
 			s.refusedAt = now
+			all.latest = now
 		}
 
 		h.pacer.sections.Set(key, s)
