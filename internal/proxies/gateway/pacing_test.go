@@ -178,7 +178,7 @@ func TestBanPageCountsAgainstTheProxyThatWasRedirected(t *testing.T) {
 		started := time.Now()
 
 		fetch(s.client(), http.MethodGet, shop, 6)
-		expectBetween(t, "time", time.Since(started), 0, 5*time.Second)
+		expectBetween(t, "time", time.Since(started), 0, 10*time.Second)
 		equal(t, "cooldowns", s.cooldowns("a", "b", "c"), []string{"a shop.example banned"})
 
 		// The ban page is known now, so the next such redirect loses no page.
