@@ -21,6 +21,8 @@ const (
 	closedFrom = 5
 	// leastAttempts applies to a request that has spent its time in a queue.
 	leastAttempts = 4
+	// A page seems forbidden once like requests have overtaken it forbiddenFrom times.
+	forbiddenFrom = 2
 	// falseWaits is how often a site that has served nothing may ask one request to wait.
 	falseWaits = 3
 )
@@ -128,9 +130,10 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	o := r.Refusal
 	k := s.longestStreak(r)
 	block := k.pages >= blockFrom && s.ServesDirectory(r) || s.streaksOf(r)[0].pages >= blockFrom && s.Works() && !s.isBypassed(r)
-	temporary := o.Status != http.StatusForbidden
+	forbids := s.forbids == o.Status || r.overtaken >= forbiddenFrom && s.passedStatus != o.Status
+	temporary := (o.Rule || o.Status != http.StatusForbidden) && !forbids
 	// A row of forbidden pages is likely in a new directory, and at a site that has others.
-	mayBeForbidden := !temporary && (s.forbids || !s.ServesDirectory(r))
+	mayBeForbidden := !temporary && (forbids || !s.ServesDirectory(r))
 
 	least := Decision{Prompt, Unexplained}
 	if s.passedStatus == o.Status {
@@ -138,9 +141,9 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	}
 
 	switch {
-	case o.Rule && block:
+	case o.Rule && temporary && block:
 		return Decision{Unbounded, Block}
-	case o.Explicit() || o.Rule:
+	case o.Explicit(), o.Rule && temporary:
 		return Decision{Unbounded, Temporary}
 	case k.isLasting(now):
 		return Decision{Prompt, Lasting}

@@ -92,3 +92,20 @@ func TestTimeoutIsLearnedOnlyFromAClientThatReturns(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusOfAForbiddenPageIsNotTakenForAnOutage(t *testing.T) {
+	var s Site
+
+	for _, want := range []Decision{{Unbounded, Temporary}, {Prompt, Unexplained}} {
+		r := Request{Cookie: 1, Page: 1, FirstSent: start}
+
+		s.Served(&Request{}, false, 0, start)
+		s.Refused(&r, Refusal{Outcome: classify.Outcome{Status: http.StatusServiceUnavailable}, At: start})
+
+		if got := s.Decide(&r, start); got != want {
+			t.Errorf("decision = %v, want %v", got, want)
+		}
+
+		s.Delivered(r, true, start)
+	}
+}

@@ -35,6 +35,9 @@ type Request struct {
 	FirstSent time.Time
 	Refusals  int
 	Refusal   Refusal
+
+	// overtaken counts how often a like request was served between two of those.
+	overtaken int
 }
 
 // Refusal is a response that refuses a request.
@@ -60,7 +63,8 @@ type Site struct {
 	streaks recent.Map[subject, *streak]
 	// forbidden counts the pages that were found to be refused for their own sake.
 	forbidden recent.Map[closure, int]
-	forbids   bool
+	// forbids is the status of the latest.
+	forbids int
 	// passed is the longest wait that has cured a refusal, and passedStatus that refusal's status.
 	passed       time.Duration
 	passedStatus int
@@ -123,7 +127,7 @@ func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.
 	}
 
 	for _, k := range streaks {
-		*k = streak{served: now.Add(-took), latest: k.latest, cookie: k.cookie}
+		*k = streak{served: pace.Later(k.served, now.Add(-took)), latest: k.latest, cookie: k.cookie}
 	}
 }
 
@@ -132,14 +136,19 @@ func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
 	s.streaks.Limit = maxStreaks
 	s.forbidden.Limit = maxStreaks
 	streaks := s.streaksOf(r)
+
 	overtaken = r.Refusals > 0 && streaks[1].served.After(r.Refusal.At)
+	if overtaken {
+		r.overtaken++
+	}
 
 	for _, k := range streaks {
 		if k.pages == 0 || refusal.At.Sub(k.latest) > forgetAfter {
 			*k = streak{served: k.served, first: refusal.At}
 		}
 
-		if r.Refusal.At.Before(k.first) && r.Page != k.page {
+		// A page that was refused while others were served is no sign of a block.
+		if k.pages == 0 || r.Refusals == 0 && r.Page != k.page {
 			k.pages++
 		}
 
@@ -176,7 +185,7 @@ func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
 	s.Delivers(&r, now)
 
 	// Unless a control or a later response shows otherwise, a block may have begun at this page.
-	s.doubted = forbidden && !r.Comparable && !s.isBypassed(&r)
+	s.doubted = forbidden && !r.Comparable && r.overtaken == 0 && !s.isBypassed(&r)
 	if forbidden && !s.doubted {
 		s.countForbidden()
 	}
@@ -196,7 +205,7 @@ func (s *Site) Arrived(r *Request, at time.Time) {
 func (s *Site) countForbidden() {
 	key := closure{s.delivered.Directory, s.delivered.Refusal.Status}
 	s.forbidden.Set(key, s.forbidden.Peek(key)+1)
-	s.forbids = true
+	s.forbids = key.status
 }
 
 // Works reports whether the site has served any request.

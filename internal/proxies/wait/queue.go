@@ -128,7 +128,10 @@ func (q *queue) compare(v, w *waiter, now time.Time) int {
 // refusedProbes orders the requests to a paused site. One that it keeps refusing is a poor probe, because it may be refused
 // for its own sake.
 func (w *waiter) refusedProbes(now time.Time) int {
-	if w.Control || w.Refusals < 2 || now.Sub(w.since) > yieldFor || !w.options[0].address.site.Paused() {
+	a := w.options[0].address
+	paused := a.site.Paused() || len(w.options) == 1 && a.Paused()
+
+	if w.Control || w.Refusals < 2 || now.Sub(w.since) > yieldFor || !paused {
 		return 0
 	}
 
