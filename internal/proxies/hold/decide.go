@@ -23,8 +23,6 @@ const (
 	leastAttempts = 4
 	// A page seems forbidden once like requests have overtaken it forbiddenFrom times.
 	forbiddenFrom = 2
-	// falseWaits is how often a site that has served nothing may ask one request to wait.
-	falseWaits = 3
 )
 
 // Reason explains a Decision.
@@ -47,7 +45,7 @@ const (
 const (
 	Announced Reason = "the site has asked for a wait"
 	Temporary Reason = "the status says that it passes"
-	Testable  Reason = "a control tells a limit from a forbidden page"
+	Testable  Reason = "the pacer tells a limit from a forbidden page"
 	Address   Reason = "the address is refused anyway"
 	Reacting  Reason = "the client has just got such a refusal"
 	Passed    Reason = "a like refusal has passed"
@@ -77,13 +75,11 @@ func (s *Site) Decide(r *Request, now time.Time) Decision {
 		return Decision{Unbounded, Address}
 	case personal && s.renews == o.Status:
 		return Decision{0, Renews}
-	case o.Wait > 0 && !s.Works() && r.Refusals > falseWaits:
-		return Decision{Prompt, Lasting}
 	case o.Wait > 0:
 		return Decision{Unbounded, Announced}
 	case personal:
 		return s.decidePersonal(r, now)
-	case r.Comparable:
+	case r.Comparable, !s.Works(): // only the pacer knows whether other tokens and gateways are served
 		return Decision{Unbounded, Testable}
 	case r.Redirected: // every visitor gets such a page
 		return Decision{Prompt, Unexplained}
