@@ -125,7 +125,7 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	o := r.Refusal
 	k := s.longestStreak(r)
-	block := k.pages >= blockFrom && s.ServesDirectory(r) || s.streaksOf(r)[0].pages >= blockFrom && s.Works() && !s.isBypassed(r)
+	block := s.isBlocked(r)
 	forbids := s.forbids == o.Status || r.overtaken >= forbiddenFrom && s.passedStatus != o.Status
 	temporary := (o.Rule || o.Status != http.StatusForbidden) && !forbids
 	// A row of forbidden pages is likely in a new directory, and at a site that has others.
@@ -152,6 +152,14 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 	}
 
 	return least
+}
+
+// isBlocked reports whether several pages in a row are refused, in a directory or at a site that has been served.
+func (s *Site) isBlocked(r *Request) bool {
+	directory := s.longestStreak(r).pages >= blockFrom && s.ServesDirectory(r)
+	site := s.streaksOf(r)[0].pages >= blockFrom && s.Works() && !s.isBypassed(r)
+
+	return directory || site
 }
 
 // isBypassed reports whether the site has refused several pages in r's directory and served none, while it served others.

@@ -131,7 +131,6 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 	used := t.address.site.lanes
 	refused := attempt.Refused()
-	concernsAddress := refused && !attempt.Explicit() && t.address.site.IsOutcast(&t.address.Address)
 	exhausted := refused || attempt.Reset > 0 && attempt.Remaining == 0
 
 	if exhausted && (h.refusals == nil || now.After(h.refusals.until)) {
@@ -139,7 +138,7 @@ func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 	}
 
 	all := h.refusals
-	if all == nil || attempt.Status == 0 || concernsAddress {
+	if all == nil || attempt.Status == 0 || t.concernsAddress(attempt) {
 		return
 	}
 
@@ -156,7 +155,7 @@ func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 		all.mainServed = now
 	}
 
-	counted := !attempt.Control && !attempt.Inquiry.Refusal.Refused() && (t.address.Known() || used != mainLanes)
+	counted := t.isCounted(attempt)
 	all.add(refused, counted)
 
 	for i, hash := range t.sections {
@@ -171,6 +170,18 @@ func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 
 		h.pacer.sections.Set(key, s)
 	}
+}
+
+// concernsAddress reports whether the attempt was refused on an address that the site has never served.
+func (t Turn) concernsAddress(attempt *classify.Attempt) bool {
+	return attempt.Refused() && !attempt.Explicit() && t.address.site.IsOutcast(&t.address.Address)
+}
+
+// isCounted reports whether a refusal of the attempt enters the counts of its sections.
+func (t Turn) isCounted(attempt *classify.Attempt) bool {
+	first := !attempt.Control && !attempt.Inquiry.Refusal.Refused()
+
+	return first && (t.address.Known() || t.address.site.lanes != mainLanes)
 }
 
 // joinsMain applies a response in a section's own lanes, and reports whether the main lanes' refusals cover it after all.
