@@ -13,16 +13,16 @@ import (
 
 // This file finds the failure of a healthy add-on. Any one object can prove it, so only changed objects are read.
 
-// A changed object is read again after recheckAfter, and a workload also after recheckPodsAfter. A pod that never starts
-// does not change its workload again, so these exceed the grace periods of package workload for a start and for an error.
-const recheckAfter, recheckPodsAfter = 6 * time.Minute, 45 * time.Second
+// recheckAfter is when a changed object is read once more. A pod that never starts does not change its workload again,
+// so this must exceed the five minutes that package health allows for the start.
+const recheckAfter = 6 * time.Minute
 
 // objectCheck records the last check of one object.
 type objectCheck struct {
 	// version is the resourceVersion that the watch had before the check, or "".
 	version string
-	// changed is when that version was first seen, or zero. at is the time of the check.
-	changed, at time.Time
+	// again is when the object is due without a change, or zero.
+	again time.Time
 }
 
 func (a *Activities) healthyCheckDue(p *healthPoll) bool {
@@ -35,16 +35,13 @@ func (a *Activities) healthyCheckDue(p *healthPoll) bool {
 
 func (a *Activities) objectDue(p *healthPoll, id manifest.ID) bool {
 	last, checked := p.objects[id]
-	passed := func(delay time.Duration) bool {
-		return last.at.Sub(last.changed) < delay && time.Since(last.changed) >= delay
-	}
-	expired := passed(recheckAfter) || id.Group == "apps" && passed(recheckPodsAfter)
+	expired := !last.again.IsZero() && time.Now().After(last.again)
 
 	return !checked || expired || last.version != a.Drift.version(id)
 }
 
-// checkHealthy signals the workflow if an object that is due is not healthy, or a pod runs an input in status.unrun. After
-// a signal or an error, all objects are due again after a growing delay, so the signal repeats until the status changes.
+// checkHealthy signals the workflow if an object that is due is not healthy. After a signal or an error, all objects
+// are due again after a growing delay, so the signal repeats until the status shows the failure.
 func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healthPoll) error {
 	var status addons.HealthStatus
 
@@ -53,8 +50,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 		status, err = a.Look.Progress(ctx, a.takeDueObjects(p))
 	}
 
-	healthy := err == nil && status == addons.HealthHealthy
-	if healthy && !a.endUnrunThatRan(ctx, slices.Clone(o.Status.Unrun)) {
+	if err == nil && status == addons.HealthHealthy {
 		p.retryDelay = 0
 		return nil
 	}
@@ -65,10 +61,6 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 
 	if err != nil {
 		return err
-	}
-
-	if healthy {
-		return a.Workflows.AddonChanged(ctx, addonRef(o)) // Claim updates status.unrun
 	}
 
 	return a.signalHealth(ctx, o)
@@ -86,9 +78,9 @@ func (a *Activities) takeDueObjects(p *healthPoll) (due kept.Inventory) {
 			continue
 		}
 
-		check := objectCheck{version: a.Drift.version(o.ID), changed: p.objects[o.ID].changed, at: time.Now()}
+		check := objectCheck{version: a.Drift.version(o.ID)}
 		if check.version != p.objects[o.ID].version {
-			check.changed = check.at
+			check.again = time.Now().Add(recheckAfter)
 		}
 
 		p.objects[o.ID] = check

@@ -234,8 +234,6 @@ type AddonSets struct {
 type AddonHealth struct {
 	Status  string `json:"status,omitempty"`
 	Message string `json:"message,omitempty"`
-	// Pods is status.health.pods. The workflow only passes it on.
-	Pods string `json:"pods,omitempty"`
 }
 
 // AddonSync is the progress of an unfinished sync. Steps recorded here are not repeated.
