@@ -169,7 +169,7 @@ go_test() {
   packages=$(grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || return 0
   GOGC=${GOGC:-300} ${wrapper:-} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    -count=1 -vet=off -timeout 40m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
+    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stage: runs $stage, and records the result.
