@@ -166,7 +166,7 @@ func (l *lifecycle) edit(ctx context.Context, change func(*addons.Addon)) error 
 func (l *lifecycle) waitSynced(ctx context.Context, generation int64) error {
 	l.syncs++
 	var last addons.AddonStatus
-	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
+	err := l.pollAddon(ctx, func(ctx context.Context) (bool, error) {
 		a := &addons.Addon{}
 		if err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a); err != nil {
 			return false, err
@@ -207,7 +207,7 @@ func (l *lifecycle) uninstall(ctx context.Context) error {
 // verifies that the hook's delete policy removed the Job, and triggers a retry by editing the Addon.
 func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	a := &addons.Addon{}
-	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
+	err := l.pollAddon(ctx, func(ctx context.Context) (bool, error) {
 		err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a)
 		return reportsFailedHook(&a.Status) || apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
@@ -239,7 +239,7 @@ func reportsFailedHook(s *addons.AddonStatus) bool {
 
 // waitDeleted waits for the Addon's deletion and verifies the uninstall.
 func (l *lifecycle) waitDeleted(ctx context.Context, a *addons.Addon) error {
-	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
+	err := l.pollAddon(ctx, func(ctx context.Context) (bool, error) {
 		err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a)
 		if err == nil {
 			if v := l.checkNoSecret("the object", a); v != nil {
@@ -274,6 +274,32 @@ func (l *lifecycle) waitCompleted(ctx context.Context) error {
 
 // errTimeout reports that poll exceeded stepTimeout.
 var errTimeout = errors.New("timed out")
+
+// pollAddon is like poll, but waits for the Addon to change between the calls. Reading it at every interval would take most
+// of a small machine's CPU time.
+func (l *lifecycle) pollAddon(ctx context.Context, condition func(context.Context) (bool, error)) error {
+	cached := &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: "0"}}
+
+	changes, err := l.client.Watch(ctx, &addons.AddonList{}, cached, client.MatchingFields{"metadata.name": l.name})
+	if err != nil {
+		return fmt.Errorf("watch Addon %s: %w", l.name, err)
+	}
+	defer changes.Stop()
+
+	return l.poll(ctx, func(ctx context.Context) (bool, error) {
+		ok, err := condition(ctx)
+		if ok || err != nil {
+			return ok, err
+		}
+
+		select {
+		case <-changes.ResultChan():
+		case <-ctx.Done():
+		}
+
+		return false, nil
+	})
+}
 
 // poll calls condition until it returns true or an error, for at most stepTimeout.
 func (l *lifecycle) poll(ctx context.Context, condition func(context.Context) (bool, error)) error {

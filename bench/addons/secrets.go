@@ -13,6 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/bench/internal/history"
 	"example.com/fairlead/temporal/wire"
@@ -27,7 +28,7 @@ func (l *lifecycle) searchSecrets(ctx context.Context) error {
 		return err
 	}
 	var events corev1.EventList
-	if err := l.client.List(ctx, &events); err != nil {
+	if err := l.client.List(ctx, &events, client.MatchingFields{"involvedObject.name": l.name}); err != nil {
 		return err
 	}
 	n := 0
