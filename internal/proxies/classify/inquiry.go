@@ -369,7 +369,7 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 	case temporary && s.Shared, s.all.Pending() > 0 && !s.works():
 		leastWait = blindFor
 	case s.Shared, s.works():
-		leastWait = idleAfter
+		leastWait = IdleAfter
 	}
 
 	if attempt.Elapsed < leastWait {
@@ -406,7 +406,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 		return
 	}
 
-	v.Elsewhere = !s.all.Paused() && (!a.Known() || a.Probes() > 0 || o.Wait > idleAfter)
+	v.Elsewhere = !s.all.Paused() && (!a.Known() || a.Probes() > 0 || o.Wait > IdleAfter)
 
 	if k := o.kind(); k != forbidden && k != banPage {
 		return
@@ -421,7 +421,7 @@ func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
 	}
 
 	switch {
-	case alone && !a.Known() && a.Probes() >= probes && s.wakeUntil.Before(now.Add(idleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
+	case alone && !a.Known() && a.Probes() >= probes && s.wakeUntil.Before(now.Add(IdleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
 		v.Concern = Ban
 	case max(pausedFor, s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice
 		v.Concern = Block

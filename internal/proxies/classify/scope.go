@@ -76,7 +76,7 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	}
 
 	if s.all.IsProbe(t.whole) {
-		s.wakeFrom = now.Add(-s.all.PausedFor(now) - idleAfter)
+		s.wakeFrom = now.Add(-s.all.PausedFor(now) - IdleAfter)
 		s.wakeUntil = t.whole.Sent
 	}
 

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// idleAfter is how long a site must have had no request, waiting or in progress, for its runs to start again.
-	idleAfter = 3 * time.Second
-	// firstWidth is the number of concurrent requests with which an address starts.
-	firstWidth = 8
+	// IdleAfter is how long a site must have had no request, waiting or in progress, for its runs to start again.
+	IdleAfter = 3 * time.Second
+	// FirstWidth is the number of concurrent requests with which an address starts.
+	FirstWidth = 8
 	// outcastDelay is how long an address that has never been served leaves the probe of a paused site to others.
 	outcastDelay = 250 * time.Millisecond
 	// maxSpread is how many times as often a site with many addresses is probed as a single address.
@@ -142,12 +142,23 @@ func (s *Site) Vouch(a *Address, now time.Time) {
 	}
 }
 
+// Recall records that the site has served an address before the first Ticket. It got the given number of responses in the
+// site's latest period of use, which must be the same for all addresses.
+func (s *Site) Recall(a *Address, responses int, since, until time.Time) {
+	s.use(a, since)
+	s.Vouch(a, until)
+	a.Credit(responses)
+	s.all.Credit(responses)
+	s.all.lastServed = until
+	s.used = pace.Later(since, until)
+}
+
 // Known reports whether the site has ever served the address.
 func (a *Address) Known() bool { return !a.lastServed.IsZero() }
 
 // use starts new runs after idle time, which is no measurement.
 func (s *Site) use(a *Address, now time.Time) {
-	if now.Sub(s.used) > idleAfter && s.all.Pending() == 0 {
+	if now.Sub(s.used) > IdleAfter && s.all.Pending() == 0 {
 		s.restarted = now
 		s.all.Restart(math.MaxInt32, now)
 	}
@@ -159,7 +170,7 @@ func (s *Site) use(a *Address, now time.Time) {
 	}
 
 	if a.Since().Before(s.restarted) {
-		a.Restart(firstWidth, now)
+		a.Restart(FirstWidth, now)
 	}
 }
 

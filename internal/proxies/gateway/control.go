@@ -6,19 +6,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/recent"
 )
 
 // A control repeats a GET that the site has just served, through an address that has just refused another page. If the
 // site serves it again, the refusal concerned that other page.
 
 const (
-	maxControls = 1 << 13
+	// maxControls applies to each site.
+	maxControls = 8
 	// maxControlHead bounds the size of a stored request.
 	maxControlHead = 4 << 10
 	// A stored request is replaced once it is renewControl old, and is not repeated after controlFor.
@@ -33,66 +32,75 @@ var (
 		`cache-control|pragma|priority|te|dnt|upgrade-insecure-requests|content-type|content-length|x-requested-with)$`)
 )
 
-// controls holds a served request for each token, selection of proxies and origin. It is safe for concurrent use.
-type controls struct {
-	mu     sync.Mutex
-	latest recent.Map[controlKey, *control]
+// origin identifies the requests to a host that can be compared with each other.
+type origin struct {
+	selection, authority string
+	secure               bool
 }
 
-// controlKey has a directory for the control of that directory, and none for that of the whole origin.
-type controlKey struct {
-	token, selection, authority string
-	secure                      bool
-	directory                   uint32
-}
-
+// control is a request that was served in a directory. It does not change once it is stored.
 type control struct {
-	request http1.Head
+	origin    origin
+	directory uint32
+	served    time.Time
+	// request is nil if it must not be repeated.
+	request *http1.Head
 	target  target
-	served  time.Time
 }
 
-func (x *exchange) originKey() controlKey {
-	return controlKey{token: x.login.token, selection: x.login.selection.Key(), authority: x.target.authority, secure: x.target.secure}
+func (x *exchange) origin() origin {
+	return origin{x.login.selection.Key(), x.target.authority, x.target.secure}
 }
 
-// controlKeys returns the keys of the request's controls. One of its own directory is better, because a limit may spare others.
-func (x *exchange) controlKeys() [2]controlKey {
-	origin := x.originKey()
-	own := origin
-	own.directory = x.held.Directory
+// recordControl stores the request of a served response. It requires the site's lock.
+func (x *exchange) recordControl(r *response, now time.Time) {
+	all := x.site.controls
+	own := x.ownControl()
 
-	return [2]controlKey{own, origin}
+	if own >= 0 && all[own].request != nil && now.Sub(all[own].served) < renewControl {
+		return
+	}
+
+	c := control{origin: x.origin(), directory: x.held.Directory, served: now}
+
+	switch {
+	case x.isReplayable(r):
+		c.request = new(x.request)
+		c.request.Fields = slices.Clone(x.request.Fields)
+		c.target = x.target
+	case own >= 0:
+		return
+	default: // the authority is part of the whole head, which may be large
+		c.origin.authority = strings.Clone(c.origin.authority)
+	}
+
+	if own >= 0 || len(all) == maxControls {
+		all = slices.Delete(all, max(own, 0), max(own, 0)+1)
+	}
+
+	x.site.controls = append(all, new(c))
 }
 
-// recordControl stores the request of a served response, if repeating it is harmless and would reach the site.
-func (x *exchange) recordControl(r *response) {
+// ownControl returns the index of the control in the request's directory, or -1. It requires the site's lock.
+func (x *exchange) ownControl() int {
+	return slices.IndexFunc(x.site.controls, func(c *control) bool { return c.directory == x.held.Directory && c.origin == x.origin() })
+}
+
+// isReplayable reports whether repeating the request of r is harmless, and would reach the site.
+func (x *exchange) isReplayable(r *response) bool {
 	// Even a GET has effects if it advances a cursor, or acts for an account.
 	safe := x.held.Reads && x.request.Length == 0 && !x.upgrade && !strings.ContainsAny(x.target.path, "?;")
 	anonymous := x.held.Key == 0 && x.held.Cookie == 0 && !x.pinned
 
-	if !safe || !anonymous || r.head.Status != http.StatusOK || x.rules.NoReplay {
-		return
+	if !safe || !anonymous || r.head.Status != http.StatusOK || x.request.Size > maxControlHead {
+		return false
 	}
 
-	keys := x.controlKeys()
-	if x.controls.find(keys[0], renewControl) != nil || x.request.Size > maxControlHead || isCached(&r.head) || isPrivate(&r.head) {
-		return
-	}
+	return !isCached(&r.head) && !isPrivate(&r.head) && !slices.ContainsFunc(x.request.Fields, mayHoldCredential)
+}
 
-	if slices.ContainsFunc(x.request.Fields, func(f http1.Field) bool { return !plainField.MatchString(f.Name) }) {
-		return
-	}
-
-	c := &control{request: x.request, target: x.target, served: time.Now()}
-	c.request.Fields = slices.Clone(x.request.Fields)
-
-	x.controls.mu.Lock()
-	defer x.controls.mu.Unlock()
-
-	for _, key := range keys {
-		x.controls.latest.Set(key, c)
-	}
+func mayHoldCredential(f http1.Field) bool {
+	return !slices.ContainsFunc(commonFields, f.Is) && !plainField.MatchString(f.Name)
 }
 
 // isPrivate reports whether a response is meant for one client, or for one time.
@@ -102,18 +110,6 @@ func isPrivate(h *http1.Head) bool {
 	})
 }
 
-// find returns a stored request that was served within the given time, or nil.
-func (all *controls) find(key controlKey, within time.Duration) *control {
-	all.mu.Lock()
-	defer all.mu.Unlock()
-
-	if c, _ := all.latest.Get(key); c != nil && time.Since(c.served) < within {
-		return c
-	}
-
-	return nil
-}
-
 // usableControl returns the request to compare the client's with, or nil. An anonymous control says nothing about a
 // key. Nor does one from another directory about a directory that has been served, which may have its own limit.
 func (x *exchange) usableControl() *control {
@@ -121,19 +117,28 @@ func (x *exchange) usableControl() *control {
 		return nil
 	}
 
-	keys := x.controlKeys()
-	if _, served := x.served(); served {
-		return x.controls.find(keys[0], controlFor)
+	s := x.lockSite()
+	defer s.mu.Unlock()
+
+	all := s.controls
+	if own := x.ownControl(); own >= 0 {
+		all = all[own : own+1]
 	}
 
-	return x.controls.find(keys[1], controlFor)
+	for _, c := range slices.Backward(all) {
+		if c.request != nil && c.origin == x.origin() && time.Since(c.served) < controlFor {
+			return c
+		}
+	}
+
+	return nil
 }
 
 // sendControl sends c through the proxy that has refused r, and returns the verdict on the client's request.
 func (x *exchange) sendControl(ctx context.Context, c *control, r *response) classify.Verdict {
 	// An exchange takes its request from the connection.
 	request := x.request
-	x.request = c.request
+	x.request = *c.request
 
 	defer func() { x.request = request }()
 

@@ -53,6 +53,8 @@ type failover struct {
 	// sections and held describe the request to the pacer and to package hold. They are zero for a tunnel.
 	sections wait.Sections
 	held     hold.Request
+	// site is nil until lockSite.
+	site *siteRecord
 	// drops counts the attempts whose connection closed after the request.
 	drops int
 	// retryAfter is the time until the site's next turn, if the request could not wait for that.

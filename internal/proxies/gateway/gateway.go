@@ -94,7 +94,6 @@ type Gateway struct {
 	slow       slowHosts
 	redirects  redirects
 	pacing     pacing
-	controls   controls
 	holding    holding
 	runs       runs
 
@@ -129,10 +128,9 @@ func New(o Options) (*Gateway, error) {
 	g.pacing.own = pacer
 	g.pacing.broker = broker
 	g.pacing.shared.Limit = maxSharedHosts
-	g.controls.latest.Limit = maxControls
 	g.holding.seed = maphash.MakeSeed()
-	g.holding.sites.Limit = maxHeld
-	g.holding.clients.Limit = maxHeld
+	g.holding.sites.Limit = maxSites
+	g.holding.clients.Limit = maxClients
 	g.runs.latest.Limit = maxRuns
 	g.slow.slowest.Limit = maxSlowHosts
 	g.redirects.pending.Limit = maxRedirects

@@ -17,17 +17,29 @@ import (
 	"example.com/fairlead/internal/proxies/wait"
 )
 
-const maxHeld = 1 << 12
+const (
+	maxSites   = 1 << 13
+	maxClients = 1 << 12
+)
 
-// holding holds the state of package hold, by the hashes of its owners. It is safe for concurrent use.
+// holding holds what is known of each site and client, by their hashes. It is safe for concurrent use.
 type holding struct {
 	seed maphash.Seed
 	// hungUp spares requests the lookup of their client until any has hung up.
 	hungUp atomic.Bool
 
 	mu      sync.Mutex
-	sites   recent.Map[uint64, *hold.Site]
+	sites   recent.Map[uint64, *siteRecord]
 	clients recent.Map[uint64, *hold.Client]
+}
+
+// siteRecord is what one host has shown to one token. A request looks it up once.
+type siteRecord struct {
+	hold.Site
+
+	mu sync.Mutex
+	// controls has one for each of the directories that were served last, oldest first.
+	controls []*control
 }
 
 // clientKey tells apart the programs that share a token.
@@ -42,15 +54,22 @@ func (f *failover) describe() {
 	}
 }
 
-// lockSite returns what the request's host has shown to its token. The caller must unlock f.holding.mu.
-func (f *failover) lockSite() *hold.Site {
-	key := maphash.Comparable(f.holding.seed, [2]string{f.login.token, f.target.host})
-	f.holding.mu.Lock()
+// lockSite returns the record of the request's host. The caller must unlock it.
+func (f *failover) lockSite() *siteRecord {
+	if f.site == nil {
+		key := maphash.Comparable(f.holding.seed, [2]string{f.login.token, f.target.host})
 
-	return entryOf(&f.holding.sites, key)
+		f.holding.mu.Lock()
+		f.site = entryOf(&f.holding.sites, key)
+		f.holding.mu.Unlock()
+	}
+
+	f.site.mu.Lock()
+
+	return f.site
 }
 
-// lockClient is like lockSite for the request's client.
+// lockClient returns the record of the request's client. The caller must unlock f.holding.mu.
 func (f *failover) lockClient() *hold.Client {
 	address, _, _ := net.SplitHostPort(f.tcp.RemoteAddr().String()) // without one, the rest must do
 	key := maphash.Comparable(f.holding.seed, clientKey{f.login.token, f.crawl.idOrEmpty(), address, f.request.Get("User-Agent")})
@@ -59,7 +78,7 @@ func (f *failover) lockClient() *hold.Client {
 	return entryOf(&f.holding.clients, key)
 }
 
-func entryOf[V hold.Site | hold.Client](all *recent.Map[uint64, *V], key uint64) *V {
+func entryOf[V siteRecord | hold.Client](all *recent.Map[uint64, *V], key uint64) *V {
 	entry, _ := all.Get(key)
 	if entry == nil {
 		entry = new(V)
@@ -69,10 +88,13 @@ func entryOf[V hold.Site | hold.Client](all *recent.Map[uint64, *V], key uint64)
 	return entry
 }
 
-func (f *failover) recordServed(r *response) {
-	defer f.holding.mu.Unlock()
+func (x *exchange) recordServed(r *response) {
+	s := x.lockSite()
+	defer s.mu.Unlock()
 
-	f.lockSite().Served(&f.held, r.head.Get("Set-Cookie") != "", r.latency, time.Now())
+	now := r.started.Add(r.latency)
+	s.Served(&x.held, r.head.Get("Set-Cookie") != "", r.latency, now)
+	x.recordControl(r, now)
 }
 
 // recordRefusal returns the decision on a refusal, and what that tells the pacer.
@@ -80,7 +102,7 @@ func (f *failover) recordRefusal(r *response, o classify.Outcome) (d hold.Decisi
 	e.Path = wait.ShowablePath(endpointOf(f.target.path))
 
 	s := f.lockSite()
-	defer f.holding.mu.Unlock()
+	defer s.mu.Unlock()
 
 	now := time.Now()
 	e.Overtaken = s.Refused(&f.held, hold.Refusal{Outcome: o, At: now, SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned})
@@ -106,21 +128,22 @@ func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 		x.holding.hungUp.Store(true)
 	case !canceled && x.held.Refusals > 0:
 		x.lockSite().Delivered(x.held, x.verdict.Concern == classify.Page, time.Now())
-		x.holding.mu.Unlock()
+		x.site.mu.Unlock()
 	}
 }
 
 // decide is hold.Site.Decide.
 func (f *failover) decide() hold.Decision {
-	defer f.holding.mu.Unlock()
+	s := f.lockSite()
+	defer s.mu.Unlock()
 
-	return f.lockSite().Decide(&f.held, time.Now())
+	return s.Decide(&f.held, time.Now())
 }
 
 // holdLeft returns how much longer a refusal may be withheld.
 func (f *failover) holdLeft() time.Duration {
 	s := f.lockSite()
-	defer f.holding.mu.Unlock()
+	defer s.mu.Unlock()
 
 	if f.held.Refusals == 0 {
 		s.Arrived(&f.held, f.arrived)
@@ -135,19 +158,19 @@ func (f *failover) holdLeft() time.Duration {
 // the gateway's error, which a plain proxy would not send.
 func (f *failover) needsOwnAnswer(due time.Duration, tooLate bool) bool {
 	s := f.lockSite()
-	defer f.holding.mu.Unlock()
+	defer s.mu.Unlock()
 
 	spentKey := f.held.Key != 0 && due > f.options.TurnWait
 
 	return s.AwaitsRenewal(&f.held) || tooLate && (spentKey || s.IsUntested(&f.held, time.Now()))
 }
 
-// served reports whether the site has served the token any page, and one in the request's directory.
-func (f *failover) served() (site, directory bool) {
+// siteWorks reports whether the site has served the token any page.
+func (f *failover) siteWorks() bool {
 	s := f.lockSite()
-	defer f.holding.mu.Unlock()
+	defer s.mu.Unlock()
 
-	return s.Works(), s.ServesDirectory(&f.held)
+	return s.Works()
 }
 
 // maxWait returns the age up to which the request may wait, so that its client still gets the response.
@@ -158,7 +181,7 @@ func (f *failover) maxWait() time.Duration {
 	}
 
 	s := f.lockSite()
-	defer f.holding.mu.Unlock()
+	defer s.mu.Unlock()
 
 	// A browser's timeout covers a page with all its images, so those do not wait out a long block.
 	if f.request.Get("Sec-Fetch-Dest") == "image" && s.RefusedFor(&f.held, time.Now()) > timeout/2 {

@@ -91,7 +91,6 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 	x.final = r
 	x.recordSuccess(ctx, r.attempt)
 	x.recordServed(r)
-	x.recordControl(r)
 	if r.Trial && r.head.Status < http.StatusBadRequest {
 		x.report(ctx, r.Slot, client.Report{Result: client.OK})
 	}

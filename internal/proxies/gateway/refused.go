@@ -84,14 +84,13 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 // whether it did. One such connection is probably its proxy's fault. Several, to a site that has worked, may pass.
 func (x *exchange) handleClose(ctx context.Context, r *response) bool {
 	o := classify.Outcome{Status: classify.StatusClosed}
-	works, _ := x.served()
 	x.drops++
 
 	switch {
 	case x.control:
 		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
 		x.finish(ctx, r)
-	case x.opaque || x.drops < maxAttempts-1 && x.held.Refusals == 0 || x.lastTry || !x.movable() || !works:
+	case x.opaque || x.drops < maxAttempts-1 && x.held.Refusals == 0 || x.lastTry || !x.movable() || !x.siteWorks():
 		return false
 	default:
 		// The earlier proxies were not at fault either.

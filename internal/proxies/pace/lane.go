@@ -92,6 +92,9 @@ func (l *Lane) Since() time.Time { return l.since }
 // Served returns the number of responses in the current run.
 func (l *Lane) Served() int { return l.served }
 
+// Credit adds responses to the current run.
+func (l *Lane) Credit(responses int) { l.served += responses }
+
 // Pending returns the number of requests in progress.
 func (l *Lane) Pending() int { return l.pending }
 

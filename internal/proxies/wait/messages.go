@@ -138,3 +138,7 @@ func (m Findings) Legacy() (legacy Findings) {
 
 	return legacy
 }
+
+func (r Request) policy() classify.Policy {
+	return classify.Policy{NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
+}

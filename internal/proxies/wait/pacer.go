@@ -42,11 +42,19 @@ type Pacer struct {
 }
 
 type host struct {
-	queue
+	calm
+	// busy is nil until openLanes.
+	*busy
 
 	pacer *Pacer
 	id    shares.SiteID
 	name  string
+}
+
+// busy is the state of a host that has lanes.
+type busy struct {
+	queue
+
 	sites []*site
 	// timer serves the queue at wakeAt.
 	timer  *time.Timer
@@ -84,10 +92,18 @@ type address struct {
 }
 
 // Turn is the right to send one request. The zero value is none.
-type Turn struct {
+type Turn struct{ *turn }
+
+type turn struct {
+	host     *host
+	sections Sections
 	ticket   classify.Ticket
 	address  *address
-	sections Sections
+
+	// At a calm host, these stand in for the ticket and the address.
+	candidate Candidate
+	policy    classify.Policy
+	sent      time.Time
 }
 
 // NewPacer returns a Pacer. shared means that gateways also crawl without it.
@@ -121,13 +137,19 @@ func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
 
 	now := time.Now()
 	h := p.hostOf(r.Host)
-	a := p.addressOf(h, h.lanesOf(r.Sections), r, c, now)
+
+	if t := h.takeCalm(r, c, now); t != nil {
+		return Turn{t}, true
+	}
+
+	h.openLanes(now)
+	a := h.addressOf(h.lanesOf(r.Sections), r.policy(), c, now)
 
 	if !r.Control && a.site.Next(&a.Address, now).After(now) {
 		return Turn{}, false
 	}
 
-	return a.take(r, now), true
+	return a.take(r.Sections, now), true
 }
 
 // Wait waits for a turn, for at most r.Timeout and Longest. r must have a candidate. The caller must end a turn with Observe.
@@ -139,6 +161,7 @@ func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 	h := p.hostOf(r.Host)
 	w := &waiter{Request: r, since: now.Add(-r.Waited), done: make(chan struct{}), options: make([]option, len(r.Candidates))}
 
+	h.openLanes(now)
 	h.place(w, h.lanesOf(r.Sections), now)
 
 	if trial := h.trialFor(w, now); trial != mainLanes {
@@ -158,7 +181,8 @@ func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 		p.await(ctx, w)
 	}
 
-	if a := w.turn.address; a != nil {
+	if w.turn.Valid() {
+		a := w.turn.address
 		outcast := a.site.IsOutcast(&a.Address) && w.hasKnown()
 
 		return w.turn, Result{Proxy: a.proxy, Outcast: outcast}
@@ -191,9 +215,10 @@ func (p *Pacer) Vouch(r *Request) {
 	defer p.mu.Unlock()
 
 	h := p.hostOf(r.Host)
+	h.openLanes(time.Now())
 
 	for i, c := range r.Candidates {
-		r.Candidates[i].Served = p.addressOf(h, mainLanes, r, c, time.Now()).Known()
+		r.Candidates[i].Served = h.addressOf(mainLanes, r.policy(), c, time.Now()).Known()
 	}
 }
 
@@ -228,17 +253,23 @@ func (p *Pacer) Findings() (all []Finding) {
 }
 
 // Valid reports whether t is a turn.
-func (t Turn) Valid() bool { return t.address != nil }
+func (t Turn) Valid() bool { return t.turn != nil }
 
 // Observe ends the turn. An attempt without a status says nothing about the site.
 func (t Turn) Observe(attempt classify.Attempt) Verdict {
-	a := t.address
-	h := a.site.host
+	h := t.host
 
 	h.pacer.mu.Lock()
 	defer h.pacer.mu.Unlock()
 
 	now := time.Now()
+	if !attempt.Control && h.endCalm(t.turn, attempt.Outcome, now) {
+		return Verdict{}
+	}
+
+	h.openLanes(now)
+
+	a := t.address
 	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
 	h.count(t, &attempt, now)
 
@@ -263,9 +294,9 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 	return v
 }
 
-// Findings returns what limits the turn's host.
+// Findings returns what limits the host of a turn that Wait has returned.
 func (t Turn) Findings() []Finding {
-	h := t.address.site.host
+	h := t.host
 
 	h.pacer.mu.Lock()
 	defer h.pacer.mu.Unlock()
@@ -286,7 +317,6 @@ func (p *Pacer) hostOf(name string) *host {
 	h = p.troubled[id]
 	if h == nil {
 		h = &host{pacer: p, id: id, name: name}
-		h.lastTurn.Limit = maxCrawlers
 		p.sweep()
 	}
 
@@ -312,19 +342,20 @@ func (p *Pacer) sweep() {
 // place sets the options of a request.
 func (h *host) place(w *waiter, in lanes, now time.Time) {
 	for i, c := range w.Candidates {
-		w.options[i] = option{c, h.pacer.addressOf(h, in, &w.Request, c, now)}
+		w.options[i] = option{c, h.addressOf(in, w.policy(), c, now)}
 	}
 }
 
-func (p *Pacer) addressOf(h *host, in lanes, r *Request, c Candidate, now time.Time) *address {
+func (h *host) addressOf(in lanes, policy classify.Policy, c Candidate, now time.Time) *address {
 	s := h.siteOf(c.Pool, in)
-	s.Policy = classify.Policy{Rotating: c.Rotating, NoSlowDown: r.NoSlowDown, PauseSite: r.PauseSite}
+	s.Policy = policy
+	s.Rotating = c.Rotating
 	key := addressKey{s, c.Proxy, c.Address}
 
-	a, _ := p.addresses.Get(key)
+	a, _ := h.pacer.addresses.Get(key)
 	if a == nil {
 		a = &address{site: s, proxy: c.Proxy}
-		p.addresses.Set(key, a)
+		h.pacer.addresses.Set(key, a)
 	}
 
 	if c.Served {
@@ -405,9 +436,9 @@ func (h *host) findings(now time.Time) (all []Finding) {
 	return all
 }
 
-func (a *address) take(r *Request, now time.Time) Turn {
+func (a *address) take(sections Sections, now time.Time) Turn {
 	a.site.turns++
 	a.lastTurn = a.site.turns
 
-	return Turn{ticket: a.site.Take(&a.Address, now), address: a, sections: r.Sections}
+	return Turn{&turn{host: a.site.host, ticket: a.site.Take(&a.Address, now), address: a, sections: sections}}
 }

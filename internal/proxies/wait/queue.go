@@ -80,7 +80,7 @@ func (q *queue) serve(now time.Time) (next time.Time) {
 		q.lastTurn.Set(crawler{w.Client, w.Run, true}, q.turns)
 		q.remove(w)
 
-		w.turn = w.choose(now).address.take(&w.Request, now)
+		w.turn = w.choose(now).address.take(w.Sections, now)
 		close(w.done)
 	}
 
