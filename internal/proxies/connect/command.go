@@ -162,7 +162,7 @@ func (o *options) user() string {
 	}
 
 	if o.clientTimeout > 0 {
-		user += ",timeout=" + o.clientTimeout.String()
+		user += ",timeout-" + o.clientTimeout.String()
 	}
 
 	return user

@@ -28,19 +28,19 @@ const (
 var (
 	privateDirective = regexp.MustCompile(`(?i)private|no-store`)
 	// plainField matches the request headers that are known to hold no credential.
-	plainField = regexp.MustCompile(`(?i)^((accept|proxy-|sec-|if-|fairlead-).*|host|user-agent|from|referer|origin|connection|keep-alive|` +
+	plainField = regexp.MustCompile(`(?i)^((accept|proxy-|sec-|if-|fairlead-).*|host|user-agent|from|referer|scope|connection|keep-alive|` +
 		`cache-control|pragma|priority|te|dnt|upgrade-insecure-requests|content-type|content-length|x-requested-with)$`)
 )
 
-// origin identifies the requests to a host that can be compared with each other.
-type origin struct {
+// scope identifies the requests to a host that can be compared with each other.
+type scope struct {
 	selection, authority string
 	secure               bool
 }
 
 // control is a request that was served in a directory. It does not change once it is stored.
 type control struct {
-	origin    origin
+	scope     scope
 	directory uint32
 	served    time.Time
 	// request is nil if it must not be repeated.
@@ -48,8 +48,8 @@ type control struct {
 	target  target
 }
 
-func (x *exchange) origin() origin {
-	return origin{x.login.selection.Key(), x.target.authority, x.target.secure}
+func (x *exchange) scope() scope {
+	return scope{x.login.selection.Key(), x.target.authority, x.target.secure}
 }
 
 // recordControl stores the request of a served response. It requires the site's lock.
@@ -61,7 +61,7 @@ func (x *exchange) recordControl(r *response, now time.Time) {
 		return
 	}
 
-	c := control{origin: x.origin(), directory: x.held.Directory, served: now}
+	c := control{scope: x.scope(), directory: x.held.Directory, served: now}
 
 	switch {
 	case x.isReplayable(r):
@@ -71,7 +71,7 @@ func (x *exchange) recordControl(r *response, now time.Time) {
 	case own >= 0:
 		return
 	default: // the authority is part of the whole head, which may be large
-		c.origin.authority = strings.Clone(c.origin.authority)
+		c.scope.authority = strings.Clone(c.scope.authority)
 	}
 
 	if own >= 0 || len(all) == maxControls {
@@ -83,7 +83,7 @@ func (x *exchange) recordControl(r *response, now time.Time) {
 
 // ownControl returns the index of the control in the request's directory, or -1. It requires the site's lock.
 func (x *exchange) ownControl() int {
-	return slices.IndexFunc(x.site.controls, func(c *control) bool { return c.directory == x.held.Directory && c.origin == x.origin() })
+	return slices.IndexFunc(x.site.controls, func(c *control) bool { return c.directory == x.held.Directory && c.scope == x.scope() })
 }
 
 // isReplayable reports whether repeating the request of r is harmless, and would reach the site.
@@ -126,7 +126,7 @@ func (x *exchange) usableControl() *control {
 	}
 
 	for _, c := range slices.Backward(all) {
-		if c.request != nil && c.origin == x.origin() && time.Since(c.served) < controlFor {
+		if c.request != nil && c.scope == x.scope() && time.Since(c.served) < controlFor {
 			return c
 		}
 	}

@@ -125,9 +125,9 @@ func TestClientIsAnsweredBeforeItsTimeout(t *testing.T) {
 		targets, login string
 		hangsUp        bool
 	}{
-		"stated":            {"", "timeout=10s:crawler-token", false},
+		"stated":            {"", "timeout-10s:crawler-token", false},
 		"shown":             {"", anyProxy, true},
-		"under a set limit": {"targets: [{target: shop.example, perMinute: 1}]", "timeout=10s:crawler-token", false},
+		"under a set limit": {"targets: [{target: shop.example, perMinute: 1}]", "timeout-10s:crawler-token", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, tt.targets, func(t *testing.T, s *virtualSite) {
@@ -151,6 +151,13 @@ func TestClientIsAnsweredBeforeItsTimeout(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAttributeNamedTimeoutStillSelects(t *testing.T) {
+	l := must(parseLogin("timeout=10s", "token"))
+
+	equal(t, "timeout", l.timeout, 0)
+	equal(t, "selected values", fmt.Sprint(l.selection.AnyOf["timeout"]), "[10s]")
 }
 
 func TestAnotherProgramsTimeoutCostsNoPage(t *testing.T) {

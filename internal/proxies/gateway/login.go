@@ -116,20 +116,23 @@ func parseLogin(user, token string) (*login, error) {
 func (l *login) addOption(terms *selector.Terms, option string) bool {
 	name, value, _ := strings.Cut(option, "=")
 	name, excluded := strings.CutSuffix(name, "!")
-	timeout, _ := time.ParseDuration(value) // any other value selects an attribute
+
+	// This option has no "=", because timeout=10s selects an attribute.
+	duration, isTimeout := strings.CutPrefix(option, "timeout-")
+	timeout, _ := time.ParseDuration(duration)
 
 	switch {
 	case option == "" || option == "any":
 	case option == "intercept", option == "intercept=true":
 		l.intercept = true
+	case isTimeout && timeout > 0:
+		l.timeout = timeout
 	case name == "" || value == "" || strings.ContainsFunc(option, unicode.IsControl):
 		return false
 	case name == "session":
 		valid := l.session == "" && !excluded
 		l.session = value
 		return valid
-	case name == "timeout" && timeout > 0 && !excluded:
-		l.timeout = timeout
 	case excluded:
 		terms.NoneOf = withValues(terms.NoneOf, name, value)
 	default:
