@@ -24,10 +24,8 @@ const (
 	// request for up to blindFor, as it does at a site that other gateways may find working.
 	blindAttempts = 4
 	blindFor      = 10 * time.Second
-	// An address is banned once it has been refused for longer than common limiters block. One that has never been served
-	// is banned after banProbes further refusals.
-	banAfter  = 90 * time.Second
-	banProbes = 2
+	// A response rules out an outage if its request was sent overtakeBy later than the refused one, whose proxy may be slow.
+	overtakeBy = 500 * time.Millisecond
 )
 
 // Attempt is what the gateway knows of one attempt.
@@ -57,6 +55,8 @@ type Evidence struct {
 	Excused bool `json:"excused,omitempty"`
 	// Final is true if there is no reason to expect that waiting helps.
 	Final bool `json:"final,omitempty"`
+	// Closed, for an attempt without a status, is its response from a directory in which the site serves nothing.
+	Closed Outcome `json:"closed,omitzero"`
 	// Path is the start of the request's path, for a finding.
 	Path string `json:"path,omitempty"`
 }
@@ -116,6 +116,8 @@ type Verdict struct {
 type history struct {
 	// passed is when such a refusal last proved not to concern its page, and stuck when one last did.
 	passed, stuck time.Time
+	// met is when an address that has been served last got such a refusal.
+	met time.Time
 	// released is when the pauses for such refusals were last ended without a response.
 	released time.Time
 	// paused is true if such refusals have paused an address.
@@ -142,6 +144,8 @@ func (t Ticket) Observe(attempt Attempt, now time.Time) Verdict {
 	var v Verdict
 
 	switch {
+	case attempt.Evidence.Closed.Refused():
+		s.closed(t, attempt.Evidence.Closed.kind(), now)
 	case attempt.Status == 0:
 		v.Action = Retry
 	case attempt.Control:
@@ -185,28 +189,14 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	q.Refusals++
 	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
 
+	s.blind = attempt.NoControl
 	attempt.weighEvidence(a)
 
 	if t.mustTestWait(attempt, now) {
 		return Verdict{Action: Control}
 	}
 
-	// Unless this page is suspect, the refusal counts against the lanes. One of a kind that has concerned pages counts in
-	// full only once the request's control has been refused too.
-	h := s.history[o.kind()]
-	suspect := q.Contradictions > 0
-	limit := !suspect && (q.Cleared || h.suggestsLimit(o, now))
-	weight := 0.0
-
-	switch {
-	case limit && o.Wait > 0:
-		weight = certain
-	case limit, !suspect && !recently(h.stuck, now):
-		weight = 1
-	case !suspect && recently(h.passed, now) && q.Refusals == 1:
-		weight = doubtful
-	}
-
+	weight, limit := s.history[o.kind()].weigh(attempt, now)
 	s.refused(t, attempt, weight, limit, now)
 
 	v := t.nextStep(attempt, limit, now)
@@ -217,6 +207,27 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	return v
 }
 
+// weigh returns how much a refusal counts against the lanes, and whether it is believed to be a limit. One of a kind that
+// has concerned pages counts in full only once a control, or a row of pages, has been refused too.
+func (h history) weigh(attempt *Attempt, now time.Time) (weight float64, limit bool) {
+	q := &attempt.Inquiry
+	row := attempt.Evidence.Block && attempt.NoControl
+	limit = q.Cleared || h.suggestsLimit(attempt.Outcome, now) || row && (attempt.Explicit() || recently(h.passed, now))
+
+	switch {
+	case q.Contradictions > 0:
+		return 0, false
+	case limit && attempt.Wait > 0:
+		return certain, true
+	case limit, row, !recently(h.stuck, now):
+		return 1, limit
+	case recently(h.passed, now) && q.Refusals == 1:
+		return doubtful, false
+	}
+
+	return 0, false
+}
+
 // weighEvidence applies what the client's other requests say about a refusal on an address.
 func (attempt *Attempt) weighEvidence(a *Address) {
 	// Another request says nothing about this page on an address that is refused anyway.
@@ -224,7 +235,6 @@ func (attempt *Attempt) weighEvidence(a *Address) {
 
 	if attempt.Evidence.Block && attempt.NoControl {
 		attempt.Inquiry.Contradictions = 0
-		attempt.Inquiry.Cleared = true
 	}
 }
 
@@ -364,7 +374,7 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 		return Verdict{Concern: Page}
 	case s.works() && (k == explicit || recently(h.passed, now)), attempt.Inquiry.Refusals < blindAttempts:
 		return retry
-	case k != forbidden && s.works():
+	case k != forbidden && s.works() && !s.all.lastServed.After(now.Add(overtakeBy-attempt.Elapsed)):
 		leastWait = windowFor
 	case temporary && s.Shared, s.all.Pending() > 0 && !s.works():
 		leastWait = blindFor
@@ -394,36 +404,4 @@ func (s *Site) giveUp(attempt *Attempt, now time.Time) Verdict {
 	s.wakeUntil = now
 
 	return Verdict{Concern: Page}
-}
-
-// judgeAddress adds what a refusal says about its address.
-func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
-	s := t.site
-	a := t.address
-	pausedFor := a.PausedFor(now)
-
-	if !a.Paused() || v.Concern == Page {
-		return
-	}
-
-	v.Elsewhere = !s.all.Paused() && (!a.Known() || a.Probes() > 0 || o.Wait > IdleAfter)
-
-	if k := o.kind(); k != forbidden && k != banPage {
-		return
-	}
-
-	alone := !s.all.Paused() && s.all.lastServed.After(now.Add(-pausedFor))
-
-	// A limiter that refuses in the same way may have met the address several times.
-	probes := banProbes
-	if recently(s.history[o.kind()].passed, now) {
-		probes *= 3
-	}
-
-	switch {
-	case alone && !a.Known() && a.Probes() >= probes && s.wakeUntil.Before(now.Add(IdleAfter-pausedFor)), pausedFor >= banAfter && (alone || o.Rule):
-		v.Concern = Ban
-	case max(pausedFor, s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice
-		v.Concern = Block
-	}
 }

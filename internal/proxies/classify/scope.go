@@ -1,6 +1,7 @@
 package classify
 
 import (
+	"slices"
 	"time"
 
 	"example.com/fairlead/internal/proxies/pace"
@@ -97,6 +98,28 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 	// An earlier request's response may arrive later, with an older count.
 	if t.own.Sent.Equal(a.lastServed) {
 		a.believe(o, t.own.Sent)
+	}
+}
+
+// closed applies a refusal of kind k that is due to its directory. The request has used up as much of a limit as any other.
+func (s *Site) closed(t Ticket, k kind, now time.Time) {
+	lanes := []*stream{&s.all, &t.address.stream}
+	pausedAlike := slices.ContainsFunc(lanes, func(m *stream) bool { return m.Paused() && m.kind == k })
+
+	// A limiter that refuses in another way has let the request through.
+	if !pausedAlike && t.address.Known() && s.Refuses(t.address) {
+		s.served(t, Outcome{}, false, now)
+
+		return
+	}
+
+	for _, m := range lanes {
+		switch pausedFor := m.PausedFor(now); {
+		case !m.Paused():
+			m.Credit(1)
+		case pausedFor > windowFor, pausedFor > IdleAfter && !m.proven: // the lane may get no other request
+			m.Release()
+		}
 	}
 }
 

@@ -61,6 +61,8 @@ type Site struct {
 	working, strangers int
 	// lastRefused is the latest address whose refusal counted against the whole site.
 	lastRefused *Address
+	// blind is true if the latest refusal had no control.
+	blind bool
 
 	history [kinds]history
 	chance  chance
@@ -129,6 +131,9 @@ func (s *Site) Paused() bool { return s.all.Paused() }
 func (s *Site) Refuses(a *Address) bool {
 	return s.all.Paused() && (s.all.proven || !s.works()) || a.Paused() && (a.proven || !a.Known())
 }
+
+// NeedsOtherPage reports whether only another page can show if the pause of the site, or else of an address, has a cause.
+func (s *Site) NeedsOtherPage(a *Address) bool { return s.blind && s.works() && !s.Refuses(a) }
 
 // Limited reports whether the site as a whole is paused, or has shown a limit.
 func (s *Site) Limited() bool { return s.all.Paused() || s.each.Active() || s.whole.Active() }

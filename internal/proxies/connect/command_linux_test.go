@@ -70,7 +70,7 @@ func TestProgramsUnderConnect(t *testing.T) {
 		"another host": {
 			script: `connect --proxy-private --site shop.com -- curl -sS --noproxy none $OWN`, want: "direct", notice: "--site does not name it",
 		},
-		"the client's timeout":                      {script: `connect --opaque --client-timeout 90s -- curl -sS http://shop.com/`, want: "GET http://shop.com/ timeout=1m30s,any"},
+		"the client's timeout":                      {script: `connect --opaque --client-timeout 90s -- curl -sS http://shop.com/`, want: "GET http://shop.com/ timeout-1m30s,any"},
 		"a failed host is named without a terminal": {script: `connect -- true`, notice: "every request failed for store.example"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -142,7 +142,7 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) cla
 
 	defer func() { x.request = request }()
 
-	test := &exchange{failover: failover{peer: x.peer, target: c.target, control: true, waited: time.Since(x.arrived)}, inquiry: x.inquiry}
+	test := &exchange{failover: failover{peer: x.peer, target: c.target, control: true, arrived: x.arrived, waited: time.Since(x.arrived)}, inquiry: x.inquiry}
 	test.describe()
 	test.sections = x.sections // it tests the request's own lanes
 	test.held.FirstSent = x.held.FirstSent
@@ -166,4 +166,15 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) cla
 	_ = test.run(ctx)
 
 	return test.verdict
+}
+
+// endControl applies the response to a control.
+func (x *exchange) endControl(ctx context.Context, r *response, o classify.Outcome) {
+	if !o.Refused() {
+		x.recordServed(r)
+	}
+
+	x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
+	x.final = r
+	r.body.Peek(maxSetAside, setAsideWait) // lets the connection be reused
 }

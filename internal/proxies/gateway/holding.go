@@ -94,7 +94,10 @@ func (x *exchange) recordServed(r *response) {
 
 	now := r.started.Add(r.latency)
 	s.Served(&x.held, r.head.Get("Set-Cookie") != "", r.latency, now)
-	x.recordControl(r, now)
+
+	if !x.control {
+		x.recordControl(r, now)
+	}
 }
 
 // recordRefusal returns the decision on a refusal, and what that tells the pacer.
@@ -140,15 +143,17 @@ func (f *failover) decide() hold.Decision {
 	return s.Decide(&f.held, time.Now())
 }
 
-// holdLeft returns how much longer a refusal may be withheld.
+// holdLeft returns how much longer a refusal may be withheld, or an untried request may wait for a pause to end.
 func (f *failover) holdLeft() time.Duration {
+	maxWait := f.maxWait()
+
 	s := f.lockSite()
 	defer s.mu.Unlock()
 
 	if f.held.Refusals == 0 {
 		s.Arrived(&f.held, f.arrived)
 
-		return hold.Unbounded
+		return s.FirstAttemptBy(maxWait) - time.Since(f.arrived)
 	}
 
 	return s.Decide(&f.held, time.Now()).For - time.Since(f.held.FirstSent)

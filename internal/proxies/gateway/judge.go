@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/vendorerror"
 )
@@ -57,9 +56,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 		x.needsAttempt = x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)) && x.movable()
 		x.storeFallback(ctx, r)
 	case x.control:
-		x.verdict = x.observe(ctx, r, classify.Attempt{Outcome: o})
-		x.final = r
-		r.body.Peek(maxSetAside, setAsideWait) // lets the connection be reused
+		x.endControl(ctx, r, o)
 	case knownBanPage: // every visitor gets it
 		x.storeFallback(ctx, r)
 	case o.Refused():

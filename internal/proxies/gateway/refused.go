@@ -66,18 +66,19 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 	d, evidence := x.recordRefusal(r, o)
 	noRetry := evidence.Final || x.lastTry || !x.mayRepeatRefused(o)
 
-	switch {
-	case d.Reason == hold.ProbablyClosed && !noRetry:
-		r.result = traffic.HTTPError
+	if d.Reason != hold.Closed && d.Reason != hold.ProbablyClosed {
+		return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
+	}
 
-		return classify.Verdict{Action: classify.Retry}
-	case d.Reason == hold.ProbablyClosed, d.Reason == hold.Closed:
-		r.result = traffic.HTTPError
+	x.pacing.end(ctx, r.turn, classify.Attempt{Evidence: classify.Evidence{Closed: o}})
+	r.turn = turn{}
+	r.result = traffic.HTTPError
 
+	if d.Reason == hold.Closed || noRetry {
 		return classify.Verdict{Concern: classify.Page}
 	}
 
-	return x.observe(ctx, r, classify.Attempt{Outcome: o, NoControl: c == nil, NoRetry: noRetry, Evidence: evidence})
+	return classify.Verdict{Action: classify.Retry}
 }
 
 // handleClose treats a connection that closed without a response, or that a proxy could not open, as a refusal. It reports

@@ -163,7 +163,7 @@ func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.S
 			return t, context.Canceled
 		case r.Hurry:
 			return t, slots.ErrNoOther
-		case holdLeft <= 0 && f.decide().For == 0:
+		case holdLeft <= 0 && f.held.Refusals > 0 && f.decide().For == 0:
 			return t, limitedBySite(r.Host, due)
 		}
 

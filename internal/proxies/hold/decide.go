@@ -4,6 +4,8 @@ import (
 	"math"
 	"net/http"
 	"time"
+
+	"example.com/fairlead/internal/proxies/classify"
 )
 
 const (
@@ -63,7 +65,7 @@ type Decision struct {
 func (s *Site) Decide(r *Request, now time.Time) Decision {
 	o := r.Refusal
 	forbidden := s.forbidden.Peek(closure{r.Directory, o.Status})
-	closed := forbidden > 0 && s.Works() && !s.ServesDirectory(r) && !o.Explicit()
+	closed := s.isClosed(r, o.Outcome)
 	personal := s.isPersonal(r)
 
 	switch {
@@ -86,6 +88,18 @@ func (s *Site) Decide(r *Request, now time.Time) Decision {
 	}
 
 	return s.decideByStatus(r, now)
+}
+
+// isClosed reports whether the refusal o seems due to r's directory.
+func (s *Site) isClosed(r *Request, o classify.Outcome) bool {
+	if !s.Works() || s.ServesDirectory(r) || o.Explicit() {
+		return false
+	}
+
+	// With many clients, this shows long before any one page has proved forbidden.
+	alternates := o.Status == http.StatusForbidden && s.passedStatus != o.Status && s.streaksOf(r)[1].bypasses >= closedFrom
+
+	return alternates || s.forbidden.Peek(closure{r.Directory, o.Status}) > 0
 }
 
 // isPersonal reports whether the client may be able to cure r's refusal with another key, login or cookie.
@@ -190,6 +204,16 @@ func (s *Site) IsUntested(r *Request, now time.Time) bool {
 	k := s.streaks.Peek(subject{r.Key, r.Directory})
 
 	return k == nil || now.Sub(k.latest) > forgetAfter || k.cookie != r.Cookie
+}
+
+// FirstAttemptBy returns the age at which a request is sent despite a pause, if it may wait for maxWait. A pause that may be
+// due to forbidden pages must not cost the client another page.
+func (s *Site) FirstAttemptBy(maxWait time.Duration) time.Duration {
+	if s.unexplained {
+		return maxWait * 3 / 4
+	}
+
+	return Unbounded
 }
 
 // IsOver reports whether r has had all the attempts and the time that d allows.

@@ -74,6 +74,8 @@ type Site struct {
 	renews    int
 	// doubted is true while that request's page may yet prove forbidden.
 	doubted bool
+	// unexplained is true if nothing has shown that the latest refusal is due to a limit.
+	unexplained bool
 }
 
 // subject is the requests with one key, either in one directory or in all.
@@ -91,8 +93,8 @@ type streak struct {
 	delivered time.Time
 	// ignored is true if the client has then sent a further request.
 	ignored bool
-	// pages counts the refused requests.
-	pages int
+	// pages counts the refused requests, and bypasses those before which the site had served another subject again.
+	pages, bypasses int
 	// page and cookie are those of the latest refusal, which outlasts the streak.
 	page, cookie uint32
 }
@@ -122,6 +124,7 @@ func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.
 	waited := now.Sub(pace.Later(r.FirstSent, streaks[1].first)) - took
 
 	if r.Refusals > 0 && streaks[1].pages > 0 && waited > max(s.passed, time.Second) {
+		s.unexplained = false
 		s.passed = waited
 		s.passedStatus = r.Refusal.Status
 	}
@@ -142,19 +145,16 @@ func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
 		r.overtaken++
 	}
 
-	for _, k := range streaks {
-		if k.pages == 0 || refusal.At.Sub(k.latest) > forgetAfter {
-			*k = streak{served: k.served, first: refusal.At}
+	// A closed directory's pages are no sign of a block.
+	if !s.isClosed(r, refusal.Outcome) {
+		s.unexplained = !r.Comparable && !refusal.Explicit() && s.passedStatus != refusal.Status
+
+		if streaks[0].pages == 0 {
+			streaks[1].bypasses++
 		}
 
-		// A page that was refused while others were served is no sign of a block.
-		if k.pages == 0 || r.Refusals == 0 && r.Page != k.page {
-			k.pages++
-		}
-
-		k.latest = refusal.At
-		k.page = r.Page
-		k.cookie = r.Cookie
+		streaks[0].add(r, refusal.At)
+		streaks[1].add(r, refusal.At)
 	}
 
 	// The client's reaction has not helped.
@@ -231,6 +231,24 @@ func (s *Site) streaksOf(r *Request) (streaks [2]*streak) {
 	}
 
 	return streaks
+}
+
+// add records a refusal of r, which does not include it yet.
+func (k *streak) add(r *Request, at time.Time) {
+	if k.pages == 0 || at.Sub(k.latest) > forgetAfter {
+		*k = streak{served: k.served, first: at}
+	}
+
+	// A page that was refused while others were served is no sign of a block. But a response that was already on its way
+	// has only restarted the count.
+	uncounted := r.Refusals == 0 || r.Refusal.At.Before(k.first) && !k.served.After(r.Refusal.At)
+	if k.pages == 0 || uncounted && r.Page != k.page {
+		k.pages++
+	}
+
+	k.latest = at
+	k.page = r.Page
+	k.cookie = r.Cookie
 }
 
 func (r *Request) credential() [2]uint32 { return [2]uint32{r.Key, r.Cookie} }

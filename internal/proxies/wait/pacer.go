@@ -83,9 +83,8 @@ type addressKey struct {
 
 type address struct {
 	classify.Address
+	addressKey
 
-	site     *site
-	proxy    string
 	lastTurn int
 	// banned is true from a verdict of classify.Ban until the address is served.
 	banned bool
@@ -274,7 +273,7 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 	h.count(t, &attempt, now)
 
 	// A ban closes an address to the whole host, but a section's lanes do not know what the others were served.
-	if v.Concern == classify.Ban && a.site.lanes.level > 0 {
+	if v.Concern == classify.Ban && (a.site.lanes.level > 0 || a.isServedElsewhere(now)) {
 		v.Concern = classify.Block
 	}
 
@@ -354,7 +353,7 @@ func (h *host) addressOf(in lanes, policy classify.Policy, c Candidate, now time
 
 	a, _ := h.pacer.addresses.Get(key)
 	if a == nil {
-		a = &address{site: s, proxy: c.Proxy}
+		a = &address{addressKey: key}
 		h.pacer.addresses.Set(key, a)
 	}
 
@@ -441,4 +440,13 @@ func (a *address) take(sections Sections, now time.Time) Turn {
 	a.lastTurn = a.site.turns
 
 	return Turn{&turn{host: a.site.host, ticket: a.site.Take(&a.Address, now), address: a, sections: sections}}
+}
+
+// isServedElsewhere reports whether the host has lately served the address in other lanes.
+func (a *address) isServedElsewhere(now time.Time) bool {
+	return slices.ContainsFunc(a.site.host.sites, func(s *site) bool {
+		other := s.host.pacer.addresses.Peek(addressKey{s, a.proxy, a.address})
+
+		return s != a.site && other != nil && other.ServedLately(now)
+	})
 }

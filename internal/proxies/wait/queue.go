@@ -119,23 +119,29 @@ func (q *queue) compare(v, w *waiter, now time.Time) int {
 	byTurn := func(a, b crawler) int { return cmp.Compare(q.lastTurn.Peek(a), q.lastTurn.Peek(b)) }
 
 	return cmp.Or(
-		cmp.Compare(v.refusedProbes(now), w.refusedProbes(now)),
+		cmp.Compare(v.probeRank(now), w.probeRank(now)),
 		byTurn(crawler{token: v.Client}, crawler{token: w.Client}),
 		byTurn(crawler{v.Client, v.Run, true}, crawler{w.Client, w.Run, true}),
 	)
 }
 
-// refusedProbes orders the requests to a paused site. One that it keeps refusing is a poor probe, because it may be refused
-// for its own sake.
-func (w *waiter) refusedProbes(now time.Time) int {
+// probeRank orders the requests to a paused site, lowest first. One that it keeps refusing is a poor probe, because it may be
+// refused for its own sake.
+func (w *waiter) probeRank(now time.Time) float64 {
 	a := w.options[0].address
 	paused := a.site.Paused() || len(w.options) == 1 && a.Paused()
+	age := now.Sub(w.since)
 
-	if w.Control || w.Refusals < 2 || now.Sub(w.since) > yieldFor || !paused {
+	switch {
+	case w.Control, !paused:
+		return 0
+	case a.site.NeedsOtherPage(&a.Address): // forbidden pages come in rows, so the newest request is the best control
+		return float64(w.Refusals) + age.Hours()
+	case w.Refusals < 2, age > yieldFor:
 		return 0
 	}
 
-	return w.Refusals
+	return float64(w.Refusals)
 }
 
 // choose returns the best option whose turn has come. If there is none, it sets w.due.

@@ -1,0 +1,58 @@
+package classify
+
+import "time"
+
+// An address is banned once it has been refused for longer than common limiters block. One that has never been served
+// is banned after banProbes further refusals.
+const (
+	banAfter  = 90 * time.Second
+	banProbes = 2
+)
+
+// ServedLately reports whether the site has served the address too recently to have banned it.
+func (a *Address) ServedLately(now time.Time) bool { return now.Sub(a.lastServed) < banAfter }
+
+// judgeAddress adds what a refusal says about its address.
+func (t Ticket) judgeAddress(v *Verdict, o Outcome, now time.Time) {
+	s := t.site
+	a := t.address
+	k := o.kind()
+
+	if a.Known() {
+		s.history[k].met = now
+	}
+
+	if !a.Paused() || v.Concern == Page {
+		return
+	}
+
+	v.Elsewhere = !s.all.Paused() && (!a.Known() || a.Probes() > 0 || o.Wait > IdleAfter)
+
+	switch {
+	case k != forbidden && k != banPage:
+	case s.hasBanned(a, k, now):
+		v.Concern = Ban
+	case max(a.PausedFor(now), s.all.PausedFor(now)) >= banAfter/2: // the probes of a large pool seldom meet an address twice
+		v.Concern = Block
+	}
+}
+
+// hasBanned reports whether only a ban explains the pause of an address, whose latest refusal was of kind k.
+func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
+	pausedFor := a.PausedFor(now)
+	since := now.Add(-pausedFor)
+	alone := !s.all.Paused() && s.all.lastServed.After(since)
+
+	// A limiter that refuses in the same way may have met the address several times.
+	probes := banProbes
+	if h := s.history[k]; recently(h.passed, now) || h.met.After(since) {
+		probes *= 3
+	}
+
+	// While the crawl was idle, or the whole site was paused, the address may have worked.
+	tested := a.Probes() >= probes
+	uninterrupted := s.wakeUntil.Before(since.Add(IdleAfter))
+	lasting := pausedFor >= banAfter && (tested || uninterrupted && s.restarted.Before(since.Add(IdleAfter)))
+
+	return lasting && (alone || k == banPage) || alone && !a.Known() && tested && uninterrupted
+}
