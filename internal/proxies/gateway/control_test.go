@@ -78,3 +78,16 @@ func TestSlowRequestIsSentOnceIfReplaysAreOff(t *testing.T) {
 		equal(t, "requests", len(s.takeVisits()), 1)
 	})
 }
+
+func TestSiteWithADirectoryForEachPageHasAControl(t *testing.T) {
+	const before = 800
+
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		s.addProxies(10, refusesAfter(before, http.StatusForbidden, 30*time.Second), "a", "b", "c")
+
+		for page := range before + 5 {
+			got, _ := s.getWith(anyProxy, fmt.Sprint("item", page, "/"), "Accept: */*")
+			equal(t, "page", got, "ok")
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -217,6 +218,40 @@ func TestLimitThatLooksPersonalCostsOnlyItsFirstPages(t *testing.T) {
 				clients.Wait()
 				t.Logf("lost %d pages in %d requests", lost.Load(), len(s.takeVisits()))
 				expectBetween(t, "lost pages", lost.Load(), 0, tt.maxLost)
+			})
+		})
+	}
+}
+
+func TestForbiddenPagesCostACrawlWithoutAControlNoOtherPage(t *testing.T) {
+	for _, proxies := range []int{1, 10} {
+		t.Run(fmt.Sprint(proxies, " proxies"), func(t *testing.T) {
+			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+				var (
+					clients      sync.WaitGroup
+					next, served atomic.Int32
+				)
+
+				// The pages 050 to 059 are forbidden.
+				s.addProxies(100, func(w http.ResponseWriter, r *http.Request, _ string) {
+					if strings.HasPrefix(r.URL.Path, "/05") {
+						w.WriteHeader(http.StatusServiceUnavailable)
+					}
+				}, tenProxies[:proxies]...)
+
+				for range 16 {
+					time.Sleep(roundTrip / 17)
+					clients.Go(func() {
+						for n := next.Add(1); n <= 150; n = next.Add(1) {
+							if got, _ := s.getWith("timeout-5s:crawler-token", fmt.Sprintf("%03d", n), "Cookie: visitor=1"); got == "ok" {
+								served.Add(1)
+							}
+						}
+					})
+				}
+
+				clients.Wait()
+				equal(t, "pages", served.Load(), 140)
 			})
 		})
 	}

@@ -109,3 +109,22 @@ func TestStatusOfAForbiddenPageIsNotTakenForAnOutage(t *testing.T) {
 		s.Delivered(r, true, start)
 	}
 }
+
+func TestResponseOnItsWayDoesNotHideABlock(t *testing.T) {
+	var s Site
+
+	pages := []*Request{{Page: 1}, {Page: 2}, {Page: 3}}
+	refuseAll := func(at time.Time) {
+		for _, r := range pages {
+			s.Refused(r, Refusal{Outcome: classify.Outcome{Status: http.StatusForbidden}, At: at})
+		}
+	}
+
+	refuseAll(start)
+	s.Served(&Request{}, false, 2*time.Second, start.Add(time.Second))
+	refuseAll(start.Add(2 * time.Second))
+
+	if got, want := s.Decide(pages[0], start.Add(2*time.Second)), (Decision{Unbounded, Block}); got != want {
+		t.Errorf("decision = %v, want %v", got, want)
+	}
+}
