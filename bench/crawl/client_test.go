@@ -118,7 +118,7 @@ func (c client) prepare(ctx context.Context, j job) *exec.Cmd {
 	cmd.Env = append(cmd.Env, j.env...)
 
 	if j.proxy != nil {
-		cmd.Env = append(cmd.Env, "https_proxy="+j.proxy.String(), "SSL_CERT_FILE="+j.caFile, "NODE_EXTRA_CA_CERTS="+j.caFile)
+		cmd.Env = append(cmd.Env, "https_proxy="+j.proxy.String(), "SSL_CERT_FILE="+j.caFile, "NODE_EXTRA_CA_CERTS="+j.caFile, "REQUESTS_CA_BUNDLE="+j.caFile)
 	}
 
 	return cmd

@@ -105,3 +105,15 @@ func (in *installation) run(ctx context.Context, args ...string) (string, error)
 
 	return string(out), nil
 }
+
+// output is like run, but fails the test if the command fails.
+func (in *installation) output(t *testing.T, args ...string) string {
+	t.Helper()
+
+	out, err := in.run(t.Context(), args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	return out
+}

@@ -27,7 +27,7 @@ const (
 	neighbourPages = 1_000_000
 )
 
-var caseTimeout = flag.Duration("crawl.timeout", 3*time.Minute, "time after which TestSoakCases stops a client, whose remaining pages are lost")
+var caseTimeout = flag.Duration("crawl.timeout", 3*time.Minute, "time after which a soak test stops a client, whose remaining pages are lost")
 
 // TestSoakCases runs CASE/CLIENT under `fairlead connect`, and prints a table of the results. The crawls mostly wait,
 // so -parallel may exceed the number of cores. $FAIRLEAD_BINARY selects the binary, and -v adds `fairlead sites HOST`.
