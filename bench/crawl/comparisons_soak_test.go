@@ -53,10 +53,10 @@ var refusalComparisons = []comparison{
 		name: "agent", origin: refusesUnder("/", http.StatusTooManyRequests), clients: reacting(3, "/items/{}"), concurrency: 1,
 		refusals: map[string]int{"status 429": 3},
 	},
-	// An account has no credit. The first POST has four attempts, and each later one is sent once.
+	// An account has no credit. The first POST has two attempts, and each later one is sent once.
 	{
 		name: "credit", origin: refusesUnder("/", http.StatusTooManyRequests), clients: reacting(3, "--post", "--key=example", "/v1/chat"), concurrency: 1,
-		refusals: map[string]int{"status 429": 3}, maxRequests: 4 + 1 + 1,
+		refusals: map[string]int{"status 429": 3}, maxRequests: 2 + 1 + 1,
 	},
 	{
 		name: "cursor", origin: serverCursor, clients: []client{{"requests", cursorBatches, []string{limiterPython, "testdata/cursor.py"}}},

@@ -74,3 +74,10 @@ func (s *Site) recordRefusal(o Outcome, now time.Time) {
 	s.finding.Status = o.Status
 	s.finding.refused = now
 }
+
+// recordForbidden counts a refusal that was delivered. It is the page's own only if the site serves others.
+func (s *Site) recordForbidden() {
+	if s.works() {
+		s.finding.Pages++
+	}
+}

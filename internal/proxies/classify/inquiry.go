@@ -166,7 +166,7 @@ func (t Ticket) Observe(attempt Attempt, now time.Time) Verdict {
 	}
 
 	if v.Concern == Page {
-		s.finding.Pages++
+		s.recordForbidden()
 		s.acquit(t.address)
 	}
 
@@ -252,7 +252,7 @@ func (t Ticket) nextStep(attempt *Attempt, limit bool, now time.Time) Verdict {
 	q := &attempt.Inquiry
 
 	controlDue := q.Refusals > 1
-	if limit {
+	if limit && s.works() {
 		controlDue = q.Refusals%controlEvery == controlEvery-1
 	}
 
@@ -357,9 +357,6 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 	k := attempt.kind()
 	h := &s.history[k]
-	temporary := k == explicit || k == unavailable
-
-	var leastWait time.Duration
 
 	// A refusal that pauses no lane must not be repeated in a tight loop.
 	retry := Verdict{Action: Retry}
@@ -367,28 +364,40 @@ func (s *Site) withoutControl(attempt *Attempt, now time.Time) Verdict {
 		retry.After = pace.Backoff(attempt.Elapsed) / 2
 	}
 
+	// Only a banned address is worth further attempts once those at a site that serves nothing have taken so long.
+	overdue := k.isTemporary() && !s.works() && attempt.Elapsed >= IdleAfter/2
+	needsAttempts := attempt.Inquiry.Refusals < blindAttempts && !overdue
+
 	switch {
 	case attempt.Evidence.Block, attempt.Evidence.Excused:
 		return retry
 	case recently(h.stuck, now) && !recently(h.passed, now):
 		return Verdict{Concern: Page}
-	case s.works() && (k == explicit || recently(h.passed, now)), attempt.Inquiry.Refusals < blindAttempts:
+	case s.works() && (k == explicit || recently(h.passed, now)), needsAttempts:
 		return retry
-	case k != forbidden && s.works() && !s.all.lastServed.After(now.Add(overtakeBy-attempt.Elapsed)):
-		leastWait = windowFor
-	case temporary && s.Shared, s.all.Pending() > 0 && !s.works():
-		leastWait = blindFor
-	case s.Shared, s.works():
-		leastWait = IdleAfter
-	}
-
-	if attempt.Elapsed < leastWait {
+	case attempt.Elapsed < s.leastBlindWait(attempt, now):
 		return retry
 	}
 
 	h.stuck = now
 
 	return s.giveUp(attempt, now)
+}
+
+// leastBlindWait returns for how long a request without a control is repeated, if nothing explains its refusal.
+func (s *Site) leastBlindWait(attempt *Attempt, now time.Time) time.Duration {
+	overtaken := s.all.lastServed.After(now.Add(overtakeBy - attempt.Elapsed))
+
+	switch k := attempt.kind(); {
+	case k != forbidden && s.works() && !overtaken:
+		return windowFor
+	case k.isTemporary() && s.Shared, s.all.Pending() > 0 && !s.works():
+		return blindFor
+	case s.Shared, s.works():
+		return IdleAfter
+	}
+
+	return 0
 }
 
 // giveUp delivers a refusal whose cause is unknown. It ends the pauses, so that later requests get the site's answer at

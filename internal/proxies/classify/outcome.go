@@ -61,3 +61,5 @@ func (o Outcome) kind() kind {
 
 	return unavailable
 }
+
+func (k kind) isTemporary() bool { return k == explicit || k == unavailable }

@@ -78,25 +78,32 @@ func TestExpiredLoginReachesItsClient(t *testing.T) {
 func TestRefusalWithoutAReasonToWaitIsDelivered(t *testing.T) {
 	for name, tt := range map[string]struct {
 		method, rest string
-		attempts     int
+		delay        time.Duration
+		// These bound the attempts of the first request, and of each later one.
+		first, later int
 	}{
-		"a refused User-Agent": {http.MethodGet, "\r\n", 4},
-		"no credit":            {http.MethodPost, "Authorization: Bearer k\r\n" + withBody, 1},
+		"a refused User-Agent": {http.MethodGet, "\r\n", 0, 4, 4},
+		"slow refusals":        {http.MethodGet, "\r\n", 800 * time.Millisecond, 3, 3},
+		"no credit":            {http.MethodPost, "Authorization: Bearer k\r\n" + withBody, 0, 2, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
-				s.addProxies(10, refusesAfter(0, http.StatusTooManyRequests, time.Hour), tenProxies...)
+				s.addProxies(10, func(w http.ResponseWriter, _ *http.Request, _ string) {
+					time.Sleep(tt.delay)
+					w.WriteHeader(http.StatusTooManyRequests)
+				}, tenProxies...)
 
-				for request := range 10 {
+				attempts := tt.first
+
+				for range 10 {
 					started := time.Now()
 					got, _ := s.do(anyProxy, tt.method, shop, tt.rest)
 
 					equal(t, "response", got, "429")
 					expectBetween(t, "time", time.Since(started), 0, promptly)
+					expectBetween(t, "attempts", len(s.takeVisits()), 1, attempts)
 
-					if attempts := len(s.takeVisits()); request > 0 {
-						expectBetween(t, "attempts", attempts, 1, tt.attempts)
-					}
+					attempts = tt.later
 				}
 			})
 		})

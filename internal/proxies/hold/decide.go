@@ -119,16 +119,19 @@ func (s *Site) isPersonal(r *Request) bool {
 // decidePersonal lets the client see one refusal before any request is held for it.
 func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 	k := s.longestStreak(r)
+	unpaid := !r.Reads && !s.ServesDirectory(r)
 
 	switch {
 	case s.passedStatus == r.Refusal.Status:
 	case k.isLasting(now):
 		return Decision{0, Lasting}
+	case k.delivered.IsZero() && unpaid:
+		return Decision{0, Unseen}
 	case k.delivered.IsZero():
 		return Decision{Prompt, Unseen}
 	case !k.ignored:
 		return Decision{max(k.delivered.Add(reactWithin).Sub(r.FirstSent), Prompt), Reacting}
-	case !r.Reads && !s.ServesDirectory(r):
+	case unpaid:
 		return Decision{0, Unpaid}
 	}
 
