@@ -98,7 +98,7 @@ func (a *Activities) healthChange(
 	ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth, withMessage bool,
 ) (now wire.AddonHealth, changed bool, err error) {
 	differs := func(now wire.AddonHealth) bool {
-		return now.Status != published.Status || withMessage && now.Message != published.Message
+		return now.Status != published.Status || now.Pods != published.Pods || withMessage && now.Message != published.Message
 	}
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {

@@ -36,7 +36,7 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 		Revision: preview.Revision,
 		Resolved: &addons.Resolved{Version: preview.Version, Digest: preview.Digest},
 		Plan:     &addons.Plan{Hash: preview.PlanHash},
-		Health:   &addons.Health{Status: addons.HealthStatus(preview.Health.Status)},
+		Health:   &addons.Health{Status: addons.HealthStatus(preview.Health.Status), Message: preview.Health.Message},
 	}
 	now.Fit() // truncate like the stored status
 	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview) || blockedChanged(a.Status.Phase, observed) ||
@@ -47,6 +47,8 @@ func differs(a *addons.Addon, observed *look.Look) bool {
 type statusSummary struct {
 	revision, version, digest, plan string
 	health                          addons.HealthStatus
+	// assumed is true if some objects of a healthy add-on are only assumed to be.
+	assumed bool
 }
 
 func summarizeStatus(s *addons.AddonStatus) statusSummary {
@@ -59,6 +61,7 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 	}
 	if s.Health != nil {
 		summary.health = s.Health.Status
+		summary.assumed = isHealthy(s) && s.Health.Message != ""
 	}
 	return summary
 }

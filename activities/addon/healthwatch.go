@@ -41,7 +41,9 @@ type healthPeriod struct {
 type healthPoll struct {
 	running      atomic.Bool
 	started, due time.Time
-	inventory    kept.Inventory
+	// changed is when the watches last reported a change of a Progressing add-on, or zero.
+	changed   time.Time
+	inventory kept.Inventory
 	// checked holds the versions that the watches had before the last check. It is zero if they lacked one, or the
 	// check failed.
 	checked healthKey
@@ -124,6 +126,12 @@ func (a *Activities) dueHealthCheck(o *addons.Addon, p *healthPoll, messages *ra
 	due := !time.Now().Before(p.due) && (!p.watchedAndOld() || messages.Allow())
 	changed := p.checked != (healthKey{}) && a.watchedHealthKey(o, p.inventory) != p.checked
 
+	// A change can bring new pods, which will fail without changing their workload again.
+	if changed && o.Status.Health.Status == addons.HealthProgressing {
+		p.changed = time.Now()
+		p.due = time.Now().Add(min(time.Until(p.due), messageDelay))
+	}
+
 	if !due && !changed {
 		return nil
 	}
@@ -171,7 +179,7 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	}
 	age := time.Since(p.started)
 	if due {
-		delay := age / 2
+		delay := min(age/2, max(time.Since(p.changed)/2, messageDelay))
 		if p.checked == (healthKey{}) { // no watch reports a change
 			delay = min(delay, time.Minute)
 		}
@@ -179,7 +187,9 @@ func (a *Activities) checkHealth(ctx context.Context, o *addons.Addon, p *health
 	}
 	published := healthOf(*o.Status.Health)
 	withMessage := due && age >= messageDelay
-	if !withMessage && a.hasHealthStatus(ctx, o, p.inventory, published.Status) {
+
+	// The cheap check does not show whether starting pods are still the only cause.
+	if !withMessage && o.Status.Health.Pods != addons.PodsStarting && a.hasHealthStatus(ctx, o, p.inventory, published.Status) {
 		return nil
 	}
 	_, changed, err := a.healthChange(ctx, o, p.inventory, published, withMessage)

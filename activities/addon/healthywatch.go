@@ -13,16 +13,16 @@ import (
 
 // This file finds the failure of a healthy add-on. Any one object can prove it, so only changed objects are read.
 
-// recheckAfter is when a changed object is read once more. A pod that never starts does not change its workload again,
-// so this must exceed the five minutes that package health allows for the start.
-const recheckAfter = 6 * time.Minute
+// A changed object is read again after recheckAfter, and a workload also after recheckPodsAfter. A pod that never starts
+// does not change its workload again, so these exceed the grace periods of package workload for a start and for an error.
+const recheckAfter, recheckPodsAfter = 6 * time.Minute, 45 * time.Second
 
 // objectCheck records the last check of one object.
 type objectCheck struct {
 	// version is the resourceVersion that the watch had before the check, or "".
 	version string
-	// again is when the object is due without a change, or zero.
-	again time.Time
+	// changed is when that version was first seen, or zero. at is the time of the check.
+	changed, at time.Time
 }
 
 func (a *Activities) healthyCheckDue(p *healthPoll) bool {
@@ -35,13 +35,16 @@ func (a *Activities) healthyCheckDue(p *healthPoll) bool {
 
 func (a *Activities) objectDue(p *healthPoll, id manifest.ID) bool {
 	last, checked := p.objects[id]
-	expired := !last.again.IsZero() && time.Now().After(last.again)
+	passed := func(delay time.Duration) bool {
+		return last.at.Sub(last.changed) < delay && time.Since(last.changed) >= delay
+	}
+	expired := passed(recheckAfter) || id.Group == "apps" && passed(recheckPodsAfter)
 
 	return !checked || expired || last.version != a.Drift.version(id)
 }
 
-// checkHealthy signals the workflow if an object that is due is not healthy. After a signal or an error, all objects
-// are due again after a growing delay, so the signal repeats until the status shows the failure.
+// checkHealthy signals the workflow if an object that is due is not healthy, or a pod runs an input in status.unrun. After
+// a signal or an error, all objects are due again after a growing delay, so the signal repeats until the status changes.
 func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healthPoll) error {
 	var status addons.HealthStatus
 
@@ -50,7 +53,8 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 		status, err = a.Look.Progress(ctx, a.takeDueObjects(p))
 	}
 
-	if err == nil && status == addons.HealthHealthy {
+	healthy := err == nil && status == addons.HealthHealthy
+	if healthy && !a.endUnrunThatRan(ctx, slices.Clone(o.Status.Unrun)) {
 		p.retryDelay = 0
 		return nil
 	}
@@ -61,6 +65,10 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 
 	if err != nil {
 		return err
+	}
+
+	if healthy {
+		return a.Workflows.AddonChanged(ctx, addonRef(o)) // Claim updates status.unrun
 	}
 
 	return a.signalHealth(ctx, o)
@@ -78,9 +86,9 @@ func (a *Activities) takeDueObjects(p *healthPoll) (due kept.Inventory) {
 			continue
 		}
 
-		check := objectCheck{version: a.Drift.version(o.ID)}
+		check := objectCheck{version: a.Drift.version(o.ID), changed: p.objects[o.ID].changed, at: time.Now()}
 		if check.version != p.objects[o.ID].version {
-			check.again = time.Now().Add(recheckAfter)
+			check.changed = check.at
 		}
 
 		p.objects[o.ID] = check

@@ -172,11 +172,13 @@ func isHealthy(s *addons.AddonStatus) bool {
 func trackHealthySince(s *addons.AddonStatus, now time.Time) {
 	current := s.CurrentRelease()
 	replacing := s.Sync != nil && s.Sync.Lifecycle != "" && s.Sync.Lifecycle != wire.LifecyclePrune
-	healthy := current != nil && isRunning(s, current) && isHealthy(s) && !replacing && s.Phase != addons.PhaseSuspended
+
+	soaks := isHealthy(s) || s.Health != nil && s.Health.Pods == addons.PodsStarting
+	healthy := current != nil && isRunning(s, current) && soaks && !replacing && s.Phase != addons.PhaseSuspended
 	for i := range s.Releases {
 		if r := &s.Releases[i]; r != current || !healthy {
 			r.HealthySince = nil
-		} else if r.HealthySince == nil {
+		} else if r.HealthySince == nil && isHealthy(s) {
 			r.HealthySince = toTime(now)
 		}
 	}

@@ -139,7 +139,7 @@ func countsOf(c plan.Counts) wire.AddonCounts {
 }
 
 func healthOf(h addons.Health) wire.AddonHealth {
-	return wire.AddonHealth{Status: string(h.Status), Message: h.Message}
+	return wire.AddonHealth{Status: string(h.Status), Message: h.Message, Pods: string(h.Pods)}
 }
 
 func wireHook(event manifest.Event, h manifest.Hook) wire.AddonHook {

@@ -70,6 +70,11 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	}
 	rollout.RecordProvenance(o, &status, a.Now())
 	a.recordForFollowers(ctx, o, &status, in.Render)
+
+	if err := a.recordUnrun(ctx, o, &status); err != nil {
+		return err
+	}
+
 	// Save the release history, which outlives the Addon, before writing the status. Once the status is stored, a
 	// retry of Publish skips this function.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {

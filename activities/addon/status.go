@@ -50,7 +50,7 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 		s.Rollback = new(addons.RollbackStatus(w.Rollback))
 	}
 	if w.Health.Status != "" {
-		s.Health = &addons.Health{Status: addons.HealthStatus(w.Health.Status), Message: w.Health.Message}
+		s.Health = &addons.Health{Status: addons.HealthStatus(w.Health.Status), Message: w.Health.Message, Pods: addons.PodsCause(w.Health.Pods)}
 	}
 	return s
 }
@@ -123,7 +123,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		w.Rollback = wire.AddonRollback(*s.Rollback)
 	}
 	if s.Health != nil {
-		w.Health = wire.AddonHealth{Status: string(s.Health.Status), Message: s.Health.Message}
+		w.Health = healthOf(*s.Health)
 	}
 	if s.NextTry != nil {
 		w.NextTry = s.NextTry.UTC()

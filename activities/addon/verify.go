@@ -2,16 +2,22 @@ package addon
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/wait"
 
+	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -24,7 +30,7 @@ const (
 
 // VerifyUpgrade waits until the objects are healthy, and returns their health. If they include workloads, they
 // must stay healthy for stableFor, even if that extends past in.Deadline. An unhealthy result is returned only
-// once the deadline has passed.
+// once the deadline has passed, and the rollout has stalled.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -41,24 +47,80 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
-	var health addons.Health
+	var state addons.Health
+
+	stalled := false
 	unhealthyAt := a.Now()
 	err = wait.PollUntilContextCancel(ctx, verifyEvery, true, func(ctx context.Context) (done bool, err error) {
-		if health, err = a.Look.Health(ctx, inventory, secrets); err != nil {
+		state, err = a.Look.Health(ctx, inventory, secrets)
+		if err != nil {
 			return false, err
 		}
-		report(string(health.Status) + " " + health.Message)
-		if health.Status == addons.HealthHealthy {
+		report(string(state.Status) + " " + state.Message)
+
+		if state.Status == addons.HealthHealthy {
 			return !hasWorkloads(inventory) || a.Now().Sub(unhealthyAt) >= stableFor, nil
 		}
 		unhealthyAt = a.Now()
-		return !unhealthyAt.Before(in.Deadline), nil
+		if unhealthyAt.Before(in.Deadline) {
+			return false, nil
+		}
+
+		// A rollout that has just finished no longer advances either, so the next poll confirms the verdict.
+		stalledBefore := stalled
+		stalled, err = a.hasStalled(ctx, inventory, in.Deadline, o.Spec.RollbackAfter())
+
+		return stalled && stalledBefore, safeError(secrets, err)
 	})
 	// A freeze would delay the rollback, and the release may recover meanwhile. The check is repeated afterwards.
-	if err == nil && health.Status != addons.HealthHealthy {
+	if err == nil && state.Status != addons.HealthHealthy {
 		err = a.refuseIfFrozen(ctx, o)
 	}
-	return healthOf(health), err
+
+	return healthOf(state), err
+}
+
+// hasStalled reports whether no unfinished rollout has advanced within timeout. If only a pod that failed before the
+// upgrade is in the way, it returns an error instead, so that the sync is retried and not rolled back.
+func (a *Activities) hasStalled(ctx context.Context, inventory kept.Inventory, deadline time.Time, timeout time.Duration) (bool, error) {
+	var (
+		blocked string
+		failing bool
+	)
+
+	for _, o := range inventory {
+		if o.ID.Group != "apps" || o.Leftover {
+			continue
+		}
+
+		live, all, err := workload.Read(ctx, a.Look.Cluster.Client, o.ID.Kind, o.ID.Namespace, o.ID.Name)
+		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+			continue
+		} else if err != nil {
+			return false, err
+		}
+
+		pods := workload.Count(live, all, a.Now())
+		if a.Now().Sub(pods.Progress) < timeout && isRollingOut(live) {
+			return false, nil
+		}
+
+		failing = failing || len(pods.Current[workload.Failing]) > 0
+
+		if pods.Blocked != "" && pods.BlockedSince.Before(deadline.Add(-timeout)) {
+			blocked = fmt.Sprintf("%s: %s", o.ID, pods.Blocked)
+		}
+	}
+
+	if blocked != "" && !failing {
+		return false, permanent{errors.New(blocked)}
+	}
+
+	return true, nil
+}
+
+func isRollingOut(live *unstructured.Unstructured) bool {
+	return health.Judge(live).Status == addons.HealthProgressing
 }
 
 func hasWorkloads(inventory kept.Inventory) bool {

@@ -2,12 +2,18 @@ package addoncli
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/triage"
 )
+
+var healthStatuses = []string{"healthy", "progressing", "degraded", "missing", "unknown"}
 
 func (c commands) list() *cobra.Command {
 	o := cli.Text
@@ -15,17 +21,26 @@ func (c commands) list() *cobra.Command {
 		Use:     "list",
 		Aliases: []string{"ls"},
 		Short:   "List add-ons and their pending changes",
-		Long: `Lists the add-ons. REVISION is the one that is running. PENDING is the change that is not applied yet,
-and WAITING is what it waits for. NEWER is the latest chart version, as of the last hourly check.`,
+		Long: `Lists the add-ons, starting with those that are down. REVISION is the one that is running. PENDING is the change that is
+not applied yet, and WAITING is what it waits for. NEWER is the latest chart version, as of the last hourly check.`,
 		Example: `  fairlead addon list
+  fairlead addon list --health degraded
   fairlead addon list -o json`,
 		Args: cobra.NoArgs,
 	}
+	health := cmd.Flags().String("health", "", "list only the add-ons with this `status`: "+strings.Join(healthStatuses, ", "))
+
 	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+		if *health != "" && !slices.Contains(healthStatuses, strings.ToLower(*health)) {
+			return fmt.Errorf("--health %q: use one of %s", *health, strings.Join(healthStatuses, ", "))
+		}
+
 		all, err := api.Addons(ctx)
 		if err != nil {
 			return err
 		}
+
+		all = triage.Addons(all, *health)
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), struct {
 				Addons []client.Addon `json:"addons"`

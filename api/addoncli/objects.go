@@ -14,6 +14,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/triage"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -66,6 +67,10 @@ func printObjects(w io.Writer, o cli.Output, all []client.ObjectHealth) error {
 	t := cli.NewTable(w, "OBJECT", "NAMESPACE", "HEALTH", "MESSAGE")
 	for _, h := range all {
 		t.Row(sanitize(strings.ToLower(h.Kind)+"/"+h.Name), h.Namespace, h.Health, oneLine(h.Message))
+
+		for _, pod := range triage.FailingPods(h) {
+			t.Row(sanitize("  pod/"+pod.Name), pod.Namespace, pod.Health, oneLine(pod.Message))
+		}
 	}
 	return t.Flush()
 }

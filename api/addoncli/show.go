@@ -54,7 +54,7 @@ func summarizePlan(c client.AddonCounts) string {
 // such an add-on may still be unhealthy.
 func statusLine(a client.Addon) string {
 	message := a.Message
-	if a.Phase == phaseSynced && a.HealthMessage != "" {
+	if (a.Phase == phaseSynced || a.Health == "Degraded") && a.HealthMessage != "" {
 		message += "; " + a.HealthMessage
 	}
 	return sanitize(strings.Join(strings.Fields(message), " "))

@@ -1271,6 +1271,8 @@ components:
               healthySince: {type: string, format: date-time, description: Set for the running release.}
               healthySeconds: {type: integer, description: Set for a release that an upgrade replaced.}
               current: {type: boolean, description: The release is running and matches its definition.}
+        unrun: {type: array, items: {type: object}, description: "The Addon's status.unrun. Absent in a report from 0.7.0 or earlier."}
+        assumed: {type: string, description: A message that names the kinds whose health is only assumed.}
         rendered: {type: object, description: "The Addon's status.rendered, in the format of content. Absent in a report from 0.5.0 or earlier."}
         content:
           type: object

@@ -687,7 +687,8 @@ spec:
               removeKubectlFields:
                 description: |-
                   removeKubectlFields treats a field that was added with kubectl as drift, and removes it. Replicas, the fields in
-                  ignoreDifferences and those of controllers are retained. By default, such a field is only reported.
+                  ignoreDifferences and those of controllers are retained. By default, such a field is only reported. A field that a
+                  chart's hook sets with kubectl is removed too, unless it is in ignoreDifferences.
                 type: boolean
               replacePolicy:
                 default: Never
@@ -1317,8 +1318,17 @@ spec:
                 description: health is the aggregate health of the applied objects.
                 properties:
                   message:
-                    description: message names the objects that are not healthy.
+                    description: message names the objects that are not healthy. If
+                      all are, it names the kinds whose health is only assumed.
                     maxLength: 1024
+                    type: string
+                  pods:
+                    description: |-
+                      pods is Starting if a release that has been healthy only waits for pods to start, which restarts no soak. It is
+                      Failing if pods make a workload Degraded.
+                    enum:
+                    - Starting
+                    - Failing
                     type: string
                   status:
                     description: status is the health of the least healthy object.
@@ -2196,6 +2206,44 @@ spec:
                 required:
                 - result
                 type: object
+              unrun:
+                description: |-
+                  unrun lists the changed inputs of workloads that no pod ran when their release became healthy. For the clusters
+                  that follow this one, such an input starts to soak when a pod does.
+                items:
+                  description: UnrunInput is a period in which no pod of a workload
+                    ran a changed input.
+                  properties:
+                    from:
+                      description: from is when the add-on was given the change.
+                      format: date-time
+                      type: string
+                    input:
+                      description: input is a ConfigMap or Secret in the same form.
+                        For the pod template, it equals workload.
+                      maxLength: 320
+                      type: string
+                    namespace:
+                      description: namespace is that of the workload.
+                      maxLength: 63
+                      type: string
+                    until:
+                      description: until is when a pod with the input was first seen
+                        serving, or the input was removed.
+                      format: date-time
+                      type: string
+                    workload:
+                      description: workload is a kind and a name, such as Deployment/web.
+                      maxLength: 320
+                      type: string
+                  required:
+                  - input
+                  - namespace
+                  - workload
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
               warning:
                 description: |-
                   warning lists problems that did not prevent the last sync, such as unknown fields or

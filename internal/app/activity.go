@@ -114,7 +114,7 @@ func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 		Objects:   r.observedObjects(),
 		State:     client.ObjectKey{Namespace: r.addons.system, Name: r.manager.electionID() + "-alerts"},
 		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: r.consoleURL(), TemporalUI: r.temporalUI(),
-		Start: signaller.Notify, Now: time.Now, Log: r.log,
+		Cluster: r.console.ClusterName, Start: signaller.Notify, Now: time.Now, Log: r.log,
 	}
 	if r.stateDir != "" {
 		m.ListReceivers = r.receivers().Names
@@ -128,6 +128,7 @@ func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 func (r *runner) sender() *notify.Sender {
 	return &notify.Sender{
 		Secrets: r.live, Namespace: r.addons.system, Temporal: r.temporal, Record: r.timelineStore().Append, Now: time.Now, Log: r.log,
+		Cluster:   r.console.ClusterName,
 		Removable: func(name string) bool { return r.stateDir != "" && !slices.Contains(r.notify.receivers, name) },
 	}
 }

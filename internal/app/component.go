@@ -45,7 +45,7 @@ func Starter(f *pflag.FlagSet) *Component {
 	s.manager.addElectionFlags(f)
 	s.addons.addSystemFlag(f)
 	s.notify.addFlags(f)
-	s.console.addTemporalUIFlag(f)
+	s.console.addSharedFlags(f)
 	f.DurationVar(&s.retention, "temporal-retention", 0,
 		"raise the Temporal namespace's retention to this `duration`, and delete its oldest closed runs beyond a fixed number; only for a namespace that nothing else uses (default: neither)")
 

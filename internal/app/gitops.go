@@ -30,7 +30,7 @@ import (
 
 // ConsoleSettings configures the web console and its catalog.
 type ConsoleSettings struct {
-	CatalogFile, TemporalUI string
+	CatalogFile, TemporalUI, ClusterName string
 	// GatewayURL is the proxy URL of crawlers, without a login, if it is known.
 	GatewayURL string
 	// LoginCode, if set, enables a single-use sign-in link. The browser that opens the link is signed in to the
@@ -45,11 +45,13 @@ type ConsoleSettings struct {
 // AddFlags registers the console's flags on f.
 func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.CatalogFile, "catalog", "", "YAML `file` of additional catalog entries; changes take effect immediately")
-	s.addTemporalUIFlag(f)
+	s.addSharedFlags(f)
 	s.oidc.AddFlags(f)
 }
 
-func (s *ConsoleSettings) addTemporalUIFlag(f *pflag.FlagSet) {
+// addSharedFlags registers the flags that the starter needs too, for its notifications.
+func (s *ConsoleSettings) addSharedFlags(f *pflag.FlagSet) {
+	f.StringVar(&s.ClusterName, "cluster-name", "", "`name` of this cluster, for the console's header and notifications")
 	f.StringVar(&s.TemporalUI, "temporal-ui-url", "", "`URL` at which people open the Temporal UI, for links to workflows")
 }
 
@@ -74,9 +76,9 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 	return console.New(console.Options{
 		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
 		Local: r.gatewayOptions.APIURL != "", GatewayCA: ca, NoProxies: !r.manager.managesProxies(),
-		TemporalUI: r.temporalUI(),
-		LastRun:    func(ctx context.Context, id string) (string, string) { return lastrun.Find(ctx, r.temporal, id) },
-		LoginCode:  s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
+		TemporalUI: r.temporalUI(), ClusterName: s.ClusterName,
+		LastRun:   func(ctx context.Context, id string) (string, string) { return lastrun.Find(ctx, r.temporal, id) },
+		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
 	})
 }
 

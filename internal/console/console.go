@@ -38,6 +38,8 @@ type Options struct {
 	Cluster client.Reader
 	// Namespaces limits the pools that are shown. Empty means all.
 	Namespaces []string
+	// ClusterName is shown in the header, if it is set.
+	ClusterName string
 	// TemporalUI links workflows. Its zero value hides the links.
 	TemporalUI temporalui.UI
 	// Local is true if this process also runs the gateway. GatewayCA is then the chain of its CA, in DER.

@@ -63,6 +63,7 @@ func (d *Direct) Check(ctx context.Context) error {
 		return nil
 	}
 	m.Live, m.State, m.Receivers, m.ConsoleURL, m.Now = d.Live, d.State, receivers, consoleURL, d.Sender.Now
+	m.Cluster = d.Sender.Cluster
 	m.Start = func(_ context.Context, delivery wire.Delivery) error {
 		m.state.Outbox = append(m.state.Outbox, undelivered{Delivery: delivery})
 		return nil
@@ -135,7 +136,7 @@ func (d *Direct) attempt(ctx context.Context, name string, queue []undelivered) 
 func (s *Sender) Test(ctx context.Context, receivers []string, consoleURL, who string) []api.NotificationTest {
 	n := wire.Notification{
 		ID: rand.Text(), Type: testType, Time: s.Now().UTC().Truncate(time.Second), Kind: attention.KindComponent, Name: "api",
-		Message: "requested by " + who, URL: strings.TrimRight(consoleURL, "/") + "/",
+		Message: "requested by " + who, URL: strings.TrimRight(consoleURL, "/") + "/", Cluster: s.Cluster,
 	}
 	results := make([]api.NotificationTest, len(receivers))
 	var attempts sync.WaitGroup

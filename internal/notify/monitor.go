@@ -44,6 +44,7 @@ type Monitor struct {
 	Receivers []string
 	// ListReceivers, if set, replaces Receivers at each check.
 	ListReceivers func(context.Context) ([]string, error)
+	Cluster       string
 	ConsoleURL    string
 	TemporalUI    temporalui.UI
 	// Start starts a delivery. It must be idempotent: a delivery that was already started is ignored.
@@ -175,7 +176,7 @@ func (m *Monitor) announce(ctx context.Context, c change) error {
 		ID:   fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, m.stored.UID, m.state.Sequence, key, c.Active, c.Episode))),
 		Type: c.Type, Resolved: !c.Active, Time: m.Now().UTC().Truncate(time.Second), Kind: c.Kind, Namespace: c.Namespace, Name: c.Name,
 		Message: messageOf(c.Finding), URL: strings.TrimRight(m.ConsoleURL, "/") + c.Item(c.Finding).Page,
-		Workflow: c.Operation, WorkflowURL: m.TemporalUI.Workflow(c.Operation, ""),
+		Cluster: m.Cluster, Workflow: c.Operation, WorkflowURL: m.TemporalUI.Workflow(c.Operation, ""),
 	}
 	for _, receiver := range m.Receivers {
 		if err := m.Start(ctx, wire.Delivery{Receiver: receiver, Notification: n, After: m.last[c.Subject]}); err != nil {

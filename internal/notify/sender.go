@@ -38,6 +38,8 @@ type Sender struct {
 	// corrected Secret.
 	Secrets   client.Reader
 	Namespace string
+	// Cluster names the cluster in a test, and in the notifications of Direct.
+	Cluster string
 	// Removable, if set, reports whether a receiver without a Secret was removed, so that its deliveries end.
 	Removable func(name string) bool
 	Temporal  temporalclient.Client

@@ -51,6 +51,11 @@ func slackMessageOf(group ...wire.Notification) slackMessage {
 		}
 		name := strings.TrimPrefix(n.Namespace+"/"+n.Name, "/")
 		part := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, escapeSlack(name))
+
+		if n.Cluster != "" {
+			part = "`" + escapeSlack(n.Cluster) + "` " + part
+		}
+
 		if n.Message != "" {
 			part += "```\n" + escapeSlack(n.Message) + "\n```\n"
 		}

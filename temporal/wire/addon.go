@@ -234,6 +234,11 @@ type AddonSets struct {
 type AddonHealth struct {
 	Status  string `json:"status,omitempty"`
 	Message string `json:"message,omitempty"`
+	// Pods is status.health.pods. The workflow only passes it on.
+	Pods string `json:"pods,omitempty"`
+	// PendingUntil is set if ActivityAddonVerify has no verdict yet. It is the deadline in Unix seconds, which moves
+	// while the rollout advances.
+	PendingUntil int64 `json:"pendingUntil,omitempty"`
 }
 
 // AddonSync is the progress of an unfinished sync. Steps recorded here are not repeated.

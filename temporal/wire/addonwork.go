@@ -224,6 +224,8 @@ type AddonVerifyInput struct {
 	Addon     AddonRef  `json:"addon"`
 	Inventory string    `json:"inventory"`
 	Deadline  time.Time `json:"deadline"`
+	// Shown, if set, is the health in the Addon's status. The activity may then return early, with PendingUntil.
+	Shown *AddonHealth `json:"shown,omitempty"`
 }
 
 // AddonTestInput is the input of ActivityAddonTest, which runs the test hooks of the applied release.

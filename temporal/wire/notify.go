@@ -22,6 +22,8 @@ type Notification struct {
 	Namespace string    `json:"namespace,omitempty"`
 	Name      string    `json:"name"`
 	Message   string    `json:"message"`
+	// Cluster is the value of --cluster-name.
+	Cluster string `json:"cluster,omitempty"`
 	// URL is the object's page in the console.
 	URL string `json:"url"`
 	// Workflow is the ID of the operation that the alert is about, if any. WorkflowURL is its page in the Temporal

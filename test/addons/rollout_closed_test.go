@@ -25,14 +25,24 @@ func TestASecondFailureDoesNotHideAWorkaround(t *testing.T) {
 	playSettings(t, 600056, 600057)
 }
 
+// In these sequences, staging's pod does not get every change. There is one for each podPolicy.
+func TestAChangeThatNeverRanIsUntested(t *testing.T) {
+	t.Parallel()
+	playSettings(t, 0, 3, (*settingsRun).idleWorkload)
+}
+
 // tally counts the commits that changed what production should run, and the questions to a person.
 type tally struct{ changes, questions, needless int }
 
 // playSettings runs the sequences whose seeds are in [from, to).
-func playSettings(t *testing.T, from, to uint64) (sum tally) {
+func playSettings(t *testing.T, from, to uint64, variants ...func(*settingsRun, uint64)) (sum tally) {
 	for seed := from; seed < to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSettingsRun(t, seed, &sum)
+			for _, vary := range variants {
+				vary(s, seed)
+			}
+
 			for range sequenceSteps {
 				s.step()
 			}
@@ -102,6 +112,17 @@ func newSettingsRun(t *testing.T, seed uint64, sum *tally) *settingsRun {
 	s.note("remediation: %t, approveUntested: %t", s.remediation, s.approveUntested)
 
 	return s
+}
+
+// idleWorkload gives staging a workload that does not run every change, and sets approveUntested.
+func (s *settingsRun) idleWorkload(seed uint64) {
+	s.pair.staging.policy = []podPolicy{onTemplateChange, onDelete, noPod}[seed%3]
+	s.pair.staging.describe = s.settingsInEffect
+	s.approveUntested = true
+
+	g := s.pair.production.gitSync()
+	g.Spec.ApproveUntested = true
+	s.pair.production.must(s.pair.production.Client.Update(s.Context(), g))
 }
 
 func (s *settingsRun) productionIsIdle() bool {
@@ -243,6 +264,11 @@ func (s *settingsRun) await(soaks float64) {
 	s.pair.staging.autoscales = s.random.IntN(3) == 0
 	s.pass(soaks)
 	s.check(s.ranUnasked())
+
+	if s.pair.staging.policy != onEveryChange && s.random.IntN(4) == 0 {
+		s.note("%s: staging's pod is restarted", s.now().Format(time.TimeOnly))
+		s.pair.staging.restartPod()
+	}
 
 	// Both clusters poll, and the soak ends, within two and a half soak times.
 	if soaks >= 2.5 {

@@ -39,6 +39,15 @@ func TestSoakPromotionFailsClosed(t *testing.T) {
 	}
 }
 
+// TestSoakPromotionNeedsARun is TestSoakPromotionFailsClosed with workloads that do not run every change.
+func TestSoakPromotionNeedsARun(t *testing.T) {
+	first, err := strconv.ParseUint(cmp.Or(os.Getenv("FIRST_SEED"), "0"), 10, 64)
+	env{T: t}.must(err)
+
+	sum := playSettings(t, first, first+300, (*settingsRun).idleWorkload)
+	t.Logf("%d changes, %d questions, %d of them needless", sum.changes, sum.questions, sum.needless)
+}
+
 // A report of 0.5.0 is judged by its sources. The sequences must be hard enough to make that fail often.
 func TestSoakSequencesDefeatSources(t *testing.T) {
 	const sequences = 32

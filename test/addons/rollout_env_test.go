@@ -52,6 +52,9 @@ type stage struct {
 	binary    string
 	arguments map[string][]string
 	running   map[string]*exec.Cmd
+	plane     *controlplane.ControlPlane
+	// stopSimulating leaves the statuses of workloads to real controllers.
+	stopSimulating func()
 
 	mu sync.Mutex
 	// broken names the Deployments whose pods are down.
@@ -156,8 +159,13 @@ func newStage(t *testing.T, binary, sweep string) *stage {
   - {name: olga, sha256: "%x", scopes: [operator]}
 `, sha256.Sum256([]byte(readToken)), sha256.Sum256([]byte(operatorToken))), 0o600))
 	s.must(os.WriteFile(filepath.Join(s.home, "token"), []byte(operatorToken), 0o600))
+
+	simulating, stop := context.WithCancel(t.Context())
+	s.stopSimulating = stop
+	s.plane = plane
+
 	var node sync.WaitGroup
-	node.Go(func() { wait.UntilWithContext(t.Context(), s.simulate, 200*time.Millisecond) })
+	node.Go(func() { wait.UntilWithContext(simulating, s.simulate, 200*time.Millisecond) })
 	t.Cleanup(node.Wait)
 	for component := range s.arguments {
 		s.launch(component)

@@ -37,6 +37,7 @@ spec:
       containers:
         - name: web
           image: {{ $v.host }}/app:{{ $v.tag }}
+          envFrom: [{configMapRef: {name: conf}}]
           args:
             - --id={{ $v.site }}
             - {{ if eq $v.quietFirst "true" }}--quiet{{ else }}--log{{ end }}

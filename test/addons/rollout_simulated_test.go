@@ -20,6 +20,7 @@ import (
 
 	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/addon/charts"
+	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
@@ -164,6 +165,9 @@ type simulated struct {
 	planned       source.Rendered
 	plannedDigest string
 	ran           []tagRun
+	// policy says when the pod gets the applied render. inPod is the render with which it started.
+	policy         podPolicy
+	applied, inPod manifest.Set
 	// sourcesOnly makes the report like that of 0.5.0.
 	sourcesOnly bool
 	// autoscales makes the workload's status change in each step, so that the status is written again. It remains healthy.
@@ -189,7 +193,7 @@ func newSimulated(t *testing.T, clock *clocktesting.FakePassiveClock, g *addons.
 	}
 	c.Activities = &addon.Activities{
 		Client: objects, Store: store, System: "system", Log: localtest.Quiet(), Now: clock.Now,
-		Look: &look.Looker{Sources: sources, Neighbours: &neighbour.Directory{Live: objects, Cache: objects, Store: store}},
+		Look: &look.Looker{Sources: sources, Cluster: &cluster.Cluster{Client: objects}, Neighbours: &neighbour.Directory{Live: objects, Cache: objects, Store: store}},
 	}
 	c.syncer = gitsync.New(objects, &checkout.Source{Git: sources.Git, Secrets: objects})
 	c.syncer.Clock = clock
@@ -333,6 +337,7 @@ func (c *simulated) rollBack(to wire.AddonRollback) {
 
 // start runs a render, and reports whether it is healthy.
 func (c *simulated) start(set manifest.Set) bool {
+	c.runPods(set, c.policy)
 	tag, healthy := c.describe(set)
 	c.ran = append(c.ran, tagRun{tag: tag, healthy: healthy, from: c.Now(), to: c.Now()})
 	return healthy

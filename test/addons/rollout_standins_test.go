@@ -48,7 +48,7 @@ func (emptyCluster) Chart(ctx context.Context, archive []byte, req render.Reques
 
 // memory stands in for an API server that has one client. Any other method panics.
 type memory struct {
-	client.Client
+	client.WithWatch
 
 	objects map[string]client.Object
 }
@@ -89,6 +89,10 @@ func (m *memory) Update(_ context.Context, o client.Object, _ ...client.UpdateOp
 	}
 	m.objects[key], _ = o.DeepCopyObject().(client.Object)
 	return nil
+}
+
+func (m *memory) Patch(ctx context.Context, o client.Object, _ client.Patch, _ ...client.PatchOption) error {
+	return m.Update(ctx, o)
 }
 
 func (m *memory) Delete(_ context.Context, o client.Object, _ ...client.DeleteOption) error {

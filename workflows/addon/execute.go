@@ -131,7 +131,7 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 }
 
 func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
-	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: r.state.inventory(), Deadline: s.Until}
+	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: r.state.inventory(), Deadline: s.Until, Shown: &r.state.Stored.Health}
 	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", s.Until.Format(time.TimeOnly))
 	window := max(s.Until.Sub(workflow.Now(ctx)), 0) + applyWindow
 	var health wire.AddonHealth
@@ -139,6 +139,16 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 		r.state.Work.Inconclusive = true
 		return r.handleFailure(ctx, err, claim)
 	}
+
+	// An outage or a later deadline is published before the wait continues.
+	if health.PendingUntil != 0 {
+		r.state.Sync.HealthyBy = health.PendingUntil
+		health.PendingUntil = 0
+		r.state.Work.Interim = &health
+
+		return nil
+	}
+
 	if health.Status != wire.Healthy {
 		r.recordFailure(ctx, fmt.Sprintf("not healthy within %s: %s", claim.RollbackAfter, joined(health.Status, health.Message)), claim)
 		return nil

@@ -64,11 +64,16 @@ func (s *State) nextToVerify(c wire.AddonClaim, now time.Time) Step {
 		return Step{Kind: Begin, Sync: &next}
 	}
 	deadline := time.Unix(s.Sync.HealthyBy, 0).UTC()
-	if s.Stored.Sync.HealthyBy != s.Sync.HealthyBy {
+	interim := s.Work.Interim
+	unpublished := interim != nil && (interim.Status != s.Stored.Health.Status || interim.Pods != s.Stored.Health.Pods)
+
+	if s.Stored.Sync.HealthyBy != s.Sync.HealthyBy || unpublished {
 		message := fmt.Sprintf("waiting for %s to become healthy; rolling back to revision %d at %s otherwise",
 			s.Work.Preview.Revision, c.LastHealthy, deadline.Format(time.RFC3339))
 		status := s.planned(c, wire.AddonSyncing, message)
-		if a := s.Work.Applied; a != nil {
+		if interim != nil {
+			status.Health = healthOf(*interim)
+		} else if a := s.Work.Applied; a != nil {
 			status.Health = healthOf(a.Health)
 		}
 		return publishOr(*s, status, Step{Kind: Park})

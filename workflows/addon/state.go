@@ -97,6 +97,8 @@ type Work struct {
 	// Verified is the result of the health check after an upgrade. It is set only if the add-on became healthy
 	// before the deadline for an automatic rollback.
 	Verified *wire.AddonHealth `json:"verified,omitempty"`
+	// Interim is the latest health that this check has reported before its verdict.
+	Interim *wire.AddonHealth `json:"interim,omitempty"`
 	// Tested is the result of the release's tests.
 	Tested *wire.AddonTested `json:"tested,omitempty"`
 	// Ejected is true once the add-on has been handed over to Helm, by writing Helm's release record.

@@ -4,13 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
+	"strings"
 
 	"golang.org/x/sync/errgroup"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/internal/created"
@@ -42,14 +43,18 @@ type Owned struct {
 // reader must read from the API server, not from a cache. mapper is queried once per kind. If it returns an API
 // version that is no longer served, the objects of that kind are Unknown.
 func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
-	sum, err := summarize(ctx, reader, mapper, objects)
+	all, err := checkAll(ctx, reader, mapper, objects)
 	if err != nil {
 		return addons.Health{}, err
 	}
-	if created.Get(ctx, sum.worst.id) != nil { // a new workload has no pods yet
-		return sum.health(""), nil
-	}
-	return sum.health(podProblem(ctx, reader, sum.worst)), nil
+
+	return summarize(all, func(worst finding) string {
+		if created.Get(ctx, worst.id) != nil { // a new workload has no pods yet
+			return ""
+		}
+
+		return podProblem(ctx, reader, worst)
+	}), nil
 }
 
 // Progress is a cheaper version of Check, meant for polling. It does not look for a cause in the pods. It also skips
@@ -57,11 +62,13 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
 	checks := account.HealthChecks(ctx)
 	static := func(o Owned) bool { return Static(o.GroupKind) && !healthcheck.Applies(checks, o.GroupKind) }
-	sum, err := summarize(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static))
+
+	all, err := checkAll(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), static))
 	if err != nil {
 		return "", err
 	}
-	return sum.health("").Status, nil
+
+	return summarize(all, func(finding) string { return "" }).Status, nil
 }
 
 // Static reports whether objects of a kind are healthy as long as they exist.
@@ -69,56 +76,48 @@ func Static(kind schema.GroupKind) bool {
 	return kind.Group == rbacv1.GroupName || kind.Group == "" && slices.Contains([]string{"ConfigMap", "Secret", "ServiceAccount"}, kind.Kind)
 }
 
-func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (*summary, error) {
-	kinds := mapKinds(ctx, mapper, objects)
-	var sum summary
-	g, groupCtx := errgroup.WithContext(ctx)
-	g.SetLimit(parallelReads)
-	for i, o := range objects {
-		g.Go(func() error {
-			v, live, err := checkObject(groupCtx, reader, kinds[o.GroupKind], o)
-			if err != nil {
-				return fmt.Errorf("check the health of %s: %w", o.ID, err)
-			}
-			sum.add(finding{Verdict: v, id: o.ID, index: i, selector: selectorOf(live)})
-			return nil
-		})
-	}
-	return &sum, g.Wait()
-}
-
-// finding is the verdict on one object, with its index in the inventory.
+// finding is the verdict on one object.
 type finding struct {
 	Verdict
 
-	id    manifest.ID
-	index int
+	id   manifest.ID
+	pods addons.PodsCause
+	// assumed is true if nothing in the object's status shows it to be ready.
+	assumed bool
 	// selector selects the object's pods. It is nil unless the object is a workload.
 	selector map[string]any
 }
 
-// summary counts unhealthy findings and retains the worst. Findings may arrive in any order.
-type summary struct {
-	mu        sync.Mutex
-	worst     finding
-	unhealthy int
-}
+// checkAll returns a finding for each object, in order.
+func checkAll(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) ([]finding, error) {
+	kinds := mapKinds(ctx, mapper, objects)
+	all := make([]finding, len(objects))
+	g, groupCtx := errgroup.WithContext(ctx)
+	g.SetLimit(parallelReads)
 
-func (s *summary) add(f finding) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if f.Status == addons.HealthHealthy {
-		return
-	}
-	s.unhealthy++
-	if s.unhealthy == 1 || f.worseThan(s.worst) {
-		s.worst = f
-	}
-}
+	for i, o := range objects {
+		g.Go(func() (err error) {
+			all[i], err = checkObject(groupCtx, reader, kinds[o.GroupKind], o)
+			if err != nil {
+				return fmt.Errorf("check the health of %s: %w", o.ID, err)
+			}
 
-func (f finding) worseThan(other finding) bool {
-	a, b := severity(f.Status), severity(other.Status)
-	return a > b || a == b && f.index < other.index
+			return nil
+		})
+	}
+
+	err := g.Wait()
+
+	// An aggregated API is unavailable while its only pod moves to another node.
+	for i, f := range all {
+		unavailable := f.id.Kind == "APIService" && f.Status == addons.HealthDegraded
+		if unavailable && slices.ContainsFunc(all, func(other finding) bool { return other.pods == addons.PodsStarting }) {
+			all[i].Status = addons.HealthProgressing
+			all[i].pods = addons.PodsStarting
+		}
+	}
+
+	return all, err
 }
 
 func severity(s addons.HealthStatus) int {
@@ -136,19 +135,46 @@ func severity(s addons.HealthStatus) int {
 	}
 }
 
-// health returns the combined health. cause, if set, is appended to the worst object's message.
-func (s *summary) health(cause string) addons.Health {
-	if s.unhealthy == 0 {
+// summarize returns the combined health. causeOf returns what to append to the worst object's message, or "".
+func summarize(all []finding, causeOf func(finding) string) addons.Health {
+	var unhealthy []finding
+
+	assumed := sets.New[string]()
+	causes := map[addons.PodsCause]int{}
+
+	for _, f := range all {
+		if f.Status != addons.HealthHealthy {
+			unhealthy = append(unhealthy, f)
+			causes[f.pods]++
+		} else if f.assumed {
+			assumed.Insert(f.id.Kind)
+		}
+	}
+
+	if len(unhealthy)+len(assumed) == 0 {
 		return addons.Health{Status: addons.HealthHealthy}
+	} else if len(unhealthy) == 0 {
+		return addons.Health{Status: addons.HealthHealthy, Message: "health is assumed for " + strings.Join(sets.List(assumed), ", ")}
 	}
-	message := fmt.Sprintf("%s %s: %s", s.worst.id.Kind, qualifiedName(s.worst.id), oneLine(s.worst.Message))
-	if cause != "" {
-		message += "; " + oneLine(cause)
+
+	worst := slices.MaxFunc(unhealthy, func(a, b finding) int { return severity(a.Status) - severity(b.Status) })
+	h := addons.Health{Status: worst.Status, Message: fmt.Sprintf("%s %s: %s", worst.id.Kind, qualifiedName(worst.id), oneLine(worst.Message))}
+
+	if cause := causeOf(worst); cause != "" {
+		h.Message += "; " + oneLine(cause)
 	}
-	if others := s.unhealthy - 1; others > 0 {
-		message += fmt.Sprintf("; and %d more", others)
+
+	if others := len(unhealthy) - 1; others > 0 {
+		h.Message += fmt.Sprintf("; and %d more", others)
 	}
-	return addons.Health{Status: s.worst.Status, Message: message}
+
+	if causes[addons.PodsFailing] > 0 {
+		h.Pods = addons.PodsFailing
+	} else if causes[addons.PodsStarting] == len(unhealthy) {
+		h.Pods = addons.PodsStarting
+	}
+
+	return h
 }
 
 func qualifiedName(id manifest.ID) string {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"context"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -17,6 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/healthcheck"
+	"example.com/fairlead/internal/addons/workload"
 )
 
 // kindMapping is the REST mapping of a kind, or the error from resolving it.
@@ -40,26 +42,59 @@ func mapKinds(ctx context.Context, mapper meta.RESTMapper, objects []Owned) map[
 	return kinds
 }
 
-// checkObject reads one object and assesses it. The returned object is nil if it is missing, unreadable, or was
-// recreated with another UID.
-func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Owned) (Verdict, *unstructured.Unstructured, error) {
+// checkObject reads one object and assesses it.
+func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Owned) (f finding, err error) {
+	f.id = o.ID
+
 	if k.err != nil {
-		v, err := readErrorVerdict(k, o, k.err)
-		return v, nil, err
+		f.Verdict, err = readErrorVerdict(k, o, k.err)
+		return f, err
 	}
+
 	live, err := read(ctx, reader, k, o.ID)
+
 	switch {
 	case err != nil:
-		v, err := readErrorVerdict(k, o, err)
-		return v, nil, err
+		f.Verdict, err = readErrorVerdict(k, o, err)
 	case o.UID != "" && live.GetUID() != o.UID:
-		return Verdict{addons.HealthMissing, "was deleted and recreated"}, nil, nil
+		f.Verdict = Verdict{addons.HealthMissing, "was deleted and recreated"}
 	case k.check != nil && live.GetDeletionTimestamp() == nil:
-		return byCheck(ctx, k.check, live), live, nil
+		f.Verdict = byCheck(ctx, k.check, live)
+		f.selector = workload.Selector(live)
 	default:
-		v, err := judgeServing(ctx, reader, live)
-		return v, live, err
+		return byRules(ctx, reader, o.ID, live)
 	}
+
+	return f, err
+}
+
+// byRules judges an object by its status, and reads what it waits for if that is not enough.
+func byRules(ctx context.Context, reader client.Reader, id manifest.ID, live *unstructured.Unstructured) (finding, error) {
+	f := finding{Verdict: Judge(live), id: id, selector: workload.Selector(live), assumed: isOpaque(live)}
+	_, isWorkload := capacityOf(live)
+
+	switch {
+	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
+	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
+		all, err := workload.Pods(ctx, reader, id.Namespace, f.selector)
+		f.Verdict, f.pods = judgePods(live, f.Verdict, workload.Count(live, all, time.Now()), account.IsRolledOut(ctx))
+
+		return f, err
+	case id.GroupKind.String() == "PersistentVolumeClaim" && awaitsConsumer(ctx, reader, live):
+		f.Verdict = Verdict{Status: addons.HealthHealthy}
+	}
+
+	return f, nil
+}
+
+// awaitsConsumer reports whether a claim is unbound by design, because no pod with it has been scheduled. It returns
+// false if the StorageClass cannot be read.
+func awaitsConsumer(ctx context.Context, reader client.Reader, claim *unstructured.Unstructured) bool {
+	class := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass"}}
+	unused := claim.GetAnnotations()["volume.kubernetes.io/selected-node"] == "" && field(claim, ".spec.volumeName") == ""
+
+	return unused && reader.Get(ctx, client.ObjectKey{Name: field(claim, ".spec.storageClassName")}, class) == nil &&
+		field(class, ".volumeBindingMode") == "WaitForFirstConsumer"
 }
 
 // byCheck judges an object by the add-on's own check. An expression gives no cause, so byCheck adds that of a Ready

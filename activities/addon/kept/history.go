@@ -27,6 +27,7 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 		Objects: from.Objects, ObjectsTotal: from.ObjectsTotal, Sets: from.Sets, Hooks: from.Hooks, HookRuns: from.HookRuns,
 		Adopted: from.Adopted, AppliedHash: from.AppliedHash, LastSynced: from.LastSynced,
 		History: from.History, Releases: from.ReleaseHistory(), Rollback: from.Rollback, DefinitionHash: from.DefinitionHash, Tests: from.Tests,
+		Unrun: from.Unrun,
 	}
 	if sync := from.Sync; sync != nil && sync.Lifecycle != "delete" {
 		sync.PlanHash, sync.Who, sync.Verified = "", "", false

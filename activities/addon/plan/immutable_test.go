@@ -187,3 +187,13 @@ func TestInvalidObjectIsNotReplaced(t *testing.T) {
 	_, err := c.Plan(t.Context(), c.rendered(wrong))
 	wantErrors(t, err, map[string]string{"web": "spec.replicas"})
 }
+
+func TestALargerClaimTemplateNamesTheClaimsThatKeepTheirSize(t *testing.T) {
+	c := newCluster(t)
+	c.apply(c.rendered(statefulSet))
+
+	got := c.onlyItem(c.rendered(strings.Replace(statefulSet, "1Gi", "2Gi", 1))).Warning
+	if want := `patch pvc data-db-0 -p '{"spec":{"resources":{"requests":{"storage":"2Gi"}}}}'`; !strings.Contains(got, want) {
+		t.Errorf("warning = %q, want it to contain %q", got, want)
+	}
+}

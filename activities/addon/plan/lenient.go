@@ -64,11 +64,12 @@ func flawsIn(message string) []flaw {
 
 // warning returns the warning text that the plan shows for the object t. The text reports:
 //   - The tolerated flaws.
+//   - The claims that a larger template does not grow.
 //   - Fields that were added with kubectl.
 //   - Each JSON pointer in spec.ignoreDifferences that selects a different list entry than it did in the last
 //     applied manifest.
 func (s *session) warning(t *target, added string) string {
-	all := s.movedRules(t)
+	all := append(s.movedRules(t), ungrownClaims(t)...)
 	if added != "" {
 		all = append(all, added)
 	}

@@ -27,6 +27,8 @@ var (
 	// also confirm the guess of a password.
 	echoed = regexp.MustCompile(`(^|\.)metadata\.(labels|annotations)\.(.*(?i:checksum|hash$)|helm\.sh/chart$|chart$|meta\.helm\.sh/|app\.kubernetes\.io/version$|` +
 		regexp.QuoteMeta(addons.LabelAddon) + `$)`)
+	// podInput matches the kind and path of a field that a pod may get only at its start.
+	podInput = regexp.MustCompile(`^\w+ (spec\.(jobTemplate\.spec\.)?template|data|stringData|binaryData)\b`)
 	// settingKey matches the start of an argument or a line that sets a value, such as --level= or "  level:".
 	settingKey = regexp.MustCompile(`^[\s"'-]*[\w./-]+["']?\s*[=:]`)
 )
@@ -73,6 +75,8 @@ type fieldReader struct {
 // part is an object or a container. Clusters may name it differently, so its name is not in its fields' paths.
 type part struct {
 	kind, name string
+	// object is the ID of the part, or of the object that contains it.
+	object uint32
 	// shown is the part's name in messages.
 	shown    string
 	secrets  mask.Mask
@@ -85,6 +89,8 @@ func (r *fieldReader) object(p part, object map[string]any, secretName bool) {
 	if secretName {
 		p.name = ""
 	}
+
+	p.object = rollout.PartID(p.kind + "/" + p.name)
 	r.name(p)
 	for key, value := range object {
 		switch {
@@ -234,8 +240,13 @@ func (p part) public(at, value string) bool {
 }
 
 func (p part) field(kind rollout.FieldKind, at, key, value string) rollout.Field {
-	sum := sha256.Sum256([]byte(p.kind + "/" + p.name))
-	id := binary.BigEndian.Uint32(sum[:])
+	id := rollout.PartID(p.kind + "/" + p.name)
 	digest := digestOf(p.kind+"."+at+"\x00"+key, value) ^ rollout.Digest(id)<<32
-	return rollout.Field{Digest: digest, Part: id, Kind: kind, Name: p.shown + " " + p.secrets.Leaf(at)}
+
+	f := rollout.Field{Digest: digest, Part: id, Kind: kind, Name: p.shown + " " + p.secrets.Leaf(at)}
+	if podInput.MatchString(p.kind + " " + at) {
+		f.InputOf = p.object
+	}
+
+	return f
 }

@@ -212,7 +212,8 @@ type AddonSpec struct {
 	// +optional
 	IgnoreDifferences []IgnoredDifference `json:"ignoreDifferences,omitempty"`
 	// removeKubectlFields treats a field that was added with kubectl as drift, and removes it. Replicas, the fields in
-	// ignoreDifferences and those of controllers are retained. By default, such a field is only reported.
+	// ignoreDifferences and those of controllers are retained. By default, such a field is only reported. A field that a
+	// chart's hook sets with kubectl is removed too, unless it is in ignoreDifferences.
 	// +optional
 	RemoveKubectlFields bool `json:"removeKubectlFields,omitempty"`
 	// dependsOn names add-ons that must be Synced and healthy before this one syncs. A rollback or a deletion

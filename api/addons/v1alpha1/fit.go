@@ -1,9 +1,15 @@
 package v1alpha1
 
 import (
+	"cmp"
 	"encoding/json"
+	"math"
+	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // MaxStatusBytes is the upper bound on the JSON size of a status after Fit.
@@ -20,6 +26,7 @@ const (
 	maxHistory      = 10
 	maxConditions   = 8
 	maxRecreated    = 20
+	maxUnrun        = 64
 )
 
 // Maximum sizes of the strings and lists in a status, in bytes of JSON. The CRD schema cannot enforce these: its
@@ -43,6 +50,7 @@ const (
 	historyBytes  = 16 << 10
 
 	recreatedBytes = 2 << 10
+	unrunBytes     = 8 << 10
 )
 
 // Cut is the suffix of a truncated string.
@@ -67,8 +75,8 @@ func (s *AddonStatus) Fit() {
 		s.Recreated[i].Object = truncate(s.Recreated[i].Object, reasonBytes)
 	}
 	s.Recreated = first(s.Recreated, maxRecreated, recreatedBytes)
-	// The digests take their space from the diffs, which the API also serves in full.
-	s.fitPlan(previewBytes - s.Content.fit(contentBytes) - s.Rendered.fit(renderedBytes))
+	// The digests take their space from the diffs, and status.unrun from the plan. The API also serves those in full.
+	s.fitPlan(previewBytes-s.Content.fit(contentBytes)-s.Rendered.fit(renderedBytes), planBytes-s.fitUnrun())
 	s.fitHooks()
 	s.fitReleases()
 	s.fitRollout()
@@ -82,14 +90,25 @@ func (s *AddonStatus) Fit() {
 	s.History = last(s.History, maxHistory, historyBytes)
 }
 
-func (s *AddonStatus) fitPlan(previewLimit int) {
+// fitUnrun drops the periods that ended first, and returns the JSON size of the others.
+func (s *AddonStatus) fitUnrun() int {
+	slices.SortStableFunc(s.Unrun, func(a, b UnrunInput) int {
+		never := &metav1.Time{Time: time.UnixMilli(math.MaxInt64)}
+		return cmp.Or(a.Until, never).Compare(cmp.Or(b.Until, never).Time)
+	})
+	s.Unrun = last(s.Unrun, maxUnrun, unrunBytes)
+
+	return size(s.Unrun)
+}
+
+func (s *AddonStatus) fitPlan(previewLimit, planLimit int) {
 	if s.Plan != nil {
 		s.Plan.Risk = truncate(s.Plan.Risk, messageBytes)
 		for i := range s.Plan.Items {
 			s.Plan.Items[i].Unverified = truncate(s.Plan.Items[i].Unverified, reasonBytes)
 			s.Plan.Items[i].Warning = truncate(s.Plan.Items[i].Warning, reasonBytes)
 		}
-		s.Plan.Items = first(s.Plan.Items, maxPlanItems, planBytes)
+		s.Plan.Items = first(s.Plan.Items, maxPlanItems, planLimit)
 	}
 	if s.Preview == nil {
 		return

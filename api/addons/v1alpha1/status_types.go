@@ -153,6 +153,12 @@ type AddonStatus struct {
 	// of a value that comes from a Secret or from decryption.
 	// +optional
 	Rendered *ContentHistory `json:"rendered,omitempty"`
+	// unrun lists the changed inputs of workloads that no pod ran when their release became healthy. For the clusters
+	// that follow this one, such an input starts to soak when a pod does.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Unrun []UnrunInput `json:"unrun,omitempty"`
 	// rollback is set when a rollback starts. It is cleared when the definition changes or the add-on is synced
 	// again.
 	// +optional
@@ -263,10 +269,53 @@ type Health struct {
 	// status is the health of the least healthy object.
 	// +required
 	Status HealthStatus `json:"status"`
-	// message names the objects that are not healthy.
+	// message names the objects that are not healthy. If all are, it names the kinds whose health is only assumed.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Message string `json:"message,omitempty"`
+	// pods is Starting if a release that has been healthy only waits for pods to start, which restarts no soak. It is
+	// Failing if pods make a workload Degraded.
+	// +optional
+	Pods PodsCause `json:"pods,omitempty"`
+}
+
+// PodsCause says how pods account for a health status.
+//
+// +kubebuilder:validation:Enum=Starting;Failing
+type PodsCause string
+
+// The values of Health.Pods.
+const (
+	PodsStarting PodsCause = "Starting"
+	PodsFailing  PodsCause = "Failing"
+)
+
+// WorkloadInput identifies something that a workload's pods get only at their start.
+type WorkloadInput struct {
+	// namespace is that of the workload.
+	// +kubebuilder:validation:MaxLength=63
+	// +required
+	Namespace string `json:"namespace"`
+	// workload is a kind and a name, such as Deployment/web.
+	// +kubebuilder:validation:MaxLength=320
+	// +required
+	Workload string `json:"workload"`
+	// input is a ConfigMap or Secret in the same form. For the pod template, it equals workload.
+	// +kubebuilder:validation:MaxLength=320
+	// +required
+	Input string `json:"input"`
+}
+
+// UnrunInput is a period in which no pod of a workload ran a changed input.
+type UnrunInput struct {
+	WorkloadInput `json:",inline"`
+
+	// from is when the add-on was given the change.
+	// +optional
+	From metav1.Time `json:"from,omitzero"`
+	// until is when a pod with the input was first seen serving, or the input was removed.
+	// +optional
+	Until *metav1.Time `json:"until,omitempty"`
 }
 
 // ObjectRef identifies a Kubernetes object.

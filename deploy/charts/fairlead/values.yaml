@@ -168,6 +168,9 @@ notifications:
 # The URL at which people open the console, for links. Default: that of the ingress.
 consoleURL: ""
 
+# The name of this cluster, for the console's header and notifications.
+clusterName: ""
+
 # Exposes the API, the console and the git webhooks.
 ingress:
   enabled: false

@@ -106,7 +106,7 @@ func (i *Inspector) Objects(ctx context.Context, addon string) ([]api.ObjectHeal
 			return text.Middle(m.Leaf(message), maxMessage)
 		}
 		for n := range all {
-			all[n].Message = safe(all[n].Message)
+			all[n].Message = safe(withUnrun(all[n], r.addon.Status.Unrun))
 		}
 		read := len(all) + i.addOwned(ctx, r.addon.Spec.Namespace, all, safe)
 		slices.SortStableFunc(all, func(a, b api.ObjectHealth) int { return cmp.Compare(severity(b.Health), severity(a.Health)) })
@@ -265,6 +265,21 @@ func (i *Inspector) assessHealth(ctx context.Context, members []member) ([]api.O
 		}
 	}
 	return all, nil
+}
+
+// withUnrun returns an object's message, followed by the changed inputs that none of its pods runs.
+func withUnrun(o api.ObjectHealth, unrun []addons.UnrunInput) string {
+	for _, u := range unrun {
+		switch {
+		case u.Until != nil, u.Namespace != o.Namespace, u.Workload != o.Kind+"/"+o.Name:
+		case u.Input == u.Workload:
+			o.Message += "; no pod has run its current template"
+		default:
+			o.Message += "; no pod has started since " + u.Input + " changed"
+		}
+	}
+
+	return strings.TrimPrefix(o.Message, "; ")
 }
 
 // versionOf returns the preferred API version of id's kind, or "" if the cluster does not serve the kind.

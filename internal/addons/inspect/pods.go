@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -76,12 +78,18 @@ func podHealth(p *corev1.Pod, failing bool) (addons.HealthStatus, string) {
 	case p.Status.Phase == corev1.PodSucceeded:
 		return addons.HealthHealthy, "completed"
 	}
+
+	unready := addons.HealthProgressing
+	if state := workload.StateOf(p, time.Now()); state == workload.Failing || state == workload.Lost {
+		unready = addons.HealthDegraded
+	}
+
 	for _, kind := range []corev1.PodConditionType{corev1.PodScheduled, corev1.PodReady} {
 		for _, c := range p.Status.Conditions {
 			switch {
 			case c.Type != kind:
 			case c.Status != corev1.ConditionTrue:
-				return addons.HealthProgressing, text.Joined(c.Reason, c.Message)
+				return unready, text.Joined(c.Reason, c.Message)
 			case kind == corev1.PodReady:
 				return addons.HealthHealthy, ""
 			}

@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -10,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -70,6 +72,15 @@ func (i *Inspector) listDependents(ctx context.Context, namespace string, found 
 			c := pod.Containers[at]
 			pod.Message = "container " + c.Name + ": " + text.Joined(c.State, c.Message)
 		}
+
+		// A container that has never started has no log.
+		hasLog := func(c api.Container) bool {
+			return !c.Ready && (c.Restarts > 0 || slices.Contains([]string{"Running", "Error", "OOMKilled"}, c.State))
+		}
+		if at := slices.IndexFunc(pod.Containers, hasLog); at >= 0 && pod.Health == string(addons.HealthDegraded) {
+			pod.Message += fmt.Sprintf("; see `kubectl -n %s logs %s -c %s`", namespace, pod.Name, pod.Containers[at].Name)
+		}
+
 		add(pods.Items[n].ObjectMeta, api.ObjectHealth{Object: api.Object{Version: "v1", Kind: "Pod"}, Health: pod.Health, Message: pod.Message})
 	}
 	for _, kind := range ownedKinds {

@@ -60,6 +60,7 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 			f.standing = notRun
 		case fields.hides(e, len(inputs) > 0):
 			f.standing = implied
+			f = fields.requireRun(f, len(fields.versions)-1)
 			inputsDecide = inputsDecide || !e.explained
 		default:
 			f = trace.judge(f)

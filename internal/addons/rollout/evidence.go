@@ -28,6 +28,8 @@ type evidence struct {
 	distances []int
 	// values has, for each version, the sum of the varying digests of each name.
 	values []map[uint32]Digest
+	// paired maps this cluster's parts to those of the followed cluster.
+	paired map[uint32]uint32
 }
 
 // presence says which of the followed cluster's versions have an edit.
@@ -74,7 +76,7 @@ func newEvidence(j Judge, theirs *Addon, history *addons.ContentHistory, change 
 
 // translation returns a function that gives a field the digest that it would have in the followed cluster.
 func (d *evidence) translation(fields []Field) func(Field) Digest {
-	paired := pairParts(fields, d.known)
+	d.paired = pairParts(fields, d.known)
 
 	// Several values of a credential can have the same byte. The newest is the one that may be on its way here.
 	newest := map[Digest]Digest{}
@@ -86,7 +88,7 @@ func (d *evidence) translation(fields []Field) func(Field) Digest {
 
 	return func(f Field) Digest {
 		digest := f.Digest
-		if theirs, ok := paired[f.Part]; ok && f.Part != 0 {
+		if theirs, ok := d.paired[f.Part]; ok && f.Part != 0 {
 			digest ^= Digest(f.Part^theirs) << 32
 		}
 		if f.Kind == CredentialField {
@@ -124,7 +126,7 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 
 		// A superseded or reverted version proves nothing either way, so it counts only if there is no other.
 		// Of two that failed, the later one has the commit to revert.
-		candidate := d.findingOf(e, has, i)
+		candidate := d.requireRun(d.findingOf(e, has, i), i)
 
 		rank := []int{1, d.distances[i], int(min(candidate.standing, rejected))}
 		if candidate.standing.hasVerdict() {
@@ -147,6 +149,8 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 // findingOf returns what one version that has an edit says about it.
 func (d *evidence) findingOf(e edit, has presence, i int) finding {
 	f := finding{edit: e, standing: d.outcome(i), set: d.sourceOf(has.since(i)), exact: d.distances[i] == 0}
+	f.running = f.standing == soakedAndRunning
+
 	if f.standing == pending && d.retriesRejected(has, i) {
 		f.standing = failing
 	}
@@ -216,7 +220,7 @@ func (has presence) since(i int) int {
 // outcome returns how a version fared as a whole.
 func (d *evidence) outcome(i int) standing {
 	v := d.versions[i]
-	running := v.Hash != "" && v.Hash == d.theirs.Content.HealthyHash
+	running := d.isRunning(i)
 	newest := i == len(d.versions)-1
 	tried := v.Attempted || v.Failed
 
@@ -235,6 +239,11 @@ func (d *evidence) outcome(i int) standing {
 		return rejected
 	}
 	return superseded
+}
+
+// isRunning reports whether a version is the followed cluster's running release, and healthy.
+func (d *evidence) isRunning(i int) bool {
+	return d.versions[i].Hash != "" && d.versions[i].Hash == d.theirs.Content.HealthyHash
 }
 
 // standingOfUnknown returns the standing of an edit that no version has.

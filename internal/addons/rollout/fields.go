@@ -45,7 +45,9 @@ type Field struct {
 	Digest Digest
 	// Part is a hash of the name of the object or container that has the field, or zero if there is none.
 	Part uint32
-	Kind FieldKind
+	// InputOf is the Part of the field's object if the field is in a pod template, or is data that a pod may read.
+	InputOf uint32
+	Kind    FieldKind
 	// Name is for messages.
 	Name string
 	// Entries has the digests of a whole text or list, in order. They are not recorded.

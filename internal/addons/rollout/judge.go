@@ -153,6 +153,12 @@ func (j Judge) Verdict(ctx context.Context, c Change) (Verdict, error) {
 	if j.ApproveUntested && v.Waits == "" && v.Note != "" {
 		return Verdict{Waits: "waiting for approval: " + v.Note, Cause: addons.HoldUntested}, err
 	}
+
+	// This note asks for no approval, because many charts have a resource without a status, such as a ServiceMonitor.
+	if theirs := j.Report.Find(c.Addon); v.Waits == "" && theirs != nil && theirs.Assumed != "" {
+		v.Note = strings.TrimPrefix(fmt.Sprintf("%s; in %s, %.200s", v.Note, j.Cluster, theirs.Assumed), "; ")
+	}
+
 	return v, err
 }
 

@@ -58,6 +58,10 @@ type Addon struct {
 	Content *ContentReport `json:"content,omitempty"`
 	// Rendered is absent in a report from 0.5.0 or earlier.
 	Rendered *addons.ContentHistory `json:"rendered,omitempty"`
+	// Unrun is status.unrun. Assumed is a message that names the kinds whose health is only assumed. Both are absent in a
+	// report from 0.7.0 or earlier.
+	Unrun   []addons.UnrunInput `json:"unrun,omitempty"`
+	Assumed string              `json:"assumed,omitempty"`
 }
 
 // HasContent reports whether the add-on can be judged by its content.
@@ -176,11 +180,16 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 	s := &a.Status
 	out := Addon{
 		Summary: s.Summarize(), Name: a.Name, GitSync: a.Labels[addons.LabelGitSync], Phase: cmp.Or(s.Phase, addons.PhasePending),
-		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a), Rendered: s.Rendered,
+		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a), Rendered: s.Rendered, Unrun: s.Unrun,
 	}
 	if s.Health != nil {
 		out.Health = s.Health.Status
 	}
+
+	if out.Health == addons.HealthHealthy {
+		out.Assumed = s.Health.Message
+	}
+
 	if current := s.CurrentRelease(); current != nil {
 		out.Tests = current.Tests
 	}

@@ -1,7 +1,9 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -85,13 +87,18 @@ type finding struct {
 	set, undone addons.ContentRecord
 	// exact is true if the finding rests on a version that is just like the proposed content.
 	exact bool
+	// running is true if it rests on the soak of the running release.
+	running bool
+	// idle names the workload whose pods have not run an untested edit. soakEnds is set if they started to run it late.
+	idle     string
+	soakEnds time.Time
 }
 
 // verdictOn returns the verdict that follows from the worst of a change's findings.
 func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict) {
 	var worst finding
 	for _, f := range findings {
-		v.Running = v.Running || f.standing == soakedAndRunning
+		v.Running = v.Running || f.running
 		if f.standing > worst.standing {
 			worst = f
 		}
@@ -104,15 +111,13 @@ func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict
 
 	wait, holds := waits[worst.standing]
 	if !holds {
-		if worst.standing == untested {
-			v.Note = fmt.Sprintf("not tested in %s, because only this cluster has it: %s", j.Cluster, fields)
-		}
+		v.Note = j.untestedNote(findings)
 		return v
 	}
 
 	v = Verdict{Cause: wait.cause}
 	if worst.standing == soaking {
-		v.Until = theirs.Content.HealthySince.Add(j.Soak)
+		v.Until = cmp.Or(worst.soakEnds, theirs.Content.HealthySince.Add(j.Soak))
 	}
 
 	change := c.blame(worst)
@@ -131,6 +136,32 @@ func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict
 	}
 
 	return v
+}
+
+// untestedNote names the untested edits, grouped by reason. It returns "" if there are none.
+func (j Judge) untestedNote(findings []finding) string {
+	byWorkload := map[string][]finding{}
+
+	for _, f := range findings {
+		// The sources' edits come last, and only repeat those of the render.
+		group := byWorkload[f.idle]
+		if f.standing == untested && (group == nil || group[0].isInput == f.isInput) {
+			byWorkload[f.idle] = append(group, f)
+		}
+	}
+
+	var notes []string
+
+	for _, idle := range slices.Sorted(maps.Keys(byWorkload)) {
+		reason := "only this cluster has it"
+		if idle != "" {
+			reason = "no pod of " + idle + " has run it"
+		}
+
+		notes = append(notes, fmt.Sprintf("not tested in %s, because %s: %s", j.Cluster, reason, fieldNames(byWorkload[idle])))
+	}
+
+	return strings.Join(notes, "; ")
 }
 
 // blame names the change that a finding is about. If the followed cluster got the edit with another commit than this

@@ -28,6 +28,8 @@ const overdueGrace = 10 * time.Minute
 const (
 	// healingGrace is the time that Kubernetes or a pool has to replace what failed, before a notification is sent.
 	healingGrace = 2 * time.Minute
+	// failingPodsGrace is short, because a pod counts as failing only after a grace period of its own.
+	failingPodsGrace = 15 * time.Second
 	// slowAfter is how long an add-on or a proxy may take to become ready without reporting an error.
 	slowAfter = 15 * time.Minute
 )
@@ -158,10 +160,20 @@ func healthFindings(a *addons.Addon, now time.Time) []Finding {
 	case health.Status == addons.HealthDegraded, health.Status == addons.HealthMissing:
 		f.Active = true
 
+		if a.RolledBack() {
+			f.Message = "not healthy after the rollback: " + f.Message
+		}
+
 		// A rollout can pass through these states, as when an APIService waits for its pod. Later, they are an outage.
-		if !account.RolledOut(s) {
+		switch {
+		case account.RolledOut(s):
+		case health.Pods == addons.PodsFailing:
+			f.Grace = failingPodsGrace
+		default:
 			f.Grace = healingGrace
 		}
+	case health.Pods == addons.PodsStarting && now.Sub(f.Since) <= slowAfter:
+		return nil // replacing a failing pod does not resolve its alert yet
 	case health.Status == addons.HealthProgressing && now.Sub(timeOf(s.LastSynced)) > slowAfter && now.Sub(f.Since) > slowAfter:
 		f.Active, f.Warning, f.Grace = true, true, healingGrace
 	}

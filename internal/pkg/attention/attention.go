@@ -22,7 +22,7 @@ const (
 	// RolledBack means that a rollback has finished. It is resolved at `Synced`.
 	RolledBack = "rolled-back"
 	// AddonUnhealthy means that an installed add-on is `Degraded` or `Missing`, or has been `Progressing` for 17
-	// minutes. Until a release has been healthy once, the first two must last 2 minutes.
+	// minutes. Until a release has been healthy once, the first two must last 2 minutes, or 15 seconds if pods fail.
 	AddonUnhealthy = "addon-unhealthy"
 	// HoldOverdue means that a change has waited for 70 minutes beyond its expected end or with none in sight, or for a
 	// day in a freeze; or that commits come faster than the soak. It is resolved when the hold ends, or has an end in

@@ -15,6 +15,9 @@ args:
   {{- with include "fairlead.consoleURL" . }}
   - {{ print "--console-url=" . | quote }}
   {{- end }}
+  {{- with .Values.clusterName }}
+  - {{ print "--cluster-name=" . | quote }}
+  {{- end }}
   {{- with include "fairlead.temporalUI" . }}
   - {{ print "--temporal-ui-url=" . | quote }}
   {{- end }}
@@ -92,6 +95,9 @@ args:
   {{- end }}
   {{- if $oidc.issuer }}
   {{- include "fairlead.oidcArgs" . | nindent 2 }}
+  {{- end }}
+  {{- with .Values.clusterName }}
+  - {{ print "--cluster-name=" . | quote }}
   {{- end }}
   {{- with include "fairlead.temporalUI" . }}
   - {{ print "--temporal-ui-url=" . | quote }}

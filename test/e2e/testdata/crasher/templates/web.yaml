@@ -19,7 +19,7 @@ spec:
             - -c
             - read now _ < /proc/uptime; end=$$((${now%.*} + 3)); while [ ${now%.*} -lt $end ]; do read now _ < /proc/uptime; done; exit 1
           {{- else }}
-          image: localhost/pause:dev
+          image: localhost/pause:{{ .Values.tag | default "dev" }}
           {{- end }}
           imagePullPolicy: Never
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

@@ -1,0 +1,91 @@
+package workload
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+const (
+	// errorGrace is the age until which a pod's errors are ignored. Its Secret or its database may be seconds behind it.
+	errorGrace = 30 * time.Second
+	// scheduleGrace covers the start of a new node.
+	scheduleGrace = 3 * time.Minute
+	// startGrace is how long a pod may be unready without an error. It covers a new node and an image pull.
+	startGrace = 5 * time.Minute
+
+	crashLoopRestarts = 2
+	// firstStatusWithin bounds the time between a pod's startTime and its first Ready condition.
+	firstStatusWithin = 2 * time.Second
+)
+
+// State says whether a pod serves, and why not.
+type State int
+
+// The states of a pod.
+const (
+	// Serving is Ready, or has succeeded.
+	Serving State = iota
+	// Starting is not ready yet, and within its grace period.
+	Starting
+	// Lost has recently lost its readiness, as in a single restart or the reboot of its node.
+	Lost
+	// Failing is not expected to recover by waiting.
+	Failing
+	// Leaving is shutting down on time, so a replacement is expected.
+	Leaving
+	// Gone was evicted by its node, or has outlasted its deletion.
+	Gone
+)
+
+// StateOf classifies a pod.
+func StateOf(p *corev1.Pod, now time.Time) State {
+	ready := condition(p, corev1.PodReady)
+	age := now.Sub(p.CreationTimestamp.Time)
+
+	hasError := slices.ContainsFunc(slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses), cannotRun)
+	unschedulable := condition(p, corev1.PodScheduled).Status == corev1.ConditionFalse
+	wasReady := ready.LastTransitionTime.Sub(cmp.Or(p.Status.StartTime, &p.CreationTimestamp).Time) > firstStatusWithin
+
+	switch {
+	case p.DeletionTimestamp != nil && now.Sub(p.DeletionTimestamp.Time) < errorGrace:
+		return Leaving
+	case p.DeletionTimestamp != nil, p.Status.Phase == corev1.PodFailed:
+		return Gone
+	case ready.Status == corev1.ConditionTrue, p.Status.Phase == corev1.PodSucceeded:
+		return Serving
+	case hasError && age >= errorGrace, unschedulable && age >= scheduleGrace, now.Sub(ready.LastTransitionTime.Time) >= startGrace:
+		return Failing
+	case wasReady && age >= errorGrace:
+		return Lost
+	}
+
+	return Starting
+}
+
+// cannotRun reports whether a container crash-loops, or cannot get its image or configuration.
+func cannotRun(c corev1.ContainerStatus) bool {
+	switch cmp.Or(c.State.Waiting, &corev1.ContainerStateWaiting{}).Reason {
+	case "CrashLoopBackOff":
+		return c.RestartCount >= crashLoopRestarts
+	case "", "ContainerCreating", "PodInitializing":
+		// A crash loop also passes through Running and Terminated.
+		last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+		return !c.Ready && c.RestartCount >= crashLoopRestarts && last != nil && last.FinishedAt.Sub(last.StartedAt.Time) < startGrace
+	}
+
+	return true
+}
+
+// condition returns one of a pod's conditions. A missing one dates from the pod's creation.
+func condition(p *corev1.Pod, kind corev1.PodConditionType) corev1.PodCondition {
+	for _, c := range p.Status.Conditions {
+		if c.Type == kind {
+			return c
+		}
+	}
+
+	return corev1.PodCondition{LastTransitionTime: p.CreationTimestamp}
+}

@@ -1,0 +1,106 @@
+package workload
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+const noImage = "containerStatuses: [{state: {waiting: {reason: ImagePullBackOff}}}]"
+
+var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
+
+func decode[T any](t *testing.T, text string) (out T) {
+	t.Helper()
+
+	if err := yaml.Unmarshal([]byte(text), &out); err != nil {
+		t.Fatal(err)
+	}
+
+	return out
+}
+
+// podAtNoon returns a pod that was created at noon.
+func podAtNoon(t *testing.T, revision, status string) corev1.Pod {
+	return corev1.Pod{Status: decode[corev1.PodStatus](t, status), ObjectMeta: metav1.ObjectMeta{
+		Namespace: "ci", Name: "ci-0", CreationTimestamp: metav1.NewTime(noon), Labels: map[string]string{"controller-revision-hash": revision},
+	}}
+}
+
+func TestEachCauseHasItsGracePeriod(t *testing.T) {
+	for status, want := range map[string][4]State{
+		"phase: Pending": {Starting, Starting, Starting, Failing},
+		"phase: Failed":  {Gone, Gone, Gone, Gone},
+		noImage:          {Starting, Failing, Failing, Failing},
+		`conditions: [{type: PodScheduled, status: "False"}]`:                                      {Starting, Starting, Failing, Failing},
+		`conditions: [{type: Ready, status: "False", lastTransitionTime: "2026-01-05T12:00:08Z"}]`: {Starting, Lost, Lost, Failing},
+		"containerStatuses: [{restartCount: 1, state: {terminated: {exitCode: 1}}}]":               {Starting, Starting, Starting, Failing},
+		"initContainerStatuses: [{restartCount: 2, state: {terminated: {exitCode: 1}}}]":           {Starting, Failing, Failing, Failing},
+	} {
+		var got [4]State
+
+		for i, age := range []time.Duration{10 * time.Second, time.Minute, 4 * time.Minute, 6 * time.Minute} {
+			got[i] = StateOf(new(podAtNoon(t, "", status)), noon.Add(age))
+		}
+
+		if got != want {
+			t.Errorf("%s: states = %v, want %v", status, got, want)
+		}
+	}
+}
+
+func TestOnlyCurrentPodsAreProgressAndOnlyStaleOnesBlock(t *testing.T) {
+	live := decode[unstructured.Unstructured](t, "{apiVersion: apps/v1, kind: StatefulSet, status: {updateRevision: new}}")
+
+	for name, c := range map[string]struct {
+		pods              []corev1.Pod
+		advances, blocked bool
+	}{
+		"a new pod starts":     {[]corev1.Pod{podAtNoon(t, "new", "")}, true, false},
+		"a new pod fails":      {[]corev1.Pod{podAtNoon(t, "new", noImage)}, false, false},
+		"new pods are evicted": {[]corev1.Pod{podAtNoon(t, "new", ""), podAtNoon(t, "new", "phase: Failed")}, false, false},
+		"a stale pod starts":   {[]corev1.Pod{podAtNoon(t, "old", "")}, false, false},
+		"a stale pod fails":    {[]corev1.Pod{podAtNoon(t, "old", noImage)}, false, true},
+	} {
+		got := Count(&live, c.pods, noon.Add(time.Minute))
+		if got.Progress.Equal(noon) != c.advances || strings.Contains(got.Blocked, "kubectl -n ci delete pod ci-0") != c.blocked {
+			t.Errorf("%s: census = %+v, want advances=%t blocked=%t", name, got, c.advances, c.blocked)
+		}
+	}
+}
+
+func TestInputsAreWhatAPodReadsOnlyAtItsStart(t *testing.T) {
+	texts := []string{`{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {template: {spec: {
+  volumes: [{name: a, configMap: {name: file}}, {name: b, configMap: {name: folder}}],
+  containers: [{envFrom: [{configMapRef: {name: all}}, {secretRef: {name: foreign}}], env: [{valueFrom: {configMapKeyRef: {name: key, key: k}}}],
+    volumeMounts: [{name: a, subPath: k}, {name: b}]}]}}}}`}
+	for _, name := range []string{"file", "folder", "all", "key"} {
+		texts = append(texts, "{apiVersion: v1, kind: ConfigMap, metadata: {name: "+name+"}, data: {k: v}}")
+	}
+
+	var objects []manifest.Object
+	for _, text := range texts {
+		objects = append(objects, manifest.Object{Unstructured: new(decode[unstructured.Unstructured](t, text))})
+	}
+
+	got := map[string]any{}
+
+	for in, values := range Inputs(objects) {
+		if in.Input != in.Workload {
+			got[in.Input] = values[0]
+		}
+	}
+
+	data := map[string]any{"k": "v"}
+	if diff := cmp.Diff(map[string]any{"ConfigMap/file": data, "ConfigMap/all": data, "ConfigMap/key": "v"}, got); diff != "" {
+		t.Errorf("inputs (-want +got):\n%s", diff)
+	}
+}
