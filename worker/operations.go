@@ -63,7 +63,7 @@ func registerStep[In, Out any](w sdkworker.Worker, name string, run func(context
 }
 
 func unhealthy(h wire.AddonHealth) string {
-	if h.Status == wire.Healthy {
+	if h.Status == wire.Healthy || h.Passed || h.PendingUntil != 0 {
 		return ""
 	}
 

@@ -98,7 +98,10 @@ func (a *Activities) healthChange(
 	ctx context.Context, o *addons.Addon, inventory kept.Inventory, published wire.AddonHealth, withMessage bool,
 ) (now wire.AddonHealth, changed bool, err error) {
 	differs := func(now wire.AddonHealth) bool {
-		return now.Status != published.Status || now.Pods != published.Pods || withMessage && now.Message != published.Message
+		// An old CRD drops the field, so its absence alone is not a change.
+		causeChanged := published.Pods != "" && now.Pods != published.Pods
+
+		return now.Status != published.Status || causeChanged || withMessage && now.Message != published.Message
 	}
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {

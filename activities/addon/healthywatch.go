@@ -54,7 +54,7 @@ func (a *Activities) checkHealthy(ctx context.Context, o *addons.Addon, p *healt
 	}
 
 	healthy := err == nil && status == addons.HealthHealthy
-	if healthy && !a.endUnrunThatRan(ctx, slices.Clone(o.Status.Unrun)) {
+	if healthy && !a.endUnrunThatRan(ctx, o, slices.Clone(o.Status.Unrun)) {
 		p.retryDelay = 0
 		return nil
 	}

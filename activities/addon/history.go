@@ -117,6 +117,8 @@ func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now 
 func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.ReleaseRecord {
 	all := old.ReleaseHistory()
 	if finished, ok := finishedRelease(old, now, in); ok {
+		// An upgrade can pass its check beside a failure that it did not cause. The next rollback must not skip it.
+		finished.Healthy = in.Ended.Passed && now.Tests == nil
 		all = appendRelease(all, finished)
 	}
 	next := *now

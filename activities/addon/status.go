@@ -157,6 +157,11 @@ func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	is.Fit()
 	is.LastSynced = was.LastSynced // a workflow task that runs again has a later clock
 	is.Summary = was.Summary       // Summarize has completed the stored one
+
+	if was.Health != nil && is.Health != nil {
+		is.Health.Pods = was.Health.Pods // an old CRD drops the field
+	}
+
 	return equality.Semantic.DeepEqual(was, is)
 }
 

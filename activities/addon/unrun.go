@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
@@ -28,15 +29,20 @@ func (a *Activities) recordUnrun(ctx context.Context, o *addons.Addon, next *add
 		return nil
 	}
 
-	inputs, err := a.inputsOf(ctx, o, current.Render)
-	before, beforeErr := a.inputsOf(ctx, o, previous.Render)
+	objects, err := a.objectsOf(ctx, o, current.Render)
+	objectsBefore, beforeErr := a.objectsOf(ctx, o, previous.Render)
 
 	if err := cmp.Or(err, beforeErr); err != nil {
 		return fmt.Errorf("compare the workloads of Addon %s: %w", o.Name, err)
 	}
 
+	inputs := workload.Inputs(objects)
+	before := workload.Inputs(objectsBefore)
+
 	ctx = account.With(ctx, o)
-	a.endUnrun(next.Unrun, func(in addons.WorkloadInput) bool { return inputs[in] == nil || a.hasRun(ctx, in) })
+	a.endUnrun(next.Unrun, func(in addons.WorkloadInput) bool {
+		return in.Input != addons.AnyInput && (inputs[in] == nil || a.hasRun(ctx, in))
+	})
 
 	from := renderedAt(next)
 
@@ -64,7 +70,7 @@ func (a *Activities) recordUnrun(ctx context.Context, o *addons.Addon, next *add
 // updateUnrun writes the status if a pod now runs an input in status.unrun. That need not change anything that the
 // workflow publishes.
 func (a *Activities) updateUnrun(ctx context.Context, o *addons.Addon) error {
-	if !a.endUnrunThatRan(ctx, o.Status.Unrun) {
+	if !a.endUnrunThatRan(ctx, o, o.Status.Unrun) {
 		return nil
 	}
 
@@ -72,8 +78,27 @@ func (a *Activities) updateUnrun(ctx context.Context, o *addons.Addon) error {
 }
 
 // endUnrunThatRan ignores the pods of a rollout, which may have other inputs than the running release.
-func (a *Activities) endUnrunThatRan(ctx context.Context, all []addons.UnrunInput) (changed bool) {
-	return account.IsRolledOut(ctx) && a.endUnrun(all, func(in addons.WorkloadInput) bool { return a.hasRun(ctx, in) })
+func (a *Activities) endUnrunThatRan(ctx context.Context, o *addons.Addon, all []addons.UnrunInput) (changed bool) {
+	return account.IsRolledOut(ctx) && a.endUnrun(all, func(in addons.WorkloadInput) bool {
+		if in.Input == addons.AnyInput {
+			return a.allHaveRun(ctx, o)
+		}
+
+		return a.hasRun(ctx, in)
+	})
+}
+
+// allHaveRun reports whether pods run every input of the applied render. It returns false if a read fails.
+func (a *Activities) allHaveRun(ctx context.Context, o *addons.Addon) bool {
+	objects, err := a.objectsOf(ctx, o, o.Status.Sets.Render)
+
+	for in := range workload.Inputs(objects) {
+		if !a.hasRun(ctx, in) {
+			return false
+		}
+	}
+
+	return err == nil && objects != nil
 }
 
 func (a *Activities) endUnrun(all []addons.UnrunInput, ended func(addons.WorkloadInput) bool) (changed bool) {
@@ -91,8 +116,8 @@ func (a *Activities) hasRun(ctx context.Context, in addons.WorkloadInput) bool {
 	return workload.HasRun(ctx, a.Look.Cluster.Client, in, a.Now())
 }
 
-// inputsOf returns the inputs of the workloads in a stored render. It returns none if digest is "" or the render is lost.
-func (a *Activities) inputsOf(ctx context.Context, o *addons.Addon, digest string) (map[addons.WorkloadInput][]any, error) {
+// objectsOf returns the objects of a stored render. It returns none if digest is "" or the render is lost.
+func (a *Activities) objectsOf(ctx context.Context, o *addons.Addon, digest string) ([]manifest.Object, error) {
 	if digest == "" {
 		return nil, nil
 	}
@@ -102,7 +127,7 @@ func (a *Activities) inputsOf(ctx context.Context, o *addons.Addon, digest strin
 		return nil, nil
 	}
 
-	return workload.Inputs(render.Set.Objects), err
+	return render.Set.Objects, err
 }
 
 // renderedAt returns the time of the running release's record in status.rendered, or zero.

@@ -1,18 +1,20 @@
 package addon
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -29,8 +31,10 @@ const (
 )
 
 // VerifyUpgrade waits until the objects are healthy, and returns their health. If they include workloads, they
-// must stay healthy for stableFor, even if that extends past in.Deadline. An unhealthy result is returned only
-// once the deadline has passed, and the rollout has stalled.
+// must stay healthy for stableFor, even if that extends past in.Deadline. The upgrade fails only once the deadline
+// has passed, and something other than an advancing rollout is not healthy.
+//
+// If in.Shown is set, it returns early with PendingUntil when pods start to fail, or the deadline moves.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -47,80 +51,147 @@ func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
-	var state addons.Health
 
-	stalled := false
-	unhealthyAt := a.Now()
-	err = wait.PollUntilContextCancel(ctx, verifyEvery, true, func(ctx context.Context) (done bool, err error) {
-		state, err = a.Look.Health(ctx, inventory, secrets)
-		if err != nil {
-			return false, err
-		}
-		report(string(state.Status) + " " + state.Message)
-
-		if state.Status == addons.HealthHealthy {
-			return !hasWorkloads(inventory) || a.Now().Sub(unhealthyAt) >= stableFor, nil
-		}
-		unhealthyAt = a.Now()
-		if unhealthyAt.Before(in.Deadline) {
-			return false, nil
-		}
-
-		// A rollout that has just finished no longer advances either, so the next poll confirms the verdict.
-		stalledBefore := stalled
-		stalled, err = a.hasStalled(ctx, inventory, in.Deadline, o.Spec.RollbackAfter())
-
-		return stalled && stalledBefore, safeError(secrets, err)
-	})
-	// A freeze would delay the rollback, and the release may recover meanwhile. The check is repeated afterwards.
-	if err == nil && state.Status != addons.HealthHealthy {
-		err = a.refuseIfFrozen(ctx, o)
+	changed, err := a.changedSpecs(ctx, o)
+	if err != nil {
+		return wire.AddonHealth{}, err
 	}
 
-	return healthOf(state), err
+	v := &verification{Activities: a, in: in, inventory: inventory, secrets: secrets, timeout: o.Spec.RollbackAfter(), report: report, unhealthyAt: a.Now()}
+	err = wait.PollUntilContextCancel(health.ForUpgrade(ctx, changed), verifyEvery, true, v.poll)
+	out := healthOf(v.state)
+
+	switch {
+	case err != nil:
+	case v.pending:
+		out.PendingUntil = v.in.Deadline.Unix()
+	case v.state.Status != addons.HealthHealthy:
+		// A freeze would delay the rollback, and the release may recover meanwhile. The check is repeated afterwards.
+		err = a.refuseIfFrozen(ctx, o)
+	case in.Shown != nil:
+		// The status also shows the failures that do not count against the upgrade.
+		v.state, err = a.Look.Health(ctx, inventory, secrets)
+		out = healthOf(v.state)
+		out.Passed = true
+	}
+
+	return out, err
 }
 
-// hasStalled reports whether no unfinished rollout has advanced within timeout. If only a pod that failed before the
-// upgrade is in the way, it returns an error instead, so that the sync is retried and not rolled back.
-func (a *Activities) hasStalled(ctx context.Context, inventory kept.Inventory, deadline time.Time, timeout time.Duration) (bool, error) {
+// changedSpecs returns the objects whose spec a rollback would change. It returns none if a render is lost.
+func (a *Activities) changedSpecs(ctx context.Context, o *addons.Addon) (map[manifest.ID]bool, error) {
+	target, _ := o.Status.FindRelease(o.Status.LastHealthy())
+	applied, err := a.objectsOf(ctx, o, cmp.Or(o.Status.Sets, &addons.Sets{}).Render)
+	before, beforeErr := a.objectsOf(ctx, o, target.Render)
+
+	specs := map[manifest.ID]any{}
+	for _, object := range before {
+		specs[object.ID()] = object.Object["spec"]
+	}
+
+	changed := map[manifest.ID]bool{}
+	for _, object := range applied {
+		changed[object.ID()] = before != nil && !reflect.DeepEqual(specs[object.ID()], object.Object["spec"])
+	}
+
+	return changed, cmp.Or(err, beforeErr)
+}
+
+// verification is one call of VerifyUpgrade. in.Deadline moves while rollouts advance.
+type verification struct {
+	*Activities
+
+	in        wire.AddonVerifyInput
+	inventory kept.Inventory
+	secrets   mask.Mask
+	timeout   time.Duration
+	report    func(string)
+
+	state       addons.Health
+	unhealthyAt time.Time
+	// pending is true if state is not a verdict, and the workflow should publish it.
+	pending bool
+}
+
+func (v *verification) poll(ctx context.Context) (done bool, err error) {
+	v.state, err = v.Look.Health(ctx, v.inventory, v.secrets)
+	if err != nil {
+		return false, err
+	}
+
+	v.report(string(v.state.Status) + " " + v.state.Message)
+
+	if v.state.Status == addons.HealthHealthy {
+		return !hasWorkloads(v.inventory) || v.Now().Sub(v.unhealthyAt) >= stableFor, nil
+	}
+
+	v.unhealthyAt = v.Now()
+	if !v.unhealthyAt.Before(v.in.Deadline) {
+		return v.pollAfterDeadline(ctx)
+	}
+
+	// A recovery is not reported, so a flapping pod adds no history. Shown is what the workflow sent, and not what
+	// the API server stored, so this also ends if an old CRD drops the field.
+	v.pending = v.in.Shown != nil && v.state.Pods == addons.PodsFailing && v.in.Shown.Pods != string(addons.PodsFailing)
+
+	return v.pending, nil
+}
+
+// pollAfterDeadline fails the upgrade, unless each unhealthy object is a rollout that advances, or is blocked by a pod
+// that failed before the upgrade. The latter is an error, so that the sync is retried and not rolled back.
+func (v *verification) pollAfterDeadline(ctx context.Context) (done bool, err error) {
 	var (
-		blocked string
-		failing bool
+		deadlines []time.Time
+		blocked   error
+		others    kept.Inventory
 	)
 
-	for _, o := range inventory {
-		if o.ID.Group != "apps" || o.Leftover {
-			continue
-		}
+	for _, o := range v.inventory {
+		pods, err := v.unfinishedRollout(ctx, o)
+		deadline := pods.Deadline(v.timeout)
 
-		live, all, err := workload.Read(ctx, a.Look.Cluster.Client, o.ID.Kind, o.ID.Namespace, o.ID.Name)
-		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-			continue
-		} else if err != nil {
-			return false, err
-		}
-
-		pods := workload.Count(live, all, a.Now())
-		if a.Now().Sub(pods.Progress) < timeout && isRollingOut(live) {
-			return false, nil
-		}
-
-		failing = failing || len(pods.Current[workload.Failing]) > 0
-
-		if pods.Blocked != "" && pods.BlockedSince.Before(deadline.Add(-timeout)) {
-			blocked = fmt.Sprintf("%s: %s", o.ID, pods.Blocked)
+		switch {
+		case err != nil:
+			return false, safeError(v.secrets, err)
+		case pods.Blocked != "" && !pods.Fails() && pods.BlockedSince.Before(v.in.Deadline.Add(-v.timeout)):
+			blocked = permanent{fmt.Errorf("%s: %s", o.ID, pods.Blocked)}
+		case deadline.After(v.Now()):
+			deadlines = append(deadlines, deadline)
+		default:
+			others = append(others, o)
 		}
 	}
 
-	if blocked != "" && !failing {
-		return false, permanent{errors.New(blocked)}
+	switch state, err := v.Look.Health(ctx, others, v.secrets); {
+	case err != nil:
+		return false, err
+	case state.Status != addons.HealthHealthy && state.Status != "", v.state.Status == "": // "" is that of leftovers only
+		v.state = state
+		return true, nil
+	case len(deadlines) == 0: // unless one is blocked, the last rollout has just finished
+		return false, safeError(v.secrets, blocked)
 	}
 
-	return true, nil
+	v.in.Deadline = slices.MinFunc(deadlines, time.Time.Compare)
+	v.pending = v.in.Shown != nil
+
+	return v.pending, nil
 }
 
-func isRollingOut(live *unstructured.Unstructured) bool {
-	return health.Judge(live).Status == addons.HealthProgressing
+// unfinishedRollout returns the pods of a workload that is rolling out, and none for any other object.
+func (v *verification) unfinishedRollout(ctx context.Context, o plan.Owned) (workload.Census, error) {
+	if o.ID.Group != "apps" || o.Leftover {
+		return workload.Census{}, nil
+	}
+
+	live, all, err := workload.Read(ctx, v.Look.Cluster.Client, o.ID.Kind, o.ID.Namespace, o.ID.Name)
+	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
+		return workload.Census{}, nil
+	} else if err != nil || health.Judge(live).Status != addons.HealthProgressing {
+		return workload.Census{}, err
+	}
+
+	return workload.Count(live, all, v.Now()), nil
 }
 
 func hasWorkloads(inventory kept.Inventory) bool {

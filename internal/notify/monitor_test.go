@@ -223,3 +223,33 @@ func TestAHoldNotifiesWhenItIsOverdue(t *testing.T) {
 		})
 	}
 }
+
+func TestAnOutageBeforeARollbackNotifiesOnce(t *testing.T) {
+	const page = " https://console/addons/web"
+
+	a := &addons.Addon{ObjectMeta: named}
+	w := newWorld(t, a)
+	failing := &addons.Health{Status: addons.HealthDegraded, Pods: addons.PodsFailing}
+	upgrade := func(remaining time.Duration, want ...string) {
+		a.Status = addons.AddonStatus{
+			Phase: addons.PhaseSyncing, Adopted: true, Health: failing, Sync: &addons.SyncProgress{HealthyBy: &metav1.Time{Time: w.now.Add(remaining)}},
+			Conditions: []metav1.Condition{{Type: addons.ConditionUnhealthy, LastTransitionTime: metav1.NewTime(w.now)}},
+		}
+		w.wantNotifications(a)
+		w.now = w.now.Add(20 * time.Second)
+		w.wantNotifications(nil, want...)
+	}
+
+	upgrade(30 * time.Second) // the rollback is about to notify
+	w.restart()
+	upgrade(5*time.Minute, "Add-on unhealthy"+page)
+
+	a.Status.Phase = addons.PhaseOutOfSync
+	a.Status.Sync = nil
+	a.Status.Rollback = &addons.RollbackStatus{Revision: 1}
+	a.Status.Health = &addons.Health{Status: addons.HealthProgressing}
+	w.wantNotifications(a, "Rolled back"+page)
+
+	a.Status.Health = &addons.Health{Status: addons.HealthHealthy}
+	w.wantNotifications(a, "Add-on no longer unhealthy"+page)
+}

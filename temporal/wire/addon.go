@@ -239,6 +239,8 @@ type AddonHealth struct {
 	// PendingUntil is set if ActivityAddonVerify has no verdict yet. It is the deadline in Unix seconds, which moves
 	// while the rollout advances.
 	PendingUntil int64 `json:"pendingUntil,omitempty"`
+	// Passed is set if ActivityAddonVerify accepts the upgrade, even though Status may show a failure with another cause.
+	Passed bool `json:"passed,omitempty"`
 }
 
 // AddonSync is the progress of an unfinished sync. Steps recorded here are not repeated.

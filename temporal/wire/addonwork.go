@@ -125,6 +125,8 @@ type AddonSyncEnd struct {
 	Message string `json:"message,omitempty"`
 	// Operation is the ID of the sync's workflow, if another workflow publishes the entry.
 	Operation string `json:"operation,omitempty"`
+	// Passed is AddonHealth.Passed of the sync's upgrade.
+	Passed bool `json:"passed,omitempty"`
 }
 
 // Parts of a plan.

@@ -17,7 +17,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakNodeFailingPodsNotify upgrades one add-on to a crash loop, and another to a missing image.
+// TestSoakNodeFailingPodsNotify upgrades one add-on to a crash loop, and another to a missing image. The first
+// is still Syncing when it notifies, because it waits for its rollback.
 func TestSoakNodeFailingPodsNotify(t *testing.T) {
 	localtest.Alone(t)
 
@@ -40,8 +41,8 @@ func TestSoakNodeFailingPodsNotify(t *testing.T) {
 	upgrades := map[string]string{"crashes": "crash: true", "missing": "tag: missing"}
 
 	for name := range upgrades {
-		s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s}, spec: {namespace: %[1]s, createNamespace: true,
-  source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, name, url)
+		s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s}, spec: {namespace: %[1]s, createNamespace: true, remediation: {rollback: %t},
+  source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, name, name == "crashes", url)
 	}
 
 	s.kubectl("wait", "--for=condition=Ready", "radd/crashes", "radd/missing", "--timeout=120s")

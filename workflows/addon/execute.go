@@ -131,7 +131,13 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 }
 
 func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
-	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: r.state.inventory(), Deadline: s.Until, Shown: &r.state.Stored.Health}
+	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: r.state.inventory(), Deadline: s.Until}
+
+	// A worker of 0.7.0 would take an early result for a failure. It can run neither an operation nor version 8.
+	if r.op != nil || r.state.Version >= 8 {
+		in.Shown = &r.state.Stored.Health
+	}
+
 	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", s.Until.Format(time.TimeOnly))
 	window := max(s.Until.Sub(workflow.Now(ctx)), 0) + applyWindow
 	var health wire.AddonHealth
@@ -143,13 +149,12 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 	// An outage or a later deadline is published before the wait continues.
 	if health.PendingUntil != 0 {
 		r.state.Sync.HealthyBy = health.PendingUntil
-		health.PendingUntil = 0
 		r.state.Work.Interim = &health
 
 		return nil
 	}
 
-	if health.Status != wire.Healthy {
+	if health.Status != wire.Healthy && !health.Passed {
 		r.recordFailure(ctx, fmt.Sprintf("not healthy within %s: %s", claim.RollbackAfter, joined(health.Status, health.Message)), claim)
 		return nil
 	}

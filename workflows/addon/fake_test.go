@@ -55,6 +55,8 @@ type fake struct {
 	hook func(in wire.AddonHookInput) wire.AddonHookResult
 	// slow, if set, blocks a hook.
 	slow func(ctx context.Context, name string)
+	// verify, if set, decides each result of the check of an upgrade.
+	verify func(in wire.AddonVerifyInput) wire.AddonHealth
 	// lost is a plan that is missing from the set store.
 	lost string
 	// apply, if set, overrides the result of an apply by returning non-nil.
@@ -190,10 +192,15 @@ func (o *fake) register(env registry) {
 	add(wire.ActivityAddonHook, o.runHook)
 	add(wire.ActivityAddonTidy, func(context.Context, wire.AddonTidyInput) error { return o.do(wire.ActivityAddonTidy) })
 	add(wire.ActivityAddonEject, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityAddonEject) })
-	add(wire.ActivityAddonVerify, func(context.Context, wire.AddonVerifyInput) (wire.AddonHealth, error) {
+	add(wire.ActivityAddonVerify, func(_ context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 		err := o.do(wire.ActivityAddonVerify)
 		o.mu.Lock()
 		defer o.mu.Unlock()
+
+		if o.verify != nil {
+			return o.verify(in), err
+		}
+
 		return o.health, err
 	})
 	add(wire.ActivityAddonTest, func(context.Context, wire.AddonTestInput) (wire.AddonTested, error) {

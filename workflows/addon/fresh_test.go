@@ -1,6 +1,9 @@
 package addon
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -47,5 +50,42 @@ func TestFailedSyncRecordsTheNoteOfFollowedClusters(t *testing.T) {
 	o.runOnce(t, nil, nil)
 	if got, want := o.history[0].Message, "staging cannot test it; refused"; got != want {
 		t.Errorf("history = %q, want %q", got, want)
+	}
+}
+
+func TestAnOutageAndALaterDeadlineArePublishedBeforeTheVerdict(t *testing.T) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	o.content = "v2"
+	o.claim.Inputs = "in2"
+	o.claim.RollbackAfter = time.Minute
+	o.claim.LastHealthy = 1
+
+	var (
+		shown []string
+		first wire.AddonStatus
+	)
+
+	o.verify = func(in wire.AddonVerifyInput) wire.AddonHealth {
+		s := o.claim.Stored
+		first = cmp.Or(first, s)
+		shown = append(shown, fmt.Sprintf("write %d: %s, %s%s, +%ds", s.Sequence-first.Sequence, s.Phase, s.Health.Status, in.Shown.Pods, s.Sync.HealthyBy-first.Sync.HealthyBy))
+
+		return []wire.AddonHealth{
+			{Status: "Degraded", Pods: "Failing", PendingUntil: in.Deadline.Unix()},
+			{Status: "Progressing", PendingUntil: in.Deadline.Unix() + 40},
+			{Status: "Degraded", Passed: true},
+		}[len(shown)-1]
+	}
+	o.runOnce(t, state, wake)
+	o.expectPhase(t, wire.AddonSynced)
+
+	want := []string{"write 0: Syncing, Healthy, +0s", "write 1: Syncing, DegradedFailing, +0s", "write 2: Syncing, Progressing, +40s"}
+	if !slices.Equal(shown, want) {
+		t.Errorf("statuses = %q, want %q", shown, want)
+	}
+
+	if got := o.claim.Stored.Health; got != (wire.AddonHealth{Status: "Degraded"}) || !o.history[1].Passed {
+		t.Errorf("health = %+v, history = %+v; want Degraded after an upgrade that passed", got, o.history)
 	}
 }

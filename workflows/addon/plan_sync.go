@@ -198,6 +198,8 @@ func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	status.LastSynced = wholeSeconds(now)
 	status.Sequence = s.Stored.Sequence + 1
 	end := s.historyEntry(wire.OutcomeSucceeded, s.withHoldNote(asRollback(p, cmp.Or(p.Summary, withoutWrites(p.Hooks)))), now)
+	end.Passed = s.Work.Verified != nil && s.Work.Verified.Passed
+
 	if s.Stored.AppliedHash == p.Hash && p.Writes > 0 && s.Sync != nil && s.Sync.Approver == (wire.Approver{}) && s.Sync.Lifecycle == "" {
 		end.Message = "healed: " + end.Message
 	}

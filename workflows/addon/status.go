@@ -111,8 +111,7 @@ func (s *State) suspended(c wire.AddonClaim, phase, message string) wire.AddonSt
 }
 
 func healthOf(h wire.AddonHealth) wire.AddonHealth {
-	h.Message = clip(h.Message)
-	return h
+	return wire.AddonHealth{Status: h.Status, Message: clip(h.Message), Pods: h.Pods}
 }
 
 // clip replaces control characters with spaces and truncates text to maxMessage bytes, followed by a marker.

@@ -1,11 +1,13 @@
 package health
 
 import (
+	"context"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/cli-utils/pkg/kstatus/status"
 
+	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -19,6 +21,23 @@ var stateFields = map[string]struct{ path, failure string }{
 	"CephObjectStore.ceph.rook.io": {".status.phase", "Failure"},
 	"Cluster.postgresql.cnpg.io":   {".status.phase", "unrecoverable"},
 	"Volume.longhorn.io":           {".status.robustness", "faulted"},
+}
+
+type upgradeKey struct{}
+
+// ForUpgrade returns a context in which Check omits the failures that are no reason to roll an upgrade back: that of a
+// route whose spec is not among changed, and the states of storage and databases. These often have an outside cause,
+// and the last healthy release may have had them too, because 0.7.0 did not check them.
+func ForUpgrade(ctx context.Context, changed map[manifest.ID]bool) context.Context {
+	return context.WithValue(ctx, upgradeKey{}, changed)
+}
+
+func isExcused(ctx context.Context, id manifest.ID, live *unstructured.Unstructured) bool {
+	changed, forUpgrade := ctx.Value(upgradeKey{}).(map[manifest.ID]bool)
+	_, hasState := stateFields[id.GroupKind.String()]
+	_, routed := route(live)
+
+	return forUpgrade && (hasState || routed && !changed[id])
 }
 
 // custom judges the custom resources that report a failure outside their Ready condition.

@@ -5,7 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"example.com/fairlead/activities/addon/health"
+	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
 )
 
 func TestRoutesAndKnownCustomResources(t *testing.T) {
@@ -44,6 +51,44 @@ func TestAClaimIsHealthyUntilAPodWaitsForIt(t *testing.T) {
 		text := strings.NewReplacer("name: data", metadata, "spec: {", "spec: {storageClassName: "+w.namespace+", ").Replace(claim)
 		if got := w.check(w.createYAML(text)); got.Status != want {
 			t.Errorf("%s: health = %+v, want %s", metadata, got, want)
+		}
+	}
+}
+
+func TestRulesThatAnEarlierReleaseLackedStartNothing(t *testing.T) {
+	t.Parallel()
+
+	const (
+		route    = "apiVersion: gateway.networking.k8s.io/v1\nkind: HTTPRoute\nstatus: {parents: [{conditions: [{type: Accepted, status: 'False'}]}]}"
+		ceph     = "apiVersion: ceph.rook.io/v1\nkind: CephCluster\nstatus: {ceph: {health: HEALTH_ERR}}"
+		database = "apiVersion: postgresql.cnpg.io/v1\nkind: Cluster\nstatus: {phase: unrecoverable, conditions: [{type: Ready, status: 'False'}]}"
+		idle     = "apiVersion: v1\nkind: PersistentVolumeClaim\nspec: {storageClassName: local}"
+		class    = "apiVersion: storage.k8s.io/v1\nkind: StorageClass\nvolumeBindingMode: WaitForFirstConsumer\nmetadata: {name: local}"
+	)
+
+	for name, c := range map[string]struct {
+		live, operation string
+		changed         bool
+		want            addons.HealthStatus
+	}{
+		"an unchanged route":      {route, "", false, addons.HealthHealthy},
+		"a changed route":         {route, "", true, addons.HealthDegraded},
+		"storage":                 {ceph, "", true, addons.HealthHealthy},
+		"a Ready condition":       {database, "", false, addons.HealthProgressing},
+		"a claim from 0.7.0":      {idle, "", false, addons.HealthProgressing},
+		"that claim after a sync": {idle, "sync/1", false, addons.HealthHealthy},
+	} {
+		live := object(t, c.live+"\nmetadata: {name: shop, namespace: shop}")
+		id := manifest.IDOf(live)
+		mapper := meta.NewDefaultRESTMapper([]schema.GroupVersion{live.GroupVersionKind().GroupVersion()})
+		mapper.Add(live.GroupVersionKind(), meta.RESTScopeNamespace)
+
+		ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{Adopted: true, Operation: c.operation}})
+		ctx = health.ForUpgrade(ctx, map[manifest.ID]bool{id: c.changed})
+
+		got, err := health.Check(ctx, fake.NewClientBuilder().WithObjects(live, object(t, class)).Build(), mapper, []health.Owned{{ID: id}})
+		if err != nil || got.Status != c.want {
+			t.Errorf("%s: health = %+v, %v; want %s", name, got, err, c.want)
 		}
 	}
 }

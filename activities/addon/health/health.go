@@ -31,6 +31,12 @@ func Judge(live *unstructured.Unstructured) Verdict {
 	if v, ok := byKind(live); ok {
 		return v
 	}
+
+	return byStatus(live)
+}
+
+// byStatus judges an object for which byKind has no verdict.
+func byStatus(live *unstructured.Unstructured) Verdict {
 	result, err := status.Compute(live)
 	if err != nil {
 		return Verdict{addons.HealthUnknown, "its status is not understood: " + err.Error()}

@@ -74,13 +74,15 @@ func byRules(ctx context.Context, reader client.Reader, id manifest.ID, live *un
 	_, isWorkload := capacityOf(live)
 
 	switch {
+	case isExcused(ctx, id, live):
+		f.Verdict = byStatus(normalizeStatus(live))
 	case f.Status != addons.HealthProgressing, live.GetDeletionTimestamp() != nil:
 	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
 		all, err := workload.Pods(ctx, reader, id.Namespace, f.selector)
-		f.Verdict, f.pods = judgePods(live, f.Verdict, workload.Count(live, all, time.Now()), account.IsRolledOut(ctx))
+		f.Verdict, f.pods = judgePods(ctx, live, f.Verdict, workload.Count(live, all, time.Now()))
 
 		return f, err
-	case id.GroupKind.String() == "PersistentVolumeClaim" && awaitsConsumer(ctx, reader, live):
+	case id.GroupKind.String() == "PersistentVolumeClaim" && !account.IsInherited(ctx) && awaitsConsumer(ctx, reader, live):
 		f.Verdict = Verdict{Status: addons.HealthHealthy}
 	}
 

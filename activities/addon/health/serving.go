@@ -1,13 +1,16 @@
 package health
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/workload"
 	"example.com/fairlead/internal/pkg/text"
 )
@@ -19,8 +22,9 @@ const maxNamedPods = 3
 type capacity struct{ want, ready int }
 
 // judgePods judges a workload that lacks pods by why it lacks them. incomplete is the verdict on its status. A rollout
-// needs every pod, but once the release is rolledOut, pods come and go with autoscalers and nodes.
-func judgePods(live *unstructured.Unstructured, incomplete Verdict, pods workload.Census, rolledOut bool) (Verdict, addons.PodsCause) {
+// needs every pod, but once the release is rolled out, pods come and go with autoscalers and nodes.
+func judgePods(ctx context.Context, live *unstructured.Unstructured, incomplete Verdict, pods workload.Census) (Verdict, addons.PodsCause) {
+	rolledOut := account.IsRolledOut(ctx)
 	c, _ := capacityOf(live)
 	serving := max(c.ready, len(pods.All[workload.Serving]))
 	starting := len(pods.All[workload.Starting])
@@ -45,17 +49,20 @@ func judgePods(live *unstructured.Unstructured, incomplete Verdict, pods workloa
 	// A quarter is the default maxUnavailable of a Deployment.
 	impaired := cannotCreate != "" || len(pods.All[workload.Failing]) > 0 || lost > max(1, c.want/4)
 	down := lost > 0 && 2*(serving+starting) < c.want
+	loop := replacementLoop(ctx, pods, capacity{c.want, serving})
 
 	// Stale pods are no evidence for or against the newest revision.
 	good := len(pods.Current[workload.Serving]) + len(pods.Current[workload.Starting])
 	revisionFails := good == 0 && len(pods.Current[workload.Failing]) > 0
-	revisionStarts := len(pods.Current[workload.Starting]) > 0 && len(pods.Current[workload.Failing])+len(pods.Current[workload.Lost]) == 0
+	revisionStarts := len(pods.Current[workload.Starting]) > 0 && !pods.Fails()
 
 	switch {
 	case !rolledOut && (outdated || revisionStarts):
 		return incomplete, ""
 	case down:
 		return Verdict{addons.HealthDegraded, counts + names}, addons.PodsFailing
+	case loop != "":
+		return Verdict{addons.HealthDegraded, counts + loop}, addons.PodsFailing
 	case revisionFails:
 		return Verdict{addons.HealthDegraded, counts + ", but none of the newest revision" + names}, addons.PodsFailing
 	case impaired, !rolledOut:
@@ -65,6 +72,22 @@ func judgePods(live *unstructured.Unstructured, incomplete Verdict, pods workloa
 	}
 
 	return Verdict{Status: addons.HealthHealthy}, ""
+}
+
+// replacementLoop returns the suffix of a message if starting pods are no reason to expect a recovery, or else "".
+func replacementLoop(ctx context.Context, pods workload.Census, c capacity) string {
+	since := account.UnhealthySince(ctx)
+	overdue := account.IsRolledOut(ctx) && !since.IsZero() && time.Since(since) >= workload.StartGrace
+
+	switch {
+	case 2*c.ready >= c.want:
+	case len(pods.All[workload.Evicted]) > 0:
+		return "; the kubelet has evicted pods"
+	case c.ready == 0 && overdue: // a StatefulSet or DaemonSet deletes its evicted pods
+		return "; no replacement has become ready"
+	}
+
+	return ""
 }
 
 // capacityOf returns false for an object that is not a workload, and for a DaemonSet that has not counted its nodes.

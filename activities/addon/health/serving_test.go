@@ -122,3 +122,34 @@ func TestRolledOutWorkloadIsJudgedByWhetherItServes(t *testing.T) {
 		})
 	}
 }
+
+func TestAnEvictionLoopIsAnOutageAndADrainIsNot(t *testing.T) {
+	t.Parallel()
+
+	for name, c := range map[string]struct {
+		ready                    int
+		evictedAgo, unhealthyFor time.Duration
+		want                     addons.HealthStatus
+	}{
+		"under half serve":                {1, time.Second, 0, addons.HealthDegraded},
+		"half serve":                      {2, time.Second, 0, addons.HealthHealthy},
+		"a drain, long after an eviction": {0, time.Hour, time.Second, addons.HealthProgressing},
+		"the evicted pods are deleted":    {0, time.Hour, 6 * time.Minute, addons.HealthDegraded},
+	} {
+		evicted := podState{corev1.ConditionFalse, time.Hour, c.evictedAgo, 0}.pod("evicted")
+		evicted.Status.Phase = corev1.PodFailed
+		evicted.Status.Reason = "Evicted"
+
+		live := object(t, workload("Deployment", 2, 4, 4, c.ready, ""))
+		cluster := fake.NewClientBuilder().WithObjects(live, evicted, startingPod.pod("new")).Build()
+		ctx := account.With(t.Context(), &addons.Addon{Status: addons.AddonStatus{
+			Sets: &addons.Sets{}, Releases: []addons.ReleaseRecord{{Outcome: addons.OutcomeSucceeded, Healthy: true}},
+			Conditions: []metav1.Condition{{Type: addons.ConditionUnhealthy, LastTransitionTime: metav1.NewTime(time.Now().Add(-c.unhealthyFor))}},
+		}})
+
+		got, err := health.Check(ctx, cluster, testrestmapper.TestOnlyStaticRESTMapper(scheme.Scheme), []health.Owned{{ID: manifest.IDOf(live)}})
+		if err != nil || got.Status != c.want {
+			t.Errorf("%s: health = %+v, %v; want %s", name, got, err, c.want)
+		}
+	}
+}

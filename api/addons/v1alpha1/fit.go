@@ -51,6 +51,7 @@ const (
 
 	recreatedBytes = 2 << 10
 	unrunBytes     = 8 << 10
+	anyInputBytes  = 128
 )
 
 // Cut is the suffix of a truncated string.
@@ -90,13 +91,20 @@ func (s *AddonStatus) Fit() {
 	s.History = last(s.History, maxHistory, historyBytes)
 }
 
-// fitUnrun drops the periods that ended first, and returns the JSON size of the others.
+// fitUnrun merges the periods that do not fit into one for AnyInput, starting with those that ended first. Dropping
+// them would make their inputs count as tested. It returns the JSON size of the list.
 func (s *AddonStatus) fitUnrun() int {
 	slices.SortStableFunc(s.Unrun, func(a, b UnrunInput) int {
 		never := &metav1.Time{Time: time.UnixMilli(math.MaxInt64)}
 		return cmp.Or(a.Until, never).Compare(cmp.Or(b.Until, never).Time)
 	})
-	s.Unrun = last(s.Unrun, maxUnrun, unrunBytes)
+
+	if len(last(s.Unrun, maxUnrun, unrunBytes)) < len(s.Unrun) {
+		n := len(s.Unrun) - len(last(s.Unrun, maxUnrun-1, unrunBytes-anyInputBytes))
+		earliest := slices.MinFunc(s.Unrun[:n], func(a, b UnrunInput) int { return a.From.Compare(b.From.Time) })
+		merged := UnrunInput{WorkloadInput: WorkloadInput{Workload: AnyInput, Input: AnyInput}, From: earliest.From, Until: s.Unrun[n-1].Until}
+		s.Unrun = append([]UnrunInput{merged}, s.Unrun[n:]...)
+	}
 
 	return size(s.Unrun)
 }

@@ -290,6 +290,9 @@ const (
 	PodsFailing  PodsCause = "Failing"
 )
 
+// AnyInput is the workload and input of the entry in status.unrun that stands for those that did not fit.
+const AnyInput = "*"
+
 // WorkloadInput identifies something that a workload's pods get only at their start.
 type WorkloadInput struct {
 	// namespace is that of the workload.

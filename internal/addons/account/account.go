@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/transport"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -28,17 +30,23 @@ type Account struct {
 }
 
 type (
-	key          struct{}
-	checksKey    struct{}
-	rolledOutKey struct{}
+	key        struct{}
+	checksKey  struct{}
+	releaseKey struct{}
 )
+
+// release is what the rules of health need to know about the running release.
+type release struct {
+	rolledOut, inherited bool
+	unhealthySince       time.Time
+}
 
 // With returns a context for working on a. It is confined to spec.serviceAccountRef if that is set, and unconfined
 // otherwise, whatever ctx was. It also carries spec.healthChecks and the result of RolledOut: every read of an add-on's
 // objects needs this context, so no code can assess their health without them.
 func With(ctx context.Context, a *addons.Addon) context.Context {
 	ctx = context.WithValue(ctx, checksKey{}, a.Spec.HealthChecks)
-	ctx = context.WithValue(ctx, rolledOutKey{}, RolledOut(&a.Status))
+	ctx = context.WithValue(ctx, releaseKey{}, releaseOf(&a.Status))
 
 	ref := a.Spec.ServiceAccountRef
 	if ref == nil {
@@ -85,8 +93,35 @@ func RolledOut(s *addons.AddonStatus) bool {
 
 // IsRolledOut returns RolledOut of the add-on that was last passed to With.
 func IsRolledOut(ctx context.Context) bool {
-	rolledOut, _ := ctx.Value(rolledOutKey{}).(bool)
-	return rolledOut
+	r, _ := ctx.Value(releaseKey{}).(release)
+	return r.rolledOut
+}
+
+// IsInherited reports whether that add-on's release has never been healthy, and was synced by 0.7.0 or earlier. A more
+// lenient rule must not make it healthy, or upgrading Fairlead would start its tests, prunes, dependents and promotion.
+func IsInherited(ctx context.Context) bool {
+	r, _ := ctx.Value(releaseKey{}).(release)
+	return r.inherited
+}
+
+// UnhealthySince returns since when that add-on has not been healthy, or zero.
+func UnhealthySince(ctx context.Context) time.Time {
+	r, _ := ctx.Value(releaseKey{}).(release)
+	return r.unhealthySince
+}
+
+func releaseOf(s *addons.AddonStatus) release {
+	r := release{rolledOut: RolledOut(s)}
+
+	// Every sync after 0.7.0 records its operation.
+	healthy := s.Health != nil && s.Health.Status == addons.HealthHealthy
+	r.inherited = s.Adopted && s.Operation == "" && s.Sync == nil && !healthy && !r.rolledOut
+
+	if c := meta.FindStatusCondition(s.Conditions, addons.ConditionUnhealthy); c != nil {
+		r.unhealthySince = c.LastTransitionTime.Time
+	}
+
+	return r
 }
 
 // Verify calls check, unless an earlier call for this operation succeeded.

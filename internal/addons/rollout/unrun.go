@@ -3,8 +3,10 @@ package rollout
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"strings"
 	"time"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/derived"
 )
 
@@ -28,7 +30,7 @@ func (d *evidence) requireRun(f finding, i int) finding {
 
 	for _, u := range d.theirs.Unrun {
 		part := PartID(derived.GeneratedSuffix.ReplaceAllString(u.Input, ""))
-		sameObject := part == f.InputOf || part == d.paired[f.InputOf]
+		sameObject := part == f.InputOf || part == d.paired[f.InputOf] || u.Input == addons.AnyInput
 
 		switch {
 		case !sameObject, u.From.After(d.versions[i].At.Time):
@@ -38,7 +40,7 @@ func (d *evidence) requireRun(f finding, i int) finding {
 			f.soakEnds = u.Until.UTC().Add(d.Soak + time.Second)
 		default:
 			f.standing = max(f.standing, untested)
-			f.idle = u.Workload
+			f.idle = strings.Replace(u.Workload, addons.AnyInput, "some workloads", 1)
 		}
 	}
 

@@ -13,8 +13,8 @@ const (
 	errorGrace = 30 * time.Second
 	// scheduleGrace covers the start of a new node.
 	scheduleGrace = 3 * time.Minute
-	// startGrace is how long a pod may be unready without an error. It covers a new node and an image pull.
-	startGrace = 5 * time.Minute
+	// StartGrace is how long a pod may be unready without an error. It covers a new node and an image pull.
+	StartGrace = 5 * time.Minute
 
 	crashLoopRestarts = 2
 	// firstStatusWithin bounds the time between a pod's startTime and its first Ready condition.
@@ -36,27 +36,32 @@ const (
 	Failing
 	// Leaving is shutting down on time, so a replacement is expected.
 	Leaving
-	// Gone was evicted by its node, or has outlasted its deletion.
+	// Gone was stopped by its node, or has outlasted its deletion.
 	Gone
+	// Evicted was recently evicted by its kubelet, which may evict the replacement too. A drain deletes pods instead.
+	Evicted
 )
 
 // StateOf classifies a pod.
 func StateOf(p *corev1.Pod, now time.Time) State {
 	ready := condition(p, corev1.PodReady)
 	age := now.Sub(p.CreationTimestamp.Time)
+	sinceEviction := min(now.Sub(ready.LastTransitionTime.Time), now.Sub(condition(p, corev1.DisruptionTarget).LastTransitionTime.Time))
 
 	hasError := slices.ContainsFunc(slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses), cannotRun)
 	unschedulable := condition(p, corev1.PodScheduled).Status == corev1.ConditionFalse
 	wasReady := ready.LastTransitionTime.Sub(cmp.Or(p.Status.StartTime, &p.CreationTimestamp).Time) > firstStatusWithin
 
 	switch {
+	case p.Status.Reason == "Evicted" && sinceEviction < StartGrace:
+		return Evicted
 	case p.DeletionTimestamp != nil && now.Sub(p.DeletionTimestamp.Time) < errorGrace:
 		return Leaving
 	case p.DeletionTimestamp != nil, p.Status.Phase == corev1.PodFailed:
 		return Gone
 	case ready.Status == corev1.ConditionTrue, p.Status.Phase == corev1.PodSucceeded:
 		return Serving
-	case hasError && age >= errorGrace, unschedulable && age >= scheduleGrace, now.Sub(ready.LastTransitionTime.Time) >= startGrace:
+	case hasError && age >= errorGrace, unschedulable && age >= scheduleGrace, now.Sub(ready.LastTransitionTime.Time) >= StartGrace:
 		return Failing
 	case wasReady && age >= errorGrace:
 		return Lost
@@ -73,7 +78,7 @@ func cannotRun(c corev1.ContainerStatus) bool {
 	case "", "ContainerCreating", "PodInitializing":
 		// A crash loop also passes through Running and Terminated.
 		last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-		return !c.Ready && c.RestartCount >= crashLoopRestarts && last != nil && last.FinishedAt.Sub(last.StartedAt.Time) < startGrace
+		return !c.Ready && c.RestartCount >= crashLoopRestarts && last != nil && last.FinishedAt.Sub(last.StartedAt.Time) < StartGrace
 	}
 
 	return true

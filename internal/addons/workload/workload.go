@@ -28,6 +28,8 @@ type Census struct {
 	All, Current map[State][]string
 	// Progress is when the rollout last advanced, or zero. A controller creates the next pod once the previous one serves.
 	Progress time.Time
+	// served is when the newest current pod that serves was created, or zero.
+	served time.Time
 	// Blocked names a stale pod that Kubernetes will not replace, and the remedy. That pod is unready since BlockedSince.
 	Blocked      string
 	BlockedSince time.Time
@@ -61,6 +63,10 @@ func Count(live *unstructured.Unstructured, pods []corev1.Pod, now time.Time) Ce
 			if state <= Starting && p.CreationTimestamp.After(c.Progress) {
 				c.Progress = p.CreationTimestamp.Time
 			}
+
+			if state == Serving && p.CreationTimestamp.After(c.served) {
+				c.served = p.CreationTimestamp.Time
+			}
 		case state == Failing && live.GetKind() == "StatefulSet":
 			c.Blocked = fmt.Sprintf("pod %[1]s has an earlier revision and blocks the rollout; replace it with `kubectl -n %[2]s delete pod %[1]s`", p.Name, p.Namespace)
 			c.BlockedSince = condition(&p, corev1.PodReady).LastTransitionTime.Time
@@ -73,6 +79,23 @@ func Count(live *unstructured.Unstructured, pods []corev1.Pod, now time.Time) Ce
 	}
 
 	return c
+}
+
+// Fails reports whether a pod of the newest revision is down for a reason other than its start.
+func (c Census) Fails() bool {
+	return len(c.Current[Failing])+len(c.Current[Lost])+len(c.Current[Evicted]) > 0
+}
+
+// Deadline returns, in whole seconds, when the rollout counts as stalled. That is long past if it fails or is blocked.
+func (c Census) Deadline(timeout time.Duration) time.Time {
+	if c.Fails() || c.Blocked != "" {
+		return time.Time{}
+	}
+
+	// A pod that is replaced again and again, and never serves, is not progress.
+	progress := slices.MinFunc([]time.Time{c.Progress, c.served.Add(timeout)}, time.Time.Compare)
+
+	return progress.Add(timeout).Truncate(time.Second)
 }
 
 // Selector returns the pod selector of a workload, or nil. live may be nil.

@@ -104,3 +104,13 @@ func TestInputsAreWhatAPodReadsOnlyAtItsStart(t *testing.T) {
 		t.Errorf("inputs (-want +got):\n%s", diff)
 	}
 }
+
+func TestPodsThatNeverServeDoNotMoveTheDeadlineForever(t *testing.T) {
+	later := noon.Add(time.Hour)
+	pods := []corev1.Pod{podAtNoon(t, "new", `conditions: [{type: Ready, status: "True"}]`), podAtNoon(t, "new", "")}
+	pods[1].CreationTimestamp.Time = later
+
+	if got, want := Count(&unstructured.Unstructured{}, pods, later).Deadline(time.Minute), noon.Add(2*time.Minute); !got.Equal(want) {
+		t.Errorf("deadline = %s, want %s", got, want)
+	}
+}

@@ -30,6 +30,8 @@ const (
 	healingGrace = 2 * time.Minute
 	// failingPodsGrace is short, because a pod counts as failing only after a grace period of its own.
 	failingPodsGrace = 15 * time.Second
+	// imminentRollback is how close a rollback must be for its notification to replace that of the outage.
+	imminentRollback = 30 * time.Second
 	// slowAfter is how long an add-on or a proxy may take to become ready without reporting an error.
 	slowAfter = 15 * time.Minute
 )
@@ -143,10 +145,6 @@ func rollbackFinding(a *addons.Addon, repos credit.Repos) Finding {
 
 func healthFindings(a *addons.Addon, now time.Time) []Finding {
 	s := &a.Status
-	// A sync changes the health, and a failed one has its own finding.
-	if s.Phase == addons.PhaseSyncing || s.Phase == addons.PhaseError {
-		return nil
-	}
 	health := cmp.Or(s.Health, &addons.Health{})
 	f := Finding{
 		Type: AddonUnhealthy, Message: text.Joined(string(health.Status), health.Message), Since: notReadySince(s.Conditions),
@@ -155,7 +153,14 @@ func healthFindings(a *addons.Addon, now time.Time) []Finding {
 	if c := meta.FindStatusCondition(s.Conditions, addons.ConditionUnhealthy); c != nil {
 		f.Since = c.LastTransitionTime.Time
 	}
+
+	recovering := health.Pods == addons.PodsStarting || a.RolledBack() && health.Status == addons.HealthProgressing
+
 	switch {
+	case s.Phase == addons.PhaseSyncing:
+		return upgradeFindings(s, f, now)
+	case s.Phase == addons.PhaseError: // a failed sync has its own finding
+		return nil
 	case !s.Adopted: // nothing is installed yet
 	case health.Status == addons.HealthDegraded, health.Status == addons.HealthMissing:
 		f.Active = true
@@ -172,11 +177,29 @@ func healthFindings(a *addons.Addon, now time.Time) []Finding {
 		default:
 			f.Grace = healingGrace
 		}
-	case health.Pods == addons.PodsStarting && now.Sub(f.Since) <= slowAfter:
+	case recovering && now.Sub(f.Since) <= slowAfter:
 		return nil // replacing a failing pod does not resolve its alert yet
 	case health.Status == addons.HealthProgressing && now.Sub(timeOf(s.LastSynced)) > slowAfter && now.Sub(f.Since) > slowAfter:
 		f.Active, f.Warning, f.Grace = true, true, healingGrace
 	}
+	return []Finding{f}
+}
+
+// upgradeFindings activates f if pods fail while an upgrade waits for its rollback. Any other health is normal in a
+// sync, and neither raises nor resolves an alert.
+func upgradeFindings(s *addons.AddonStatus, f Finding, now time.Time) []Finding {
+	if s.Sync == nil || s.Sync.HealthyBy == nil || s.Health == nil || s.Health.Pods != addons.PodsFailing {
+		return nil
+	}
+
+	f.Active = true
+	f.Message += "; rolling back at " + s.Sync.HealthyBy.UTC().Format(time.RFC3339) + " unless it recovers"
+	f.Grace = failingPodsGrace
+
+	if s.Sync.HealthyBy.Sub(now) < imminentRollback {
+		f.Grace = healingGrace
+	}
+
 	return []Finding{f}
 }
 

@@ -1,0 +1,112 @@
+package addon_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+// podsByApp lists one pod for each value of the label app. Unlike the API server, it lets a test choose their age.
+type podsByApp struct {
+	client.WithWatch
+	pods map[string]corev1.Pod
+}
+
+func (c podsByApp) List(_ context.Context, list client.ObjectList, opts ...client.ListOption) error {
+	app, _ := new(client.ListOptions).ApplyOptions(opts).LabelSelector.RequiresExactMatch("app")
+	list.(*corev1.PodList).Items = []corev1.Pod{c.pods[app]}
+
+	return nil
+}
+
+func TestUpgradeGetsMoreTimeOnlyIfEveryRolloutAdvances(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{Remediation: &addons.Remediation{Rollback: true, Timeout: "1h"}}, operator, strings.ReplaceAll(operator, "operator", "web"))
+	_, applied := w.syncOnce()
+
+	start := time.Now()
+	minute := func(n time.Duration) time.Time { return start.Add(n * time.Minute) }
+	pod := func(created time.Duration, ready corev1.ConditionStatus) corev1.Pod {
+		return corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(minute(created))},
+			Status:     corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}},
+		}
+	}
+
+	for name, c := range map[string]struct {
+		web          corev1.Pod
+		deadline     time.Time
+		shown        *wire.AddonHealth
+		status       string
+		pendingUntil int64
+	}{
+		"both advance":               {pod(-20, "True"), start, &wire.AddonHealth{}, "Progressing", minute(40).Unix()},
+		"one has stalled":            {pod(-61, "True"), start, &wire.AddonHealth{}, "Progressing", 0},
+		"one is down":                {pod(-20, "False"), start, &wire.AddonHealth{}, "Degraded", 0},
+		"an outage is new":           {pod(-20, "False"), minute(3), &wire.AddonHealth{}, "Degraded", minute(3).Unix()},
+		"an outage is shown":         {pod(-20, "False"), minute(3), &wire.AddonHealth{Pods: "Failing"}, "Degraded", 0},
+		"the workflow is from 0.7.0": {pod(-20, "False"), minute(3), nil, "Degraded", 0},
+	} {
+		// Each reading of the clock takes a minute, so the second poll is at minute 3.
+		var readings time.Duration
+
+		w.Now = func() time.Time {
+			readings++
+			return minute(readings)
+		}
+		w.Look.Cluster.Client = podsByApp{w.Look.Cluster.Client, map[string]corev1.Pod{"operator": pod(-10, "True"), "web": c.web}}
+
+		got, err := w.VerifyUpgrade(t.Context(), wire.AddonVerifyInput{Addon: w.ref, Inventory: applied.Inventory, Deadline: c.deadline, Shown: c.shown})
+		w.must(err)
+
+		if got.Status != c.status || got.PendingUntil != c.pendingUntil || got.Passed {
+			t.Errorf("%s: health = %+v, want %s with PendingUntil %d", name, got, c.status, c.pendingUntil)
+		}
+	}
+}
+
+func TestMergedUnrunInputsEndOnceEveryInputRuns(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, operator)
+	w.syncOnce()
+	w.status(func(s *addons.AddonStatus) {
+		s.Releases = []addons.ReleaseRecord{{Number: 1, Outcome: addons.OutcomeSucceeded, Healthy: true, Hash: s.AppliedHash, Render: s.Sets.Render}}
+		s.Unrun = []addons.UnrunInput{{WorkloadInput: addons.WorkloadInput{Workload: addons.AnyInput, Input: addons.AnyInput}}}
+	})
+
+	for ready := range 2 {
+		status := fmt.Appendf(nil, `{"status":{"observedGeneration":1,"replicas":1,"updatedReplicas":1,"readyReplicas":%d}}`, ready)
+		w.must(w.admin.Status().Patch(t.Context(), w.live(operator), client.RawPatch(client.Merge.Type(), status)))
+		_, err := w.Claim(t.Context(), w.ref)
+		w.must(err)
+
+		if until := w.object().Status.Unrun[0].Until; (until != nil) != (ready == 1) {
+			t.Errorf("until = %v with %d ready pods, want it set only with one", until, ready)
+		}
+	}
+}
+
+func TestACauseThatAnOldCRDDroppedIsNotAChange(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, operator)
+	_, applied := w.syncOnce()
+	w.Look.Cluster.Client = podsByApp{WithWatch: w.Look.Cluster.Client} // the zero pod has never been ready
+
+	in := wire.AddonSettleInput{Addon: w.ref, Inventory: applied.Inventory, Once: true}
+	failing, err := w.AwaitHealth(t.Context(), in)
+	w.must(err)
+
+	in.Told = wire.AddonHealth{Status: failing.Status, Message: failing.Message}
+	got, err := w.AwaitHealth(t.Context(), in)
+	w.must(err)
+
+	if failing.Pods != "Failing" || got != in.Told {
+		t.Errorf("health = %+v and then %+v, want failing pods and then %+v", failing, got, in.Told)
+	}
+}
