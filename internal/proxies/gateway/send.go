@@ -70,7 +70,7 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	dialing, cancel := context.WithCancel(ctx)
 	r.dialed, r.cancelDial = dialed, cancel
 	x.pending = append(x.pending, r)
-	go func() { dialed <- x.dial(dialing, r) }()
+	x.goroutines.Go(&x.serving, func() { dialed <- x.dial(dialing, r) })
 }
 
 // pollDial waits up to timeout for r's connection, and continues with the result. It reports whether there was one.
