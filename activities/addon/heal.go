@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
@@ -27,6 +28,8 @@ const maxSummaryBytes = 512
 // copies that value into the stored render instead (see Looker.FollowDrift). Heal runs no hooks and deletes
 // nothing. Anything that needs a decision is left to a full reconcile.
 func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
+	started := time.Now()
+
 	report, stop := startHeartbeat(ctx)
 	defer stop()
 	interrupted := lastProgress(ctx)
@@ -56,7 +59,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	// finds no drift. It then reads the repairs from the heartbeat, so that they still reach the sync history.
 	if planned := describeRepairs(restorable(o, d)); planned != "" {
 		report(planned)
-		recordProgress(ctx, planned)
+		recordProgress(ctx, planned, started)
 	}
 	return a.heal(ctx, o, d, interrupted)
 }

@@ -31,9 +31,17 @@ func heartbeatEvery(ctx context.Context, every time.Duration) (report func(strin
 	return report, heartbeat.StartWithDetails(ctx, every, last.Load)
 }
 
-// recordProgress sends a heartbeat now, unless the SDK throttles it because another was sent recently.
-func recordProgress(ctx context.Context, progress string) {
-	if activity.IsActivity(ctx) {
+// recordProgress returns once a heartbeat has carried progress. started is when startHeartbeat was called.
+func recordProgress(ctx context.Context, progress string, started time.Time) {
+	if !activity.IsActivity(ctx) {
+		return
+	}
+
+	activity.RecordHeartbeat(ctx, progress)
+
+	// From the first pulse on, the SDK delays each heartbeat by up to PulseEvery. The second call waits for its response.
+	if time.Since(started) >= PulseEvery {
+		time.Sleep(PulseEvery * 5 / 4)
 		activity.RecordHeartbeat(ctx, progress)
 	}
 }

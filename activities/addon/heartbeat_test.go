@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.temporal.io/sdk/activity"
@@ -42,4 +43,35 @@ func TestHeartbeatCarriesTheLatestProgress(t *testing.T) {
 	if _, err := env.ExecuteActivity("work"); err != nil {
 		t.Fatal(err)
 	}
+}
+
+func TestRecordedProgressIsNotThrottled(t *testing.T) {
+	// The test environment ignores the worker's throttle interval, and uses the SDK's default.
+	const throttle = 30 * time.Second
+
+	synctest.Test(t, func(t *testing.T) {
+		var progress string
+
+		env := (&testsuite.WorkflowTestSuite{}).NewTestActivityEnvironment()
+		env.SetOnActivityHeartbeatListener(func(_ *activity.Info, details converter.EncodedValues) {
+			if err := details.Get(&progress); err != nil {
+				t.Error(err)
+			}
+		})
+
+		// The SDK drops a throttled heartbeat when the activity succeeds, as a killed worker would.
+		env.RegisterActivityWithOptions(func(ctx context.Context) error {
+			started := time.Now()
+
+			activity.RecordHeartbeat(ctx, "started")
+			time.Sleep(throttle - PulseEvery)
+			recordProgress(ctx, "about to write", started)
+
+			return nil
+		}, activity.RegisterOptions{Name: "work"})
+
+		if _, err := env.ExecuteActivity("work"); err != nil || progress != "about to write" {
+			t.Errorf("progress, error = %q, %v; want the second heartbeat", progress, err)
+		}
+	})
 }
