@@ -17,6 +17,8 @@ const (
 	StartGrace = 5 * time.Minute
 
 	crashLoopRestarts = 2
+	// recoverAfter is how long a container must run to end a crash loop. Without a probe, it is ready in between.
+	recoverAfter = 15 * time.Second
 	// firstStatusWithin bounds the time between a pod's startTime and its first Ready condition.
 	firstStatusWithin = 2 * time.Second
 )
@@ -49,7 +51,7 @@ func StateOf(p *corev1.Pod, now time.Time) State {
 	sinceEviction := min(now.Sub(ready.LastTransitionTime.Time), now.Sub(condition(p, corev1.DisruptionTarget).LastTransitionTime.Time))
 
 	hasError := slices.ContainsFunc(slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses), cannotRun)
-	unschedulable := condition(p, corev1.PodScheduled).Status == corev1.ConditionFalse
+	betweenCrashes := slices.ContainsFunc(p.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return hasJustCrashed(c, now) })
 	wasReady := ready.LastTransitionTime.Sub(cmp.Or(p.Status.StartTime, &p.CreationTimestamp).Time) > firstStatusWithin
 
 	switch {
@@ -59,9 +61,11 @@ func StateOf(p *corev1.Pod, now time.Time) State {
 		return Leaving
 	case p.DeletionTimestamp != nil, p.Status.Phase == corev1.PodFailed:
 		return Gone
+	case betweenCrashes && age >= errorGrace:
+		return Failing
 	case ready.Status == corev1.ConditionTrue, p.Status.Phase == corev1.PodSucceeded:
 		return Serving
-	case hasError && age >= errorGrace, unschedulable && age >= scheduleGrace, now.Sub(ready.LastTransitionTime.Time) >= StartGrace:
+	case hasError && age >= errorGrace, isUnschedulable(p) && age >= scheduleGrace, now.Sub(ready.LastTransitionTime.Time) >= StartGrace:
 		return Failing
 	case wasReady && age >= errorGrace:
 		return Lost
@@ -77,8 +81,7 @@ func cannotRun(c corev1.ContainerStatus) bool {
 		return c.RestartCount >= crashLoopRestarts
 	case "", "ContainerCreating", "PodInitializing":
 		// A crash loop also passes through Running and Terminated.
-		last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
-		return !c.Ready && c.RestartCount >= crashLoopRestarts && last != nil && last.FinishedAt.Sub(last.StartedAt.Time) < StartGrace
+		return !c.Ready && crashLoops(c)
 	}
 
 	return true
@@ -93,4 +96,18 @@ func condition(p *corev1.Pod, kind corev1.PodConditionType) corev1.PodCondition 
 	}
 
 	return corev1.PodCondition{LastTransitionTime: p.CreationTimestamp}
+}
+
+func crashLoops(c corev1.ContainerStatus) bool {
+	last := cmp.Or(c.State.Terminated, c.LastTerminationState.Terminated)
+
+	return c.RestartCount >= crashLoopRestarts && last != nil && last.FinishedAt.Sub(last.StartedAt.Time) < StartGrace
+}
+
+func hasJustCrashed(c corev1.ContainerStatus, now time.Time) bool {
+	return c.State.Running != nil && now.Sub(c.State.Running.StartedAt.Time) < recoverAfter && crashLoops(c)
+}
+
+func isUnschedulable(p *corev1.Pod) bool {
+	return condition(p, corev1.PodScheduled).Status == corev1.ConditionFalse
 }

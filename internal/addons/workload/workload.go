@@ -7,6 +7,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -46,14 +48,10 @@ func Count(live *unstructured.Unstructured, pods []corev1.Pod, now time.Time) Ce
 	newest := slices.MaxFunc(pods, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	revision := status.GetStringField(live.Object, ".status.updateRevision", revisionOf(&newest))
 
+	serves := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return stateOfReplica(&p, false, now) == Serving })
+
 	for _, p := range pods {
-		state := StateOf(&p, now)
-
-		// These pods never finish by design. One that has succeeded was stopped by its node.
-		if state == Serving && p.Status.Phase == corev1.PodSucceeded {
-			state = Gone
-		}
-
+		state := stateOfReplica(&p, serves, now)
 		c.All[state] = append(c.All[state], p.Name)
 
 		switch {
@@ -67,14 +65,14 @@ func Count(live *unstructured.Unstructured, pods []corev1.Pod, now time.Time) Ce
 			if state == Serving && p.CreationTimestamp.After(c.served) {
 				c.served = p.CreationTimestamp.Time
 			}
-		case state == Failing && live.GetKind() == "StatefulSet":
+		case state == Failing && awaitsUpdate(live, &p):
 			c.Blocked = fmt.Sprintf("pod %[1]s has an earlier revision and blocks the rollout; replace it with `kubectl -n %[2]s delete pod %[1]s`", p.Name, p.Namespace)
 			c.BlockedSince = condition(&p, corev1.PodReady).LastTransitionTime.Time
 		}
 	}
 
 	// Replacing evicted pods can go on forever.
-	if len(c.Current[Gone]) > 0 {
+	if len(c.Current[Gone]) > len(c.Current[Serving]) {
 		c.Progress = time.Time{}
 	}
 
@@ -150,4 +148,28 @@ func Read(ctx context.Context, reader client.Reader, kind, namespace, name strin
 
 func revisionOf(p *corev1.Pod) string {
 	return cmp.Or(p.Labels[appsv1.ControllerRevisionHashLabelKey], p.Labels[appsv1.DefaultDeploymentUniqueLabelKey])
+}
+
+// stateOfReplica is StateOf for a pod of a workload. othersServe is true if the workload has a serving pod.
+func stateOfReplica(p *corev1.Pod, othersServe bool, now time.Time) State {
+	state := StateOf(p, now)
+	awaitsNode := isUnschedulable(p) && now.Sub(p.CreationTimestamp.Time) < StartGrace
+
+	switch {
+	case state == Serving && p.Status.Phase == corev1.PodSucceeded: // replicas never finish, so its node has stopped it
+		return Gone
+	case state == Failing && awaitsNode && othersServe: // a scale-up is not an outage
+		return Starting
+	}
+
+	return state
+}
+
+// awaitsUpdate reports whether a stale pod belongs to a StatefulSet, which would recreate it with the newest revision.
+func awaitsUpdate(live *unstructured.Unstructured, p *corev1.Pod) bool {
+	ordinal, _ := strconv.Atoi(p.Name[strings.LastIndexByte(p.Name, '-')+1:]) // only a StatefulSet's pods have one
+	first := status.GetIntField(live.Object, ".spec.ordinals.start", 0)
+	partition := status.GetIntField(live.Object, ".spec.updateStrategy.rollingUpdate.partition", 0)
+
+	return live.GetKind() == "StatefulSet" && ordinal >= first+partition
 }

@@ -14,7 +14,13 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-const noImage = "containerStatuses: [{state: {waiting: {reason: ImagePullBackOff}}}]"
+const (
+	noImage = "containerStatuses: [{state: {waiting: {reason: ImagePullBackOff}}}]"
+	isReady = `conditions: [{type: Ready, status: "True"}]`
+	// restarted has crashed twice, and runs again since 55 s after noon.
+	restarted = isReady + `
+containerStatuses: [{ready: true, restartCount: 2, state: {running: {startedAt: "2026-01-05T12:00:55Z"}}, lastState: {terminated: {exitCode: 1}}}]`
+)
 
 var noon = time.Date(2026, 1, 5, 12, 0, 0, 0, time.UTC)
 
@@ -39,6 +45,7 @@ func TestEachCauseHasItsGracePeriod(t *testing.T) {
 	for status, want := range map[string][4]State{
 		"phase: Pending": {Starting, Starting, Starting, Failing},
 		"phase: Failed":  {Gone, Gone, Gone, Gone},
+		restarted:        {Serving, Failing, Serving, Serving},
 		noImage:          {Starting, Failing, Failing, Failing},
 		`conditions: [{type: PodScheduled, status: "False"}]`:                                      {Starting, Starting, Failing, Failing},
 		`conditions: [{type: Ready, status: "False", lastTransitionTime: "2026-01-05T12:00:08Z"}]`: {Starting, Lost, Lost, Failing},
@@ -64,11 +71,12 @@ func TestOnlyCurrentPodsAreProgressAndOnlyStaleOnesBlock(t *testing.T) {
 		pods              []corev1.Pod
 		advances, blocked bool
 	}{
-		"a new pod starts":     {[]corev1.Pod{podAtNoon(t, "new", "")}, true, false},
-		"a new pod fails":      {[]corev1.Pod{podAtNoon(t, "new", noImage)}, false, false},
-		"new pods are evicted": {[]corev1.Pod{podAtNoon(t, "new", ""), podAtNoon(t, "new", "phase: Failed")}, false, false},
-		"a stale pod starts":   {[]corev1.Pod{podAtNoon(t, "old", "")}, false, false},
-		"a stale pod fails":    {[]corev1.Pod{podAtNoon(t, "old", noImage)}, false, true},
+		"a new pod starts":       {[]corev1.Pod{podAtNoon(t, "new", "")}, true, false},
+		"a new pod fails":        {[]corev1.Pod{podAtNoon(t, "new", noImage)}, false, false},
+		"new pods are evicted":   {[]corev1.Pod{podAtNoon(t, "new", ""), podAtNoon(t, "new", "phase: Failed")}, false, false},
+		"a node has stopped one": {[]corev1.Pod{podAtNoon(t, "new", isReady), podAtNoon(t, "new", "phase: Failed")}, true, false},
+		"a stale pod starts":     {[]corev1.Pod{podAtNoon(t, "old", "")}, false, false},
+		"a stale pod fails":      {[]corev1.Pod{podAtNoon(t, "old", noImage)}, false, true},
 	} {
 		got := Count(&live, c.pods, noon.Add(time.Minute))
 		if got.Progress.Equal(noon) != c.advances || strings.Contains(got.Blocked, "kubectl -n ci delete pod ci-0") != c.blocked {
@@ -112,5 +120,24 @@ func TestPodsThatNeverServeDoNotMoveTheDeadlineForever(t *testing.T) {
 
 	if got, want := Count(&unstructured.Unstructured{}, pods, later).Deadline(time.Minute), noon.Add(2*time.Minute); !got.Equal(want) {
 		t.Errorf("deadline = %s, want %s", got, want)
+	}
+}
+
+func TestScaleUpMayWaitForANodeAsLongAsForAnyStart(t *testing.T) {
+	pods := []corev1.Pod{podAtNoon(t, "", isReady), podAtNoon(t, "", `conditions: [{type: PodScheduled, status: "False"}]`)}
+
+	for age, want := range map[time.Duration]State{4 * time.Minute: Starting, 6 * time.Minute: Failing} {
+		if got := Count(&unstructured.Unstructured{}, pods, noon.Add(age)); len(got.All[want]) != 1 {
+			t.Errorf("pods after %s = %v, want one in state %d", age, got.All, want)
+		}
+	}
+}
+
+func TestPodBelowThePartitionBlocksNothing(t *testing.T) {
+	live := decode[unstructured.Unstructured](t,
+		"{apiVersion: apps/v1, kind: StatefulSet, spec: {updateStrategy: {rollingUpdate: {partition: 1}}}, status: {updateRevision: new}}")
+
+	if got := Count(&live, []corev1.Pod{podAtNoon(t, "old", noImage)}, noon.Add(time.Minute)).Blocked; got != "" {
+		t.Errorf("blocked = %q, want none", got)
 	}
 }
