@@ -120,8 +120,6 @@ type history struct {
 	met time.Time
 	// released is when the pauses for such refusals were last ended without a response.
 	released time.Time
-	// paused is true if such refusals have paused an address.
-	paused bool
 }
 
 // suggestsLimit reports whether o is probably due to a limit.

@@ -35,9 +35,8 @@ type stream struct {
 	// lastServed is when the latest request that was served had been sent.
 	lastServed time.Time
 
-	// kind is that of the pause's first refusal. The pause is explained if another limit accounts for it, or if only other
-	// kinds have paused the site before, as when an outage interrupts a limited crawl. proven is true if the refusals are
-	// known not to concern their pages.
+	// kind is that of the pause's first refusal. The pause is explained if another limit accounts for it. proven is true if
+	// the refusals are known not to concern their pages.
 	kind              kind
 	explained, proven bool
 }
@@ -83,7 +82,6 @@ func (s *Site) served(t Ticket, o Outcome, retried bool, now time.Time) {
 
 	if a.IsProbe(t.own) {
 		s.nextProbe = now
-		s.history[a.kind].paused = s.history[a.kind].paused || a.Known() && (a.proven || retried)
 	}
 
 	ownRun := !s.pausedWithSite(a, now) || a.Served() >= minOwnRun
@@ -279,21 +277,11 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 func (s *Site) pause(m *stream, o Outcome, proven, explained bool) {
 	if !m.Paused() {
 		m.kind = o.kind()
-		m.explained = explained || s.isNovel(m.kind)
+		m.explained = explained
 		m.proven = false
 		s.chance.loneAt = 0
 	}
 
 	m.excess = 0
 	m.proven = m.proven || proven
-}
-
-func (s *Site) isNovel(k kind) bool {
-	for _, h := range s.history {
-		if h.paused {
-			return !s.history[k].paused
-		}
-	}
-
-	return false
 }

@@ -1,9 +1,6 @@
 package pace
 
-import (
-	"math"
-	"time"
-)
+import "time"
 
 const (
 	// The first back-off is firstPause. Each further one is twice the time that has passed, until a pause is longPause,
@@ -42,10 +39,6 @@ type Lane struct {
 	// served counts the run's responses, and crowded those whose request was beyond the ceiling of the concurrency.
 	served, crowded int
 
-	// recent counts the responses up to recentAt, with a weight that decays by the minute.
-	recent   float64
-	recentAt time.Time
-
 	pause *pause
 }
 
@@ -79,11 +72,6 @@ func (l *Lane) Restart(width int, now time.Time) {
 	l.measurable = false
 	l.served = 0
 	l.crowded = 0
-}
-
-// lately returns about how many requests were served in the last minute.
-func (l *Lane) lately(now time.Time) float64 {
-	return l.recent * math.Exp(-now.Sub(l.recentAt).Minutes())
 }
 
 // Since returns the start of the current run.
