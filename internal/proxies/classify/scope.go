@@ -242,8 +242,9 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 	expected := proven && weight > 0 && !s.chance.noisy()
 
 	// An address that is still refused adds nothing, unless it should have recovered: its announced wait is over, or the
-	// rest of the site has recovered since.
-	recovered := a.IsProbe(t.own) && (o.Wait > 0 || a.refused.Before(s.wakeUntil))
+	// rest of the site has recovered since. One that was refused again after that may be banned, and must not keep pausing the site.
+	woken := a.refused.Before(s.wakeUntil) && (o.Explicit() || a.Probes() == 0)
+	recovered := a.IsProbe(t.own) && (o.Wait > 0 || woken)
 
 	switch {
 	case !a.Known() && s.works() && !s.Rotating && (!proven || s.strangers < maxStrangers): // it may have been banned all along

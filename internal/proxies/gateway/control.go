@@ -28,7 +28,7 @@ const (
 var (
 	privateDirective = regexp.MustCompile(`(?i)private|no-store`)
 	// plainField matches the request headers that are known to hold no credential.
-	plainField = regexp.MustCompile(`(?i)^((accept|proxy-|sec-|if-|fairlead-).*|host|user-agent|from|referer|scope|connection|keep-alive|` +
+	plainField = regexp.MustCompile(`(?i)^((accept|proxy-|sec-|if-|fairlead-).*|host|user-agent|from|referer|origin|connection|keep-alive|` +
 		`cache-control|pragma|priority|te|dnt|upgrade-insecure-requests|content-type|content-length|x-requested-with)$`)
 )
 
@@ -150,6 +150,8 @@ func (x *exchange) sendControl(ctx context.Context, c *control, r *response) cla
 	defer test.cleanUp(ctx)
 
 	on := test.slotRequest()
+	on.Waited = test.waited
+
 	if on.Session == "" || r.detour {
 		on.Session = ""
 		on = on.On(r.Proxy.UID)

@@ -17,6 +17,7 @@ func TestOnlyAPublicPageIsReplayed(t *testing.T) {
 		replayed                          bool
 	}{
 		"public":         {replayed: true},
+		"from a script":  {request: "Origin: http://shop.example", replayed: true},
 		"query":          {query: "?cursor=a"},
 		"cookie":         {request: "Cookie: login=1"},
 		"key":            {request: "X-Api-Key: k"},

@@ -36,6 +36,10 @@
 //   - pace: when a lane of requests may send, and the limit that its pauses have measured. See pace/controller.go.
 //   - wait: which waiting request gets the next turn, and on which proxy. See wait/pacer.go.
 //
+// The broker chooses the proxy for a calm host, which has no lanes (wait/calm.go). At a host that refuses requests, the
+// pacer chooses, and the broker only supplies the slot. The pacer's chooser and queue are not part of the broker, because
+// the API runs them too.
+//
 // hold, classify, pace and the queue of wait have no I/O, lock or clock. Each gateway has a wait.Pacer. Gateways that
 // learned a limit separately would each take the other's requests for a lower limit, so they hand a limited host to
 // the API's pacer, through /v1/gateway/pace/* (api/server/internal/paceapi). The engine's slowdown.go makes direct

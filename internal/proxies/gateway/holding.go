@@ -108,7 +108,9 @@ func (f *failover) recordRefusal(r *response, o classify.Outcome) (d hold.Decisi
 	defer s.mu.Unlock()
 
 	now := time.Now()
-	e.Overtaken = s.Refused(&f.held, hold.Refusal{Outcome: o, At: now, SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned})
+	e.Overtaken = s.Refused(&f.held, hold.Refusal{
+		Outcome: o, At: now, SetsCookie: r.head.Get("Set-Cookie") != "", Banned: r.turn.banned, Rotating: r.Proxy.Rotating,
+	})
 	d = s.Decide(&f.held, now)
 	e.Block = d.Reason == hold.Block
 	e.Excused = r.turn.banned || r.turn.outcast || d.Reason == hold.Reacting

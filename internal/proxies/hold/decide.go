@@ -17,6 +17,8 @@ const (
 	reactWithin = time.Second
 	// longestBlock is a little more than the window of common limiters.
 	longestBlock = 70 * time.Second
+	// longestOutage replaces it if there is reason to expect an end. Each refusal that is delivered sooner costs a page.
+	longestOutage = 10 * time.Minute
 	// Refusals of blockFrom pages in a row suggest a block. In doubt, each further page doubles the hold.
 	blockFrom = 3
 	// A closed directory's pages are tried on a second address until closedFrom of them were forbidden.
@@ -123,7 +125,7 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 
 	switch {
 	case s.passedStatus == r.Refusal.Status:
-	case k.isLasting(now):
+	case k.outlasts(s.longestWait(r, r.Key != 0), now): // most cookies are not a login
 		return Decision{0, Lasting}
 	case k.delivered.IsZero() && unpaid:
 		return Decision{0, Unseen}
@@ -158,7 +160,7 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 		return Decision{Unbounded, Block}
 	case o.Explicit(), o.Rule && temporary:
 		return Decision{Unbounded, Temporary}
-	case k.isLasting(now):
+	case k.outlasts(s.longestWait(r, mayBeForbidden), now):
 		return Decision{Prompt, Lasting}
 	case block && mayBeForbidden:
 		return Decision{max(least.For, Prompt<<min(k.pages-blockFrom, 6)), Block}
@@ -195,7 +197,18 @@ func (s *Site) longestStreak(r *Request) *streak {
 	return streaks[0]
 }
 
-func (k *streak) isLasting(now time.Time) bool { return k.pages > 0 && now.Sub(k.first) > longestBlock }
+// longestWait returns for how long refusals like r's may go on until waiting counts as futile.
+func (s *Site) longestWait(r *Request, mayBePermanent bool) time.Duration {
+	if mayBePermanent && s.passedStatus != r.Refusal.Status {
+		return longestBlock
+	}
+
+	return longestOutage
+}
+
+func (k *streak) outlasts(d time.Duration, now time.Time) bool {
+	return k.pages > 0 && now.Sub(k.first) > d
+}
 
 // AwaitsRenewal reports whether the client changes its key at a refusal, and r has a key that is being refused.
 func (s *Site) AwaitsRenewal(r *Request) bool {
@@ -221,11 +234,20 @@ func (s *Site) FirstAttemptBy(maxWait time.Duration) time.Duration {
 
 // IsOver reports whether r has had all the attempts and the time that d allows.
 func (d Decision) IsOver(r *Request, now time.Time) bool {
-	if d.For == 0 {
-		return r.Refusals > 1 || d.Reason == Unpaid
+	attempts := leastAttempts
+
+	switch {
+	case d.Reason == Unpaid:
+		return true
+	case d.For == 0:
+		attempts = 2
 	}
 
-	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= leastAttempts
+	if r.exitsDiffer {
+		attempts *= 2
+	}
+
+	return now.Sub(r.FirstSent) >= d.For && r.Refusals >= attempts
 }
 
 // RefusedFor returns for how long the site has refused every request with r's key.

@@ -6,6 +6,7 @@
 package hold
 
 import (
+	"cmp"
 	"time"
 
 	"example.com/fairlead/internal/proxies/classify"
@@ -38,6 +39,8 @@ type Request struct {
 
 	// overtaken counts how often a like request was served between two of those.
 	overtaken int
+	// exitsDiffer is true if the latest came through a rotating proxy, and another exit has cured such a refusal before.
+	exitsDiffer bool
 }
 
 // Refusal is a response that refuses a request.
@@ -48,6 +51,8 @@ type Refusal struct {
 	SetsCookie bool
 	// Banned is true for the early trial of a banned address.
 	Banned bool
+	// Rotating is true if the proxy has another address for each attempt.
+	Rotating bool
 }
 
 // Site is what one host has shown to one token. The zero value is ready for use.
@@ -68,6 +73,8 @@ type Site struct {
 	// passed is the longest wait that has cured a refusal, and passedStatus that refusal's status.
 	passed       time.Duration
 	passedStatus int
+	// curedStatus is that of the latest refusal whose page was then served, with or without a wait.
+	curedStatus int
 	// delivered is the latest request that got its refusal. The client has cured refusals with the status `renews`
 	// by changing its credential.
 	delivered *Request
@@ -118,6 +125,7 @@ func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.
 	}
 
 	s.doubted = false
+	s.curedStatus = cmp.Or(r.Refusal.Status, s.curedStatus)
 
 	// A refusal that another address has cured at once says nothing about waiting.
 	streaks := s.streaksOf(r)
@@ -164,6 +172,7 @@ func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
 
 	r.Refusals++
 	r.Refusal = refusal
+	r.exitsDiffer = refusal.Rotating && s.curedStatus == refusal.Status
 
 	return overtaken
 }
