@@ -190,7 +190,13 @@ func (o *fake) register(env registry) {
 		return o.holds, err
 	})
 	add(wire.ActivityAddonHook, o.runHook)
-	add(wire.ActivityAddonTidy, func(context.Context, wire.AddonTidyInput) error { return o.do(wire.ActivityAddonTidy) })
+	add(wire.ActivityAddonTidy, func(ctx context.Context, _ wire.AddonTidyInput) error {
+		if o.slow != nil {
+			o.slow(ctx, wire.ActivityAddonTidy)
+		}
+
+		return o.do(wire.ActivityAddonTidy)
+	})
 	add(wire.ActivityAddonEject, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityAddonEject) })
 	add(wire.ActivityAddonVerify, func(_ context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 		err := o.do(wire.ActivityAddonVerify)

@@ -38,6 +38,8 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	ran := wire.AddonHookRun{Event: s.Hook.Event, Kind: s.Hook.Kind, Name: s.Hook.Name, Message: clip(result.Output), At: wholeSeconds(workflow.Now(ctx))}
 	if result.Failed != "" {
 		ran.Failed, ran.Message = true, clip(joined(result.Failed, result.Output))
+		r.countFailedHook(true)
+
 		w.HookFailed = result.Failed
 		if claim.Deleting {
 			w.HookFailed += "; " + cancelUninstallHint(r.addon)
@@ -74,4 +76,13 @@ func joined(failed, output string) string {
 		return failed
 	}
 	return failed + ": " + output
+}
+
+// countFailedHook makes the hook's next run a new attempt. An operation does so before the cleanup, which publishes the
+// failure while its Job still exists; a termination in between would otherwise leave no trace of it. The histories
+// without operations have it afterwards.
+func (r *run) countFailedHook(beforeCleanup bool) {
+	if inOperation := r.op != nil; inOperation == beforeCleanup {
+		r.state.Sync.Attempt++
+	}
 }

@@ -33,6 +33,7 @@ var wantOperations = map[string]string{
 	"uninstall-stopped-and-called-off":   "sync Completed, uninstall Failed",
 	"retries-share-an-operation":         "sync Failed, sync Completed",
 	"retries-end-with-a-new-revision":    "sync Failed, sync Failed, sync Failed",
+	"terminated-after-a-failed-hook":     "sync Terminated",
 	"operation-canceled":                 "sync Canceled, sync Completed",
 	"operation-terminated":               "sync Terminated, sync Completed",
 	"parent-terminated":                  "sync Canceled, sync Completed",
@@ -76,6 +77,19 @@ var operationScenarios = map[string]func(p *player){
 		p.mu.Unlock()
 		p.Signal(wire.SignalChanged, wire.AddonDrift{Health: true})
 		p.until("the tests", func(o *fake) bool { return o.claim.Stored.Tests.Result == wire.TestsPassed })
+	},
+	"terminated-after-a-failed-hook": func(p *player) {
+		p.hooks = jobs
+		p.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{Failed: "no"} }
+		p.slow = func(ctx context.Context, name string) {
+			if name == wire.ActivityAddonTidy {
+				p.must(p.Client.TerminateWorkflow(ctx, activity.GetInfo(ctx).WorkflowExecution.ID, "", "test"))
+			}
+		}
+
+		p.start()
+		p.awaitPhase(wire.AddonError)
+		p.until("the status counts the failed run", func(o *fake) bool { return o.claim.Stored.Sync.Attempt == 1 })
 	},
 	"operation-canceled": func(p *player) {
 		p.must(p.Client.CancelWorkflow(p.T.Context(), p.startSlowHook(), ""))

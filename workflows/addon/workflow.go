@@ -216,7 +216,7 @@ func (r *run) runStep(ctx workflow.Context, step Step, claim wire.AddonClaim) (d
 	case Begin:
 		r.begin(ctx, *step.Sync)
 	case Stumble:
-		r.state.Sync.Attempt++
+		r.countFailedHook(false)
 		r.recordFailure(ctx, step.Message, claim)
 	case Preview:
 		return false, r.preview(ctx, claim)
