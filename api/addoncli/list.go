@@ -10,7 +10,6 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/triage"
 )
 
 var healthStatuses = []string{"healthy", "progressing", "degraded", "missing", "unknown"}
@@ -40,7 +39,7 @@ not applied yet, and WAITING is what it waits for. NEWER is the latest chart ver
 			return err
 		}
 
-		all = triage.Addons(all, *health)
+		all = client.TriageAddons(all, *health)
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), struct {
 				Addons []client.Addon `json:"addons"`

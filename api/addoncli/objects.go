@@ -14,7 +14,6 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/triage"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -68,7 +67,7 @@ func printObjects(w io.Writer, o cli.Output, all []client.ObjectHealth) error {
 	for _, h := range all {
 		t.Row(sanitize(strings.ToLower(h.Kind)+"/"+h.Name), h.Namespace, h.Health, oneLine(h.Message))
 
-		for _, pod := range triage.FailingPods(h) {
+		for _, pod := range h.FailingPods() {
 			t.Row(sanitize("  pod/"+pod.Name), pod.Namespace, pod.Health, oneLine(pod.Message))
 		}
 	}

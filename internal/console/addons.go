@@ -11,7 +11,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/triage"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -95,7 +94,7 @@ func addonList(r *request) error {
 		return err
 	}
 	bar := addonBar(all)
-	shown := slices.DeleteFunc(triage.Addons(all, r.Form.Get("health")), func(a client.Addon) bool {
+	shown := slices.DeleteFunc(client.TriageAddons(all, r.Form.Get("health")), func(a client.Addon) bool {
 		return !r.matches(a.Phase, func() string { return strings.Join([]string{a.Name, a.Title, a.Namespace, a.Category, a.Health}, " ") })
 	})
 	return r.show("addons", "Add-ons", struct {

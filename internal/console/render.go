@@ -16,7 +16,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/triage"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -87,7 +86,6 @@ func (c *console) parseTemplates() error {
 		"sweeps":   func(provider string) string { return c.TemporalUI.Schedule(wire.SweepID(provider)) },
 
 		"clusterName": func() string { return c.ClusterName },
-		"failingPods": triage.FailingPods,
 		"operations":  c.TemporalUI.Operations,
 		"run":         func(id, runID string) runLink { return runLink{id, c.TemporalUI.Workflow(id, runID)} },
 		"operationOf": func(annotations map[string]string) string { return annotations[temporalui.AnnotationWorkflow] },

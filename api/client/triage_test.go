@@ -1,4 +1,4 @@
-package triage
+package client_test
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ func TestAddonsThatAreDownComeFirst(t *testing.T) {
 		all := []client.Addon{{Name: "a", Health: "Healthy"}, {Name: "b", Health: "Missing"}, {Name: "c", Health: "Healthy"}, {Name: "d", Health: "Degraded"}}
 
 		got := ""
-		for _, a := range Addons(all, health) {
+		for _, a := range client.TriageAddons(all, health) {
 			got += a.Name
 		}
 
