@@ -176,6 +176,7 @@ func trackHealthySince(s *addons.AddonStatus, now time.Time) {
 	replacing := s.Sync != nil && s.Sync.Lifecycle != "" && s.Sync.Lifecycle != wire.LifecyclePrune
 
 	soaks := isHealthy(s) || s.Health != nil && s.Health.Pods == addons.PodsStarting
+
 	healthy := current != nil && isRunning(s, current) && soaks && !replacing && s.Phase != addons.PhaseSuspended
 	for i := range s.Releases {
 		if r := &s.Releases[i]; r != current || !healthy {

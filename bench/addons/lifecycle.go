@@ -166,6 +166,7 @@ func (l *lifecycle) edit(ctx context.Context, change func(*addons.Addon)) error 
 func (l *lifecycle) waitSynced(ctx context.Context, generation int64) error {
 	l.syncs++
 	var last addons.AddonStatus
+
 	err := l.pollAddon(ctx, func(ctx context.Context) (bool, error) {
 		a := &addons.Addon{}
 		if err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a); err != nil {
@@ -207,6 +208,7 @@ func (l *lifecycle) uninstall(ctx context.Context) error {
 // verifies that the hook's delete policy removed the Job, and triggers a retry by editing the Addon.
 func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	a := &addons.Addon{}
+
 	err := l.pollAddon(ctx, func(ctx context.Context) (bool, error) {
 		err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a)
 		return reportsFailedHook(&a.Status) || apierrors.IsNotFound(err), client.IgnoreNotFound(err)
