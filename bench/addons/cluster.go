@@ -44,8 +44,9 @@ type job struct {
 // the watch would not be safe, because a Job could be created and deleted unnoticed in the gap.
 func (c *cluster) run(ctx context.Context) error {
 	c.jobs = map[types.UID]job{}
-	// With etcd 3.4, a watch that asks for the latest state fails while the API server's cache lags.
-	cached := &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: "0"}}
+	// With etcd 3.4, a watch that asks for the latest state fails while the API server's cache lags. Without a timeout,
+	// the API server ends a watch after 30 to 60 minutes.
+	cached := &client.ListOptions{Raw: &metav1.ListOptions{ResourceVersion: "0", TimeoutSeconds: new(int64(24 * time.Hour / time.Second))}}
 	jobs, err := c.client.Watch(ctx, &batchv1.JobList{}, cached)
 	if err != nil {
 		return fmt.Errorf("watch Jobs: %w", err)
