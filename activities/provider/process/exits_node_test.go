@@ -25,6 +25,8 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
+	"example.com/fairlead/activities/provider/process/internal/exit"
+	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/proxies/exitrefusal"
 )
 
@@ -202,6 +204,12 @@ func testOwnSources(t *testing.T) {
 
 func testReuse(t *testing.T) {
 	const exits = "203.0.113.10 203.0.113.11 203.0.113.12"
+
+	// The previous test's process claims its addresses until it has exited.
+	for addr := range strings.FieldsSeq(exits) {
+		eventually.Until(t, addr+" is free", func() bool { return !exit.Claimed(netip.MustParseAddr(addr)) })
+	}
+
 	b := newBackend(t)
 	req := b.request("a")
 	var got []string
