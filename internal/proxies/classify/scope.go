@@ -241,17 +241,12 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 	a := t.address
 	expected := proven && weight > 0 && !s.chance.noisy()
 
-	// An address that is still refused adds nothing, unless it should have recovered: its announced wait is over, or the
-	// rest of the site has recovered since. One that was refused again after that may be banned, and must not keep pausing the site.
-	woken := a.refused.Before(s.wakeUntil) && (o.Explicit() || a.Probes() == 0)
-	recovered := a.IsProbe(t.own) && (o.Wait > 0 || woken)
-
 	switch {
 	case !a.Known() && s.works() && !s.Rotating && (!proven || s.strangers < maxStrangers): // it may have been banned all along
 		s.strangers++
 
 		return certain, 0
-	case a.Paused() && !recovered, s.IsOutcast(a), s.NoSlowDown, weight < 1:
+	case a.Paused() && !s.shouldHaveRecovered(t, o), s.IsOutcast(a), s.NoSlowDown, weight < 1:
 		return weight, 0
 	}
 
@@ -272,6 +267,15 @@ func (s *Site) apportion(t Ticket, o Outcome, weight float64, proven bool) (own,
 	s.lastRefused = a
 
 	return own, min(weight, 1)
+}
+
+// shouldHaveRecovered reports whether the refusal of a paused address counts against the site: its announced wait is over, or the rest of
+// the site has recovered since. One that was refused again after that may be banned, and must not keep pausing the site.
+func (s *Site) shouldHaveRecovered(t Ticket, o Outcome) bool {
+	a := t.address
+	woken := a.refused.Before(s.wakeUntil) && (o.Explicit() || a.Probes() == 0)
+
+	return a.IsProbe(t.own) && (o.Wait > 0 || woken)
 }
 
 // pause records the evidence for a pause that is about to begin or to be extended.
