@@ -110,7 +110,13 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 			equal(t, "status", fetchPages(s.client("http", "intercept"), "", 1), []string{fmt.Sprint(tt.status)})
 			equal(t, "requests", requests.Load(), tt.requests)
 			equal(t, "cooldowns", len(s.cooldowns("a", "b", "c")), min(int(tt.requests), 3))
-			eventually.Until(t, "the finding is published", func() bool { return len(s.site("example.com").Findings) > 0 })
+
+			// The gateway publishes every second, so an earlier finding may date from between the attempts.
+			eventually.Until(t, "the finding has every refusal", func() bool {
+				findings := s.site("example.com").Findings
+
+				return len(findings) > 0 && findings[0].Refusals == int(tt.requests)
+			})
 
 			site := s.site("example.com")
 			equal(t, "paused", time.Until(site.Findings[0].PausedUntil) > 50*time.Minute, tt.paused)
