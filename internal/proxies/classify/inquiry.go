@@ -327,7 +327,7 @@ func (s *Site) contradict(attempt *Attempt, now time.Time) Verdict {
 		needed = 5
 	case recently(h.passed, now):
 		needed = 3
-	case recently(h.stuck, now):
+	case recently(h.stuck, now) && q.Refusal.Status != StatusClosed: // a proxy may have dropped the connection
 		needed = 1
 	}
 
