@@ -163,13 +163,14 @@ containing() {
 }
 
 # go_test FLAG...: tests the packages on standard input, with the build tags in $tags. The lint stage runs vet.
+# The timeout only ends a package that hangs. On two slow cores, the longest ones need half an hour beside the others.
 go_test() {
   local packages
   touch "$reports/selected"
   packages=$(grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || return 0
   GOGC=${GOGC:-300} ${wrapper:-} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
+    -count=1 -vet=off -timeout 50m -toolexec "'$here/cachelink.sh' '$links'" -tags "${tags:-}" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stage: runs $stage, and records the result.
