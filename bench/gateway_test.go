@@ -48,6 +48,8 @@ func BenchmarkGateway(b *testing.B) {
 		})
 		b.Run(fmt.Sprint("limit/hosts=", hosts), func(b *testing.B) { rig.in(b).measureLimit(b, hosts) })
 	}
+
+	b.Run("dev", func(b *testing.B) { rig.in(b).measureDev(b) })
 	b.Run("throughput", func(b *testing.B) {
 		open := func(f front) (*frontConn, error) { return f.tunnel(benchHost(0), bulkPort) }
 		rig.in(b).compareWithProxies(b, load{"MiB", 4, open, func(_ front, c *frontConn) error { return c.download() }})
@@ -60,6 +62,24 @@ func BenchmarkGateway(b *testing.B) {
 	b.Run("statistics", func(b *testing.B) { rig.measureStatistics(b) })
 	b.Run("memory/tunnels", func(b *testing.B) { rig.in(b).holdTunnels(b) })
 	b.Run("memory/hosts", func(b *testing.B) { rig.in(b).visitHosts(b) })
+}
+
+// measureDev compares HAProxy with the gateway of `fairlead dev`, which shares its process with the other components.
+func (r gatewayRig) measureDev(b *testing.B) {
+	dev := r.startDev()
+	haproxy := r.startHAProxy()
+
+	for _, hosts := range []int{1, 5000} {
+		var turn atomic.Int64
+
+		next := func() string { return benchHost(int(turn.Add(1)) % hosts) }
+		for _, l := range []load{
+			{"req", frontClients, front.dial, func(_ front, c *frontConn) error { return c.get(next()) }},
+			{"tunnel", frontClients, nil, func(f front, _ *frontConn) error { return f.getThroughTunnel(next()) }},
+		} {
+			b.Run(fmt.Sprint(l.unit, "/hosts=", hosts), func(b *testing.B) { r.in(b).compare(b, l, dev, haproxy) })
+		}
+	}
 }
 
 // measureLimit compares the gateway's rate for hosts with a perMinute that is not reached, and for as many hosts without

@@ -8,6 +8,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime/pprof"
@@ -72,6 +73,30 @@ func (r gatewayRig) startGateway(flags ...string) front {
 	address := r.reserveAddress()
 	command = append(command, "gateway", "--gateway-address", address, "--api-url", r.api, "--gateway-idle-timeout=1h")
 	return r.startFront("gateway", address, append(command, flags...)...)
+}
+
+// startDev runs a whole stack of its own, with the upstreams as its pool.
+func (r gatewayRig) startDev() front {
+	address := r.reserveAddress()
+	state := r.tb.TempDir()
+	command := []string{
+		fairlead(r.tb), "dev", "--state-dir", state, "--bin-dir", localtest.Dir(r.tb), "--gateway-address", address,
+		"--http-address", r.reserveAddress(), "--default-probe-url", "http://" + r.upstreams[0],
+	}
+
+	for _, server := range []string{"echo", "etcd", "kubernetes", "temporal", "temporal-ui"} {
+		command = append(command, "--"+server+"-port", strings.TrimPrefix(r.reserveAddress(), "127.0.0.1:"))
+	}
+
+	dev := r.startFront("dev", address, command...)
+	r.importList("vendor", r.upstreams, "--kubeconfig", filepath.Join(state, "kubeconfig"), "-n", "default")
+
+	token, err := fs.ReadFile(os.DirFS(state), "operator.token")
+	r.must("read the token", err)
+
+	dev.login = loginWithToken("any", strings.TrimSpace(string(token)))
+
+	return dev
 }
 
 func (r gatewayRig) startInterceptingGateway() front {

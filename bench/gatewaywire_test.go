@@ -48,8 +48,10 @@ type frontConn struct {
 // benchHost returns a name that only the upstreams serve. Nothing resolves it.
 func benchHost(i int) string { return "host" + strconv.Itoa(i) + ".test" }
 
-func basicLogin(user string) string {
-	return "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user+":token")) + "\r\n"
+func basicLogin(user string) string { return loginWithToken(user, "token") }
+
+func loginWithToken(user, token string) string {
+	return "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+token)) + "\r\n"
 }
 
 func (f front) dial() (*frontConn, error) {
