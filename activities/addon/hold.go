@@ -13,6 +13,7 @@ import (
 	"example.com/fairlead/activities/internal/follow"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/addons/imposed"
 	"example.com/fairlead/internal/addons/rollout"
 	"example.com/fairlead/internal/pkg/text"
@@ -159,7 +160,8 @@ func noteNewer(holds *wire.AddonHolds, o *addons.Addon) {
 	if waits == "" {
 		return
 	}
-	_, commit := o.DefinedIn()
+
+	commit := credit.Of(o).ID
 	note := fmt.Sprintf("commit %.7s is the newest that has soaked, while %s", commit, text.Head(waits, maxHoldBytes, "…"))
 	holds.Note = strings.TrimSuffix(note+"; "+holds.Note, "; ")
 	if holds.Schedule.Reason != "" {

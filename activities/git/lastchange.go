@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"math"
 	"runtime"
 	"strings"
 
@@ -15,6 +16,17 @@ import (
 // Like git log, it passes a merge and follows the branch that the content came from. It fails if the change is more
 // than about 200 generations old.
 func (r *Repo) LastChange(ctx context.Context, tip string, fingerprint func(fs.FS) string) (string, Summary, error) {
+	return r.findChange(ctx, tip, math.MaxInt, fingerprint)
+}
+
+// Arrival is like LastChange, but returns the commit that brought the change to the branch. Like git log
+// --first-parent, it stops at a merge.
+func (r *Repo) Arrival(ctx context.Context, tip string, fingerprint func(fs.FS) string) (string, Summary, error) {
+	return r.findChange(ctx, tip, 1, fingerprint)
+}
+
+// findChange considers at most the given number of parents of each commit.
+func (r *Repo) findChange(ctx context.Context, tip string, parents int, fingerprint func(fs.FS) string) (string, Summary, error) {
 	prints := map[plumbing.Hash]string{}
 	at := plumbing.NewHash(tip)
 	for _, depth := range []int{0, 2, 16, historyDepth} { // the change is usually recent
@@ -22,7 +34,7 @@ func (r *Repo) LastChange(ctx context.Context, tip string, fingerprint func(fs.F
 		if err != nil {
 			return "", Summary{}, err
 		}
-		c, found := h.lastChange(ctx, h.commits[at], func(c *object.Commit) string {
+		c, found := h.lastChange(ctx, h.commits[at], parents, func(c *object.Commit) string {
 			if _, ok := prints[c.TreeHash]; !ok {
 				files := &tree{root: c.TreeHash, maxFile: h.files.maxFile, store: h.files.store, lists: map[plumbing.Hash][]fs.DirEntry{}}
 				prints[c.TreeHash] = fingerprint(files)
@@ -51,14 +63,14 @@ func (r *Repo) FirstParent(ctx context.Context, commit string) (string, error) {
 
 // lastChange follows the parents of c that have its fingerprint. If it reaches a commit whose parents are not in h,
 // it returns that commit and false.
-func (h *History) lastChange(ctx context.Context, c *object.Commit, fingerprint func(*object.Commit) string) (*object.Commit, bool) {
-	for _, id := range c.ParentHashes {
+func (h *History) lastChange(ctx context.Context, c *object.Commit, parents int, fingerprint func(*object.Commit) string) (*object.Commit, bool) {
+	for _, id := range c.ParentHashes[:min(parents, len(c.ParentHashes))] {
 		parent := h.commits[id]
 		if parent == nil || ctx.Err() != nil {
 			return c, false
 		}
 		if fingerprint(parent) == fingerprint(c) {
-			return h.lastChange(ctx, parent, fingerprint)
+			return h.lastChange(ctx, parent, parents, fingerprint)
 		}
 	}
 	return c, true

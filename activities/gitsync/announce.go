@@ -41,8 +41,9 @@ func (p *plan) misannounced() (all []*addons.Addon) {
 	return all
 }
 
-// uninstalls reports whether the plan uninstalls the named Addon, now or once the removal is approved.
+// uninstalls reports whether the plan uninstalls the named Addon, now or once the removal is approved or has soaked.
 func (p *plan) uninstalls(name string) bool {
 	return p.pending != nil && slices.Contains(p.pending.Uninstall, name) ||
+		slices.ContainsFunc(p.held, func(h addons.HeldUninstall) bool { return h.Addon == name }) ||
 		slices.ContainsFunc(p.removals, func(r removal) bool { return r.addon.Name == name && r.uninstalls() })
 }

@@ -32,7 +32,9 @@ type branch struct {
 
 // change is a commit that changed an add-on's content.
 type change struct {
-	commit  string
+	commit string
+	// last is the newest commit that still has the content.
+	last    string
 	summary git.Summary
 	files   fs.FS
 }
@@ -66,9 +68,7 @@ func (b branch) content(ctx context.Context, files fs.FS, resolved string) rollo
 	return sets.KeySet(from.Inputs)
 }
 
-// changes calls visit for the changes on a branch, newest first, until it returns false. Like git log, it follows a
-// merged branch only if the add-on's content came from there unaltered. Otherwise that branch's commits lack what is
-// particular to this one.
+// changes calls visit for the changes on a branch, newest first, until it returns false. A merge is one change.
 func (p *plan) changes(ctx context.Context, b branch, visit func(change) bool) error {
 	fingerprint := func(files fs.FS) string {
 		root, _ := fs.Stat(files, ".") // a commit's root always exists
@@ -90,8 +90,8 @@ func (p *plan) changes(ctx context.Context, b branch, visit func(change) bool) e
 			return err
 		}
 		// The content is worth a visit even if the commit that introduced it is too old to find.
-		commit, summary, err := b.repo.LastChange(ctx, at, fingerprint)
-		if !visit(change{cmp.Or(commit, at), summary, files}) {
+		commit, summary, err := b.repo.Arrival(ctx, at, fingerprint)
+		if !visit(change{cmp.Or(commit, at), at, summary, files}) {
 			return ctx.Err()
 		}
 		if err == nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/credit"
@@ -23,20 +24,30 @@ func (p *plan) creditWrites(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, creditTimeout)
 	defer cancel()
-	// The usual push has one commit, and needs no history.
-	if single, _ := p.tip.Repo.IsParent(ctx, p.sync.Status.Commit, p.tip.Commit); single {
-		return
-	}
+
+	single, _ := p.tip.Repo.IsParent(ctx, p.sync.Status.Commit, p.tip.Commit)
+
 	for i := range p.writes {
 		w := &p.writes[i]
-		if w.newerWaits != "" {
-			continue // it already has the commit that made its change
+
+		// The usual push has one commit, and needs no history. But an Addon that was left at an earlier commit gets
+		// changes that are older than that push.
+		catchesUp := w.current != nil && w.current.Annotations[addons.AnnotationNewerWaits] != ""
+		byTip := single && !catchesUp
+
+		if byTip || w.changedBy != "" {
+			continue
 		}
-		id, summary, err := p.tip.Repo.LastChange(ctx, p.tip.Commit, w.fingerprint(ctx))
-		if err == nil && id != p.tip.Commit {
-			w.changedBy = credit.Commit{ID: id, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
+
+		id, summary, err := p.tip.Repo.Arrival(ctx, w.commit, w.fingerprint(ctx))
+		if err == nil && id != w.commit {
+			w.changedBy = creditOf(id, summary)
 		}
 	}
+}
+
+func creditOf(commit string, summary git.Summary) string {
+	return credit.Commit{ID: commit, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
 }
 
 // creditSuspensions finds the commit that suspends or resumes each add-on, which later commits must not hide.
@@ -47,7 +58,7 @@ func (p *plan) creditSuspensions(ctx context.Context) {
 		if w.spec.Suspend == (w.current != nil && w.current.Spec.Suspend) {
 			continue
 		}
-		id, summary, err := p.tip.Repo.LastChange(ctx, p.tip.Commit, func(files fs.FS) string {
+		id, summary, err := p.tip.Repo.Arrival(ctx, p.tip.Commit, func(files fs.FS) string {
 			text, _ := fs.ReadFile(files, w.file) // a missing or invalid file suspends nothing
 			d, err := definition.Parse(w.file, text)
 			return strconv.FormatBool(err == nil && d.Spec.Suspend)
@@ -56,7 +67,7 @@ func (p *plan) creditSuspensions(ctx context.Context) {
 			id = p.tip.Commit
 			summary = p.commit
 		}
-		p.writes[i].suspension = credit.Commit{ID: id, Author: truncateLine(summary.Author), Subject: truncateLine(summary.Subject)}.String()
+		p.writes[i].suspension = creditOf(id, summary)
 	}
 }
 
@@ -97,7 +108,7 @@ func (p *plan) unreadChanges(ctx context.Context, w *write) (commits []string) {
 		if err != nil || parent == "" || parent == synced {
 			break
 		}
-		at, _, err = repo.LastChange(ctx, parent, fingerprint)
+		at, _, err = repo.Arrival(ctx, parent, fingerprint)
 		if err != nil {
 			break
 		}

@@ -50,6 +50,7 @@ type plan struct {
 	writes   []write
 	removals []removal
 	pending  *addons.PendingRemoval
+	held     []addons.HeldUninstall
 	invalid  []addons.InvalidFile
 	// These two lists hold definition files that are in the repository but that the sync does not read, such as
 	// those in an excluded folder. `retained` has the files that prevent the removal of an existing Addon.
@@ -93,6 +94,8 @@ type write struct {
 	superseded string
 	// suspension is the value of credit.SuspensionAnnotation. If it is "", the annotation is left as it is.
 	suspension string
+	// tips is the value of annotationTips. If it is "", the annotation is left as it is.
+	tips string
 }
 
 // planFrom compares the tip of the branch with the given Addons. They are read before git, so none of them comes from
@@ -166,6 +169,7 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	p.noteSuperseded(ctx)
 	p.noteSkipped(ctx)
 	err = p.planRemovals()
+	p.holdUninstalls(ctx)
 	p.listUnread()
 	return err
 }
@@ -218,7 +222,7 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 		// Do not update the Addon only to record a newer commit in its annotations, because every write triggers a
 		// reconcile.
 		if file, _ := current.DefinedIn(); file == f.Path && p.owns(current) && current.Annotations[addons.AnnotationNewerWaits] == w.newerWaits &&
-			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(&want, &current.Spec) {
+			current.Annotations[annotationPin] == w.pin && !w.recordsTip(current) && equality.Semantic.DeepEqual(&want, &current.Spec) {
 			return nil
 		}
 		w.unchangedSince = p.unchangedSince(ctx, w)
@@ -267,6 +271,11 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	if w.suspension != "" {
 		a.Annotations[credit.SuspensionAnnotation] = w.suspension
 	}
+
+	if w.tips != "" {
+		a.Annotations[annotationTips] = w.tips
+	}
+
 	if len(w.hold) > 0 {
 		a.Annotations[addons.AnnotationPruneWaitsFor] = holdText(w.hold)
 	}

@@ -1,6 +1,7 @@
 package gitsync
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -20,6 +21,8 @@ type removal struct {
 	intent intent
 	// author is who deleted the definition.
 	author string
+	// commit brought the removal to the branch. note says what the followed clusters could not vouch for.
+	commit, note string
 }
 
 func (r removal) uninstalls() bool { return r.intent == intentUninstall }
@@ -38,15 +41,24 @@ func (p *plan) planRemovals() error {
 			}
 		}
 	}
+
+	// An uninstall that waits for a followed cluster has passed this check.
+	isNew := func(r removal) bool { return p.sync.Status.HeldUninstall(r.addon.Name) == nil }
+
 	for _, r := range p.removals {
+		if !isNew(r) {
+			continue
+		}
+
 		if pending.Addons = append(pending.Addons, r.addon.Name); r.uninstalls() {
 			pending.Uninstall = append(pending.Uninstall, r.addon.Name)
 		}
 		_, _ = fmt.Fprintln(sum, r.addon.UID, r.uninstalls())
 	}
 	pending.Hash = fmt.Sprintf("%.8x", sum.Sum(nil))
-	if len(p.removals) > max(1, total*maxRemovalPercent/100) && p.sync.Spec.ApproveRemoval != pending.Hash {
-		p.pending, p.removals = &pending, nil
+	if len(pending.Addons) > max(1, total*maxRemovalPercent/100) && p.sync.Spec.ApproveRemoval != pending.Hash {
+		p.pending = &pending
+		p.removals = slices.DeleteFunc(p.removals, isNew)
 	}
 	return nil
 }
@@ -74,6 +86,11 @@ func (p *plan) planRemoval(a *addons.Addon, since string) error {
 		}
 		p.readIntent(&r, h, deleted, since)
 	}
+
+	if err := p.recallIntent(&r, original); err != nil {
+		return err
+	}
+
 	if postponed, err := p.postponeMove(r); postponed || err != nil {
 		return err
 	}
@@ -110,6 +127,29 @@ func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since
 	for _, c := range deleted.Commits {
 		if h.Reaches(c.Commit, defined) || h.Reaches(p.tip.Commit, since) && !h.Reaches(since, c.Commit) {
 			r.intent, r.author = max(r.intent, intentOf(c.Message, r.addon.Name)), c.Author
+			r.commit = cmp.Or(r.commit, c.Commit)
 		}
 	}
+}
+
+// recallIntent restores the request of a held uninstall, whose soak may outlast the history that readIntent needs. The
+// request ends if the definition is deleted again, or if a force push removes the commit.
+func (p *plan) recallIntent(r *removal, deleted git.Removal) (err error) {
+	held := p.sync.Status.HeldUninstall(r.addon.Name)
+	if held == nil {
+		return nil
+	}
+
+	stands := slices.ContainsFunc(deleted.Commits, func(c git.Revision) bool { return c.Commit == held.Commit })
+	if len(deleted.Commits) == 0 {
+		stands, err = p.fastForward()
+	}
+
+	if stands {
+		r.intent = intentUninstall
+		r.commit = held.Commit
+		r.author = held.Author
+	}
+
+	return err
 }

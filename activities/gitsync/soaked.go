@@ -1,6 +1,7 @@
 package gitsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/addons/rollout"
 	"example.com/fairlead/internal/gitops/checkout"
 )
@@ -28,9 +30,11 @@ type candidate struct {
 
 	change rollout.Change
 	source follow.Source
+	// wasTip is false if the content may have existed only inside a push.
+	wasTip bool
 }
 
-// search looks for the newest commit whose content for one add-on has soaked in the followed clusters.
+// search looks for the newest former tip whose content for one add-on has soaked in the followed clusters.
 //
 // It covers the add-on's last maxChanges changes, on the GitSync's branch or on the one that git.revision names, and
 // ends where the definition file was renamed. After a force push that removes the running content, it takes only
@@ -44,6 +48,9 @@ type search struct {
 	// state describes the Addon. floor is the index in state.Seen of the last content that it attempted, or -1.
 	state rollout.Change
 	floor int
+	// tips has the abbreviated commits that a cluster has seen as a branch's tip. passedTips is annotationTips.
+	tips       sets.Set[string]
+	passedTips []string
 }
 
 // preferSoaked returns the write for the newest commit that has soaked, if the tip must wait and the Addon has not got
@@ -59,17 +66,24 @@ func (p *plan) preferSoaked(ctx context.Context, newest write) write {
 	if a.Status.Phase == addons.PhaseSynced && waited == "" {
 		return newest // the next poll finds the Addon held, if it is
 	}
-	s := &search{plan: p, newest: newest}
-	s.sources = &pipeline.Sources{Git: p.source.Git, Client: p.source.Secrets, Namespace: p.source.Namespace, GitBase: p.source.BaseURL}
+
+	s := &search{plan: p, newest: newest, sources: p.openSources()}
+
 	w, err := s.run(ctx)
 	switch {
 	case err == nil:
+		w.tips = strings.Join(s.passedTips[:min(len(s.passedTips), maxChanges)], " ")
 		return w
 	case waited != "" && busy(&a.Status):
 		return s.unchanged(waited)
 	}
 	// While git or a cluster is unreachable, the tip waits like any other commit, and can be approved.
 	return newest
+}
+
+// openSources returns the access to add-ons' repositories, with Fairlead's own identity.
+func (p *plan) openSources() *pipeline.Sources {
+	return &pipeline.Sources{Git: p.source.Git, Client: p.source.Secrets, Namespace: p.source.Namespace, GitBase: p.source.BaseURL}
 }
 
 // busy reports whether the Addon is applying its content, testing it or rolling it back.
@@ -97,6 +111,8 @@ func (s *search) load(ctx context.Context) (err error) {
 		return errConfined
 	}
 	s.state, err = follow.Change(ctx, s.sources, a, s.sync, s.now)
+	s.loadTips()
+
 	s.floor = -1
 	for i, v := range s.state.Seen {
 		if v.Attempted {
@@ -118,6 +134,8 @@ func (s *search) run(ctx context.Context) (write, error) {
 	// Name the commit that made the change, so that other commits do not alter the message.
 	_ = s.changes(ctx, s.definitions(a), func(c change) bool { // after an error, the tip is named
 		newest.change.FirstCommit = c.commit
+		_, _ = s.firstTip(ctx, s.definitions(a), c) // after an error, the next poll records the tip
+
 		return false
 	})
 	tip := s.rendered(ctx, newest)
@@ -159,7 +177,7 @@ func (s *search) newestOn(ctx context.Context, b branch, tip rollout.Change, at 
 		content := sets.KeySet(c.change.Inputs)
 		// If the floor is not on the branch, as after a force push, only the Addon's own history shows what is later.
 		later := reached || slices.ContainsFunc(s.state.Seen[s.floor+1:], func(v rollout.Version) bool { return v.Content.Equal(content) })
-		if later && !content.Equal(newer[0]) {
+		if later && c.wasTip && !content.Equal(newer[0]) {
 			c.change.Newer = newer
 			c.change.Newest = tip.Rendered
 			c.change.SourceCommit = tip.SourceCommit
@@ -185,6 +203,16 @@ func (s *search) candidates(ctx context.Context, b branch, at func(context.Conte
 	}
 	running := s.newest.current.Status.Summarize().Running
 	walkErr := s.changes(ctx, b, func(c change) bool {
+		var seen string
+
+		seen, err = s.firstTip(ctx, b, c)
+		if err != nil {
+			return false
+		}
+
+		// The write names a former tip, which the other add-ons of that push name too.
+		c.last = cmp.Or(seen, c.commit)
+
 		w, invalid := at(ctx, c)
 		if invalid != nil {
 			return true
@@ -194,6 +222,9 @@ func (s *search) candidates(ctx context.Context, b branch, at func(context.Conte
 		if err != nil {
 			return false
 		}
+
+		proposed.wasTip = seen != "" || s.wasGiven(sets.KeySet(proposed.change.Inputs))
+
 		reached = sets.KeySet(proposed.change.Inputs).Equal(floor)
 		if !reached {
 			all = append(all, proposed)
@@ -216,16 +247,20 @@ func (s *search) atDefinition(ctx context.Context, c change) (write, error) {
 		return write{}, err
 	}
 	then := *s.plan
-	then.tip = &checkout.Checkout{Tip: git.Tip{Branch: s.tip.Branch, Commit: c.commit}, Repo: s.tip.Repo, FS: c.files}
+	then.tip = &checkout.Checkout{Tip: git.Tip{Branch: s.tip.Branch, Commit: c.last}, Repo: s.tip.Repo, FS: c.files}
 	then.commit = c.summary
-	return then.newWrite(ctx, s.newest.file, s.newest.name, follow.WithContent(s.newest.spec, spec), s.newest.current)
+
+	w, err := then.newWrite(ctx, s.newest.file, s.newest.name, follow.WithContent(s.newest.spec, spec), s.newest.current)
+	w.changedBy = creditOf(c.commit, c.summary)
+
+	return w, err
 }
 
 // atSource returns the write for the newest definition, with an earlier commit of the branch that its source follows.
 func (s *search) atSource(_ context.Context, c change) (write, error) {
 	w := s.newest
 	w.spec, w.pin = *w.spec.DeepCopy(), ""
-	w.spec.Source.Git.Revision = c.commit
+	w.spec.Source.Git.Revision = c.last
 	return w, nil
 }
 
@@ -234,6 +269,7 @@ func (s *search) unchanged(newerWaits string) write {
 	w, a := s.newest, s.newest.current
 	w.spec, w.pin, w.newerWaits = follow.WithContent(w.spec, a.Spec), a.Annotations[annotationPin], newerWaits
 	_, w.commit = a.DefinedIn()
+	w.changedBy = a.Annotations[credit.Annotation]
 	w.summary = git.Summary{Author: a.Annotations[addons.AnnotationCommitAuthor], Subject: a.Annotations[addons.AnnotationCommitSubject]}
 	return w
 }
@@ -251,7 +287,7 @@ func (s *search) propose(ctx context.Context, w write) (candidate, error) {
 	c.Chart = follow.ChartOf(&w.spec, "")
 	c.Inputs = source.Inputs
 	c.SourceCommit = source.Commit
-	return candidate{w, c, source}, err
+	return candidate{write: w, change: c, source: source}, err
 }
 
 // mayRead reports whether the GitSync, which has Fairlead's own identity, may open a spec's source.

@@ -59,9 +59,13 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 		s.Applied, s.Removed = nil, nil
 	}
 	s.Applied, s.Removed = union(s.Applied, p.applied), union(s.Removed, p.removed)
+	s.Uninstalled = p.uninstalled()
+
 	if p.err != nil {
 		return s
 	}
+
+	s.HeldUninstalls = p.held
 	if s.Commit != p.tip.Commit {
 		s.Commit, s.SyncedAt = p.tip.Commit, &metav1.Time{Time: now}
 	}
@@ -87,6 +91,10 @@ func (p *plan) ready() metav1.Condition {
 		c.Reason, c.Message = reasonDeleting, "waiting for deletion to finish before recreating "+strings.Join(p.deleting, ", ")
 	default:
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, reasonSynced, fmt.Sprintf("Addons match %s@%.7s", p.tip.Branch, p.tip.Commit)
+		if len(p.held) > 0 {
+			c.Message += ", except that " + p.held[0].Message
+		}
+
 		if len(p.unread) > 0 {
 			c.Message += fmt.Sprintf("; status.unread lists %d: %s", len(p.unread), p.unread[0].Message)
 		}
@@ -109,6 +117,8 @@ func (p *plan) pollAfter() time.Duration {
 		return min(interval, deletionInterval)
 	case p.err != nil:
 		return min(interval, retryInterval)
+	case p.watchesUninstall():
+		return min(interval, time.Minute)
 	default:
 		return interval
 	}

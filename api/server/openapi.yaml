@@ -786,6 +786,7 @@ paths:
                         failing: {type: boolean}
                         skipped: {type: array, items: {type: string}, description: The add-ons whose definitions are invalid.}
                         intervalSeconds: {type: integer, description: How often the branch is polled.}
+                        uninstalled: {type: array, items: {type: object}, description: The GitSync's status.uninstalled.}
                   addons: {type: array, items: {$ref: "#/components/schemas/Rollout"}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/clusters:
@@ -1253,6 +1254,7 @@ components:
         health: {type: string}
         tests: {enum: [Pending, Passed, Failed]}
         rolledBack: {type: boolean}
+        leaving: {type: boolean, description: "The Addon is being deleted, or its uninstall waits."}
         running: {type: string}
         pending: {type: string}
         waitingFor: {type: string}

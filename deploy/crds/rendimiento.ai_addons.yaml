@@ -1253,6 +1253,11 @@ spec:
                           description: attempted is true once a sync of this content
                             has started.
                           type: boolean
+                        changedBy:
+                          description: changedBy has the first digits of the commit
+                            that made the change, if that is an earlier one than commit.
+                          maxLength: 12
+                          type: string
                         commit:
                           description: commit has the first digits of the GitSync's
                             commit that brought this content, in status.content.
@@ -1952,6 +1957,11 @@ spec:
                           description: attempted is true once a sync of this content
                             has started.
                           type: boolean
+                        changedBy:
+                          description: changedBy has the first digits of the commit
+                            that made the change, if that is an earlier one than commit.
+                          maxLength: 12
+                          type: string
                         commit:
                           description: commit has the first digits of the GitSync's
                             commit that brought this content, in status.content.

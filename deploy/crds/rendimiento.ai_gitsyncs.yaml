@@ -365,6 +365,52 @@ spec:
               definitions:
                 description: definitions is the number of valid definition files.
                 type: integer
+              heldUninstalls:
+                description: heldUninstalls lists the uninstalls that wait for the
+                  followed clusters.
+                items:
+                  description: HeldUninstall is an uninstall that waits for the followed
+                    clusters.
+                  properties:
+                    addon:
+                      description: addon is the add-on whose definition was deleted.
+                      type: string
+                    author:
+                      description: author is who deleted the definition.
+                      type: string
+                    cause:
+                      description: cause is Untested if the uninstall needs approval.
+                      enum:
+                      - Untested
+                      - Behind
+                      - Stalled
+                      - Rejected
+                      type: string
+                    commit:
+                      description: commit brought the deletion to the branch.
+                      type: string
+                    message:
+                      description: message says what the uninstall waits for.
+                      type: string
+                    since:
+                      description: since is when the wait began.
+                      format: date-time
+                      type: string
+                    with:
+                      description: with lists the first 100 add-ons that changed in
+                        the same poll. The uninstall also waits for their soak.
+                      items:
+                        type: string
+                      type: array
+                      x-kubernetes-list-type: atomic
+                  required:
+                  - addon
+                  - commit
+                  - message
+                  - since
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               invalid:
                 description: invalid lists the first 100 definition files that were
                   skipped because of an error. Their Addons are retained.
@@ -439,6 +485,25 @@ spec:
                 description: syncedAt is the time at which status.commit was synced.
                 format: date-time
                 type: string
+              uninstalled:
+                description: uninstalled lists the last 100 add-ons that a commit
+                  uninstalled, for the clusters that follow this one.
+                items:
+                  description: UninstallRecord is an uninstall that a commit requested.
+                  properties:
+                    addon:
+                      description: addon is the add-on's name.
+                      type: string
+                    finishedAt:
+                      description: finishedAt is when the Addon was first seen to
+                        be gone.
+                      format: date-time
+                      type: string
+                  required:
+                  - addon
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               unread:
                 description: |-
                   unread lists the first 100 definition files under spec.path that the sync does not read, such as files in a

@@ -51,7 +51,7 @@ func TestSoakPromotionNeedsARun(t *testing.T) {
 // A report of 0.5.0 is judged by its sources. The sequences must be hard enough to make that fail often.
 func TestSoakSequencesDefeatSources(t *testing.T) {
 	const sequences = 32
-	repository := serveParts(t, 2*sequenceSteps)
+	repository := serveParts(t, 5*sequenceSteps)
 	faults := 0
 	for seed := range uint64(sequences) {
 		s, p := simulate(t, repository, seed)
@@ -72,7 +72,7 @@ func TestSoakSequencesDefeatSources(t *testing.T) {
 // layout. Each has its own add-on, repository and GitSyncs in the same two clusters.
 func TestSoakPromotionOnRealClusters(t *testing.T) {
 	p := newPipeline(t, time.Second, time.Minute, "24h")
-	charts := serveParts(t, 2*sequenceSteps)
+	charts := serveParts(t, 5*sequenceSteps)
 	var running sync.WaitGroup
 	start := func(name, dependency string, seed uint64, run func(*stagedRun)) {
 		running.Go(func() {

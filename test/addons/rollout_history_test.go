@@ -155,7 +155,17 @@ var historyCases = map[string]promotionCase{
 	"a good and a bad commit are merged together": {merged, false, func(s *stagedRun) {
 		s.soakThenBreak(func(v string) { s.inBase(valuePart, v) })
 		s.promote(false)
-	}, "t0_1.0.0_good_same", "has rolled back", ""},
+	}, "", "has rolled back", ""},
+	"commits are merged one by one while an earlier one waits for a window": {merged, true, func(s *stagedRun) {
+		s.setWindow(false)
+
+		for _, value := range []string{"v1", "v2", "v3", "bad"} {
+			s.inBase(valuePart, value)
+			s.pass(0.5)
+			s.promote(false)
+			s.pass(1)
+		}
+	}, "t0_1.0.0_v3_same", "staging has not accepted", ""},
 	"the merged commits lack production's own value": {merged, false, func(s *stagedRun) {
 		s.changeOwn(true)
 		s.pass(1)

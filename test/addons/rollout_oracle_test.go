@@ -81,7 +81,10 @@ func (s *stagedRun) behind() string {
 			break
 		}
 		last := lastSoaked(staged, s.soak*3/2, tip(staged).to, func(r tagRun) bool { return parseTag(r.tag).shared == c.shared })
-		if last >= 0 && !s.withdrawn(c, commits[at], staged, last) {
+
+		// Nothing tells a tip that no cluster has polled from a commit inside a push.
+		known := s.read[c] || i == len(commits)-1
+		if last >= 0 && known && !s.withdrawn(c, commits[at], staged, last) {
 			return fmt.Sprintf("production ends on %s, but the later %s has soaked", commits[at].tag(), c.tag())
 		}
 	}

@@ -51,6 +51,10 @@ type stagedRun struct {
 	unpromoted []func(*tree)
 	changes    int
 	log        []string
+	// definesOld is true while both branches define a second add-on, which a step may uninstall.
+	definesOld bool
+	// read has the contents that production's branch had at its tip when a cluster polled it. It is nil for real clusters.
+	read map[content]bool
 }
 
 // newStagedRun returns a sequence. The seed chooses its layout, and whether the add-on is a chart.
@@ -122,6 +126,9 @@ func (s *stagedRun) play(steps int) {
 			s.wait()
 			s.setFrozen(production, false)
 		}
+
+		s.mergeOrUninstall()
+
 		if s.random.IntN(3) > 0 {
 			s.promote(true)
 		}
@@ -129,6 +136,18 @@ func (s *stagedRun) play(steps int) {
 	}
 	s.promote(true)
 	s.setWindow(true)
+}
+
+// mergeOrUninstall sometimes adds a pull request to a step, or the uninstall of the add-on old.
+func (s *stagedRun) mergeOrUninstall() {
+	switch n := s.random.IntN(16); {
+	case n < len(mergeStyles):
+		s.flagThenImage(mergeStyles[n], s.next(valuePart, false), s.next(tagPart, s.random.IntN(3) == 0))
+	case n < 6 && s.definesOld:
+		s.note("old is uninstalled")
+		s.pushOld(uninstallOld, "", "staging", "production")
+		s.definesOld = false
+	}
 }
 
 // fix commits a good value for every part, and returns what production must then run.
@@ -233,9 +252,16 @@ func (s *stagedRun) commit(edit func(*tree)) {
 	if maps.Equal(s.files(next), s.files(tip(s.staging))) {
 		return
 	}
+
+	s.main.Push("Change", s.files(next))
+	s.record(next, edit)
+}
+
+// record adds the new tip of staging's branch to the model.
+func (s *stagedRun) record(next tree, edit func(*tree)) {
 	s.note("staging's branch gets %v", next)
 	s.staging = append(s.staging, next)
-	s.main.Push("Change", s.files(next))
+
 	if s.layout == oneBranch {
 		s.production = s.staging
 		return
@@ -281,10 +307,10 @@ func (s *stagedRun) promote(choose bool) {
 		s.release.Git("fetch", "origin")
 		s.release.Git("merge", "--no-ff", "--no-edit", "origin/main")
 		s.release.Git("push", "origin", "HEAD")
-		// Without production's own value, the merged commits are nothing that production could run.
-		if n := len(s.production); tip(s.production).production.own != "same" {
-			s.production = slices.Delete(s.production, n-len(s.unpromoted), n-1)
-		}
+
+		// Production's branch never had the merged commits at its tip.
+		n := len(s.production)
+		s.production = slices.Delete(s.production, n-len(s.unpromoted), n-1)
 	}
 	s.unpromoted = nil
 }

@@ -39,7 +39,7 @@ import (
 // A simulated pair advances one tick at a time. Staging polls git every second tick, and production every third.
 const tick, simulatedSoak = time.Minute, 6 * time.Minute
 
-// sequenceSteps is the length of a random sequence. With its last fix, it has fewer than twice as many values.
+// sequenceSteps is the length of a random sequence. With its last fix, it has fewer than five times as many values.
 const sequenceSteps = 12
 
 // TestSimulatedSequences runs each layout once, two with a chart and two with a kustomization. TestSoakSimulatedSequences runs 100.
@@ -50,10 +50,21 @@ func TestSimulatedSequences(t *testing.T) {
 
 // simulateSequences runs the sequences whose seeds are in [from, to).
 func simulateSequences(t *testing.T, from, to uint64) {
-	repository := serveParts(t, 2*sequenceSteps)
+	repository := serveParts(t, 5*sequenceSteps)
 	for seed := from; seed < to; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s, p := simulate(t, repository, seed)
+			s.pushOld("Add old", oldDefinition, "staging", "production")
+			s.definesOld = true
+			s.read = map[content]bool{}
+			p.polled = func(production bool) {
+				if production || s.layout == oneBranch {
+					newest := tip(s.production)
+					s.read[newest.content(true)] = true
+				}
+			}
+
+			s.pass(0.5)
 			s.play(sequenceSteps)
 			s.pass(3)
 			s.check(s.unsafe(), s.behind())
@@ -62,7 +73,7 @@ func simulateSequences(t *testing.T, from, to uint64) {
 			if got := tip(p.production.ran).tag; got != want.tag() {
 				s.check(fmt.Sprintf("production ends on %s, want the fix %s: %s", got, want.tag(), p.production.status.Hold.Message))
 			}
-			s.check(s.unsafe())
+			s.check(s.unsafe(), p.misjudgedUninstall())
 			t.Logf("%s: production ran %d of %d commits", s.layout, len(p.production.ran), len(s.production))
 		})
 	}
@@ -74,6 +85,8 @@ type simulatedPair struct {
 	staging, production *simulated
 	clock               *clocktesting.FakePassiveClock
 	ticks               int
+	// polled, if it is set, is called when a cluster has polled git.
+	polled func(production bool)
 }
 
 // simulate returns a sequence whose first content runs in both clusters.
@@ -113,6 +126,10 @@ func (p *simulatedPair) pass(soaks float64) {
 		p.clock.SetTime(p.clock.Now().Add(tick))
 		p.production.step(p.ticks%3 == 0)
 		p.staging.step(p.ticks%2 == 0)
+
+		if anyPolled := p.ticks%3 == 0 || p.ticks%2 == 0; anyPolled && p.polled != nil {
+			p.polled(p.ticks%3 == 0)
+		}
 	}
 }
 
@@ -165,6 +182,8 @@ type simulated struct {
 	planned       source.Rendered
 	plannedDigest string
 	ran           []tagRun
+	// hadOld is the last time at which the add-on old existed.
+	hadOld time.Time
 	// policy says when the pod gets the applied render. inPod is the render with which it started.
 	policy         podPolicy
 	applied, inPod manifest.Set
@@ -229,6 +248,8 @@ func (c *simulated) step(poll bool) {
 	if len(c.ran) > 0 {
 		c.ran[len(c.ran)-1].to = c.Now()
 	}
+
+	c.observeOld()
 
 	if poll && (c.idle == nil || !c.idle()) {
 		_, err := c.syncer.Sync(c.Context(), wire.GitSyncRef{Name: "app"})

@@ -3,6 +3,7 @@ package follow
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/addons/rollout"
 )
 
@@ -98,6 +100,7 @@ func appendContent(a *addons.Addon, next *addons.AddonStatus, from Source, now t
 	rollout.Append(h, content, arrival(a, now))
 	if !unchanged {
 		h.Records[len(h.Records)-1].Commit = rollout.ShortCommit(a)
+		h.Records[len(h.Records)-1].ChangedBy = fmt.Sprintf("%.12s", a.Annotations[credit.Annotation])
 	}
 
 	// The last render still describes the add-on after an edit such as a suspension, but not after new content.

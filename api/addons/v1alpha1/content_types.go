@@ -74,6 +74,10 @@ type ContentRecord struct {
 	// +kubebuilder:validation:MaxLength=12
 	// +optional
 	Commit string `json:"commit,omitempty"`
+	// changedBy has the first digits of the commit that made the change, if that is an earlier one than commit.
+	// +kubebuilder:validation:MaxLength=12
+	// +optional
+	ChangedBy string `json:"changedBy,omitempty"`
 	// attempted is true once a sync of this content has started.
 	// +optional
 	Attempted bool `json:"attempted,omitempty"`

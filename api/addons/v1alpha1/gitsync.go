@@ -91,7 +91,7 @@ func (s *GitSyncStatus) Incomplete() bool {
 
 // ProblemOf returns the error that may prevent the named Addon from matching git, or "". If the sync did not
 // complete, its error is returned for every Addon. Two other problems are returned only for the Addons that they
-// affect: an invalid definition file, and a removal that awaits approval.
+// affect: an invalid definition file, and a removal that awaits approval or a followed cluster.
 func (s *GitSyncStatus) ProblemOf(addon string) string {
 	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
 	if ready == nil {
@@ -103,7 +103,22 @@ func (s *GitSyncStatus) ProblemOf(addon string) string {
 	if i := slices.IndexFunc(s.Invalid, func(f InvalidFile) bool { return f.Addon == addon }); i >= 0 {
 		return s.Invalid[i].Message
 	}
+
+	if held := s.HeldUninstall(addon); held != nil {
+		return held.Message
+	}
+
 	return ""
+}
+
+// HeldUninstall returns the named Addon's entry of status.heldUninstalls, or nil.
+func (s *GitSyncStatus) HeldUninstall(addon string) *HeldUninstall {
+	i := slices.IndexFunc(s.HeldUninstalls, func(h HeldUninstall) bool { return h.Addon == addon })
+	if i < 0 {
+		return nil
+	}
+
+	return &s.HeldUninstalls[i]
 }
 
 // DefinedIn returns the file and commit that the Addon was last updated from. Both are empty

@@ -179,6 +179,14 @@ type GitSyncStatus struct {
 	// than 30% of those that this GitSync manages.
 	// +optional
 	PendingRemoval *PendingRemoval `json:"pendingRemoval,omitempty"`
+	// heldUninstalls lists the uninstalls that wait for the followed clusters.
+	// +listType=atomic
+	// +optional
+	HeldUninstalls []HeldUninstall `json:"heldUninstalls,omitempty"`
+	// uninstalled lists the last 100 add-ons that a commit uninstalled, for the clusters that follow this one.
+	// +listType=atomic
+	// +optional
+	Uninstalled []UninstallRecord `json:"uninstalled,omitempty"`
 	// conditions holds the Ready condition.
 	// +listType=map
 	// +listMapKey=type
@@ -211,4 +219,35 @@ type PendingRemoval struct {
 	// since is the last commit that was synced with no removal pending.
 	// +optional
 	Since string `json:"since,omitempty"`
+}
+
+// HeldUninstall is an uninstall that waits for the followed clusters.
+type HeldUninstall struct {
+	// addon is the add-on whose definition was deleted.
+	Addon string `json:"addon"`
+	// commit brought the deletion to the branch.
+	Commit string `json:"commit"`
+	// author is who deleted the definition.
+	// +optional
+	Author string `json:"author,omitempty"`
+	// since is when the wait began.
+	Since metav1.Time `json:"since"`
+	// with lists the first 100 add-ons that changed in the same poll. The uninstall also waits for their soak.
+	// +listType=atomic
+	// +optional
+	With []string `json:"with,omitempty"`
+	// message says what the uninstall waits for.
+	Message string `json:"message"`
+	// cause is Untested if the uninstall needs approval.
+	// +optional
+	Cause HoldCause `json:"cause,omitempty"`
+}
+
+// UninstallRecord is an uninstall that a commit requested.
+type UninstallRecord struct {
+	// addon is the add-on's name.
+	Addon string `json:"addon"`
+	// finishedAt is when the Addon was first seen to be gone.
+	// +optional
+	FinishedAt *metav1.Time `json:"finishedAt,omitempty"`
 }

@@ -150,9 +150,7 @@ func NewJudge(sync *addons.GitSync, cluster string, report Report, git Git) Judg
 // Verdict judges a change.
 func (j Judge) Verdict(ctx context.Context, c Change) (Verdict, error) {
 	v, err := j.compare(ctx, c)
-	if j.ApproveUntested && v.Waits == "" && v.Note != "" {
-		return Verdict{Waits: "waiting for approval: " + v.Note, Cause: addons.HoldUntested}, err
-	}
+	v = j.askIfUntested(v)
 
 	// This note asks for no approval, because many charts have a resource without a status, such as a ServiceMonitor.
 	if theirs := j.Report.Find(c.Addon); v.Waits == "" && theirs != nil && theirs.Assumed != "" {
@@ -160,6 +158,15 @@ func (j Judge) Verdict(ctx context.Context, c Change) (Verdict, error) {
 	}
 
 	return v, err
+}
+
+// askIfUntested applies ApproveUntested to a verdict.
+func (j Judge) askIfUntested(v Verdict) Verdict {
+	if j.ApproveUntested && v.Waits == "" && v.Note != "" {
+		return Verdict{Waits: "waiting for approval: " + v.Note, Cause: addons.HoldUntested}
+	}
+
+	return v
 }
 
 func (j Judge) compare(ctx context.Context, c Change) (Verdict, error) {

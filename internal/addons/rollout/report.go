@@ -34,6 +34,8 @@ type GitSync struct {
 	Skipped []string `json:"skipped,omitempty"`
 	// IntervalSeconds is how often the branch is polled.
 	IntervalSeconds int64 `json:"intervalSeconds,omitempty"`
+	// Uninstalled is status.uninstalled. It is absent in a report from 0.7.0 or earlier.
+	Uninstalled []addons.UninstallRecord `json:"uninstalled,omitempty"`
 }
 
 // lag is how long after a push the cluster has recorded it, if all is well.
@@ -50,6 +52,8 @@ type Addon struct {
 	Tests   addons.TestResult   `json:"tests,omitempty"`
 	// RolledBack is true while the add-on runs an earlier release than its definition asks for.
 	RolledBack bool `json:"rolledBack,omitempty"`
+	// Leaving is true if the Addon is being deleted, or if its uninstall waits.
+	Leaving bool `json:"leaving,omitempty"`
 	// Files has only the fields of the spec that select files in source.git.
 	Files *addons.AddonSpec `json:"files,omitempty"`
 	// Runs lists the releases that were healthy and tested, and were not rolled back, oldest first.
@@ -136,6 +140,29 @@ func (r *Report) Find(name string) *Addon {
 	return &r.Addons[i]
 }
 
+// Tips returns the commits, some abbreviated, that the named add-on got from the tip of a GitSync's branch, or from that
+// of a source's revision. source may be nil.
+func (r *Report) Tips(name, branch string, source *addons.GitSource) (commits []string) {
+	a := r.Find(name)
+	if a == nil || !a.HasContent() {
+		return nil
+	}
+
+	if r.gitSyncOf(a).Branch == branch {
+		for _, record := range a.Content.Records {
+			commits = append(commits, record.Commit)
+		}
+	}
+
+	if source != nil && a.Files != nil && a.Files.Source.Git != nil && a.Files.Source.Git.Revision == source.Revision {
+		for _, run := range a.Runs {
+			commits = append(commits, run.SourceCommit)
+		}
+	}
+
+	return commits
+}
+
 // gitSyncOf returns the GitSync of an add-on, or the zero value.
 func (r *Report) gitSyncOf(a *Addon) GitSync {
 	i := slices.IndexFunc(r.GitSyncs, func(g GitSync) bool { return g.Name == a.GitSync })
@@ -164,6 +191,8 @@ func NewReport(syncs []addons.GitSync, all []addons.Addon, now time.Time) Report
 		byName[g.Name] = g
 		entry := GitSync{Name: g.Name, Repo: g.Spec.Repo, Branch: g.Status.Branch, Commit: g.Status.Commit, Failing: g.Status.Incomplete()}
 		entry.IntervalSeconds = int64(g.PollInterval() / time.Second)
+		entry.Uninstalled = g.Status.Uninstalled
+
 		for _, f := range g.Status.Invalid {
 			entry.Skipped = append(entry.Skipped, f.Addon)
 		}
@@ -181,6 +210,7 @@ func reportAddon(a *addons.Addon, g *addons.GitSync) Addon {
 	out := Addon{
 		Summary: s.Summarize(), Name: a.Name, GitSync: a.Labels[addons.LabelGitSync], Phase: cmp.Or(s.Phase, addons.PhasePending),
 		RolledBack: s.Rollback != nil, Runs: runsOf(a, g), Content: contentOf(a), Rendered: s.Rendered, Unrun: s.Unrun,
+		Leaving: !a.DeletionTimestamp.IsZero() || a.Annotations[addons.AnnotationUninstallPlanned] == "true",
 	}
 	if s.Health != nil {
 		out.Health = s.Health.Status

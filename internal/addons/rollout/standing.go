@@ -169,7 +169,7 @@ func (j Judge) untestedNote(findings []finding) string {
 func (c Change) blame(f finding) string {
 	followsBranch := c.SourceCommit != "" && !c.Pinned
 	if f.standing != soaking && !followsBranch && !strings.HasPrefix(c.FirstCommit, f.set.Commit) {
-		c.ChangedBy = f.set.Commit
+		c.ChangedBy = cmp.Or(f.set.ChangedBy, f.set.Commit)
 	}
 
 	return c.describe(f.edit)
@@ -181,7 +181,7 @@ func describeRecord(r addons.ContentRecord) string {
 		return at
 	}
 
-	return fmt.Sprintf("with commit %.7s %s", r.Commit, at)
+	return fmt.Sprintf("with commit %.7s %s", cmp.Or(r.ChangedBy, r.Commit), at)
 }
 
 // fieldNames names the first few fields of some findings.

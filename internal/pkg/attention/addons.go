@@ -262,6 +262,16 @@ func gitSyncFindings(g *addons.GitSync) []Finding {
 		failing.Remedy = "check the git host, and the GitSync's repo, branch and credentials; Sync now on the console's Git page polls at once"
 	}
 	approval := Finding{Type: ApprovalNeeded, Warning: true, Message: ready.Message, Since: ready.LastTransitionTime.Time}
+
+	for _, held := range g.Status.HeldUninstalls {
+		if held.Cause == addons.HoldUntested {
+			approval = Finding{
+				Type: ApprovalNeeded, Active: true, Warning: true, Episode: held.Addon + "@" + held.Commit, Message: held.Message, Since: held.Since.Time,
+				Remedy: "restore its file, or approve with `fairlead addon uninstall " + held.Addon + "`",
+			}
+		}
+	}
+
 	if p := g.Status.PendingRemoval; p != nil {
 		approval.Active, approval.Episode = true, p.Hash
 		approval.Message = fmt.Sprintf("removing %d add-ons at once needs approval: %s", len(p.Addons), strings.Join(p.Addons, ", "))

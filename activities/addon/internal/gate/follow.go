@@ -28,6 +28,12 @@ func (g Gate) Follow(ctx context.Context, a *addons.Addon, sync *addons.GitSync,
 	if change.SameSource && (change.Rendered == nil || !change.Rendered.ChangesPublicFields()) {
 		return Hold{}, ""
 	}
+
+	// A cluster that has uninstalled the add-on no longer reports that it rejected this change.
+	if a.Annotations[addons.AnnotationUninstallPlanned] == "true" {
+		return Hold{Reason: addons.HoldFollow, Message: "a later commit uninstalls this add-on"}, ""
+	}
+
 	repos := follow.Git(g.Reader.Sources, a, sync, change)
 	var waits, notes []string
 	var ends []time.Time

@@ -1,0 +1,80 @@
+package rollout
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// UninstallApprovedAnnotation on an Addon names a commit whose uninstall a person has requested in this cluster. That
+// uninstall does not wait for the followed clusters.
+const UninstallApprovedAnnotation = "fairlead.rendimiento.ai/uninstall-approved"
+
+// Uninstall judges the uninstall of c.Addon. Of c, it needs only the commits, the branch and the time of arrival.
+// successors names the add-ons that were added with it, and that this cluster has not installed yet.
+func (j Judge) Uninstall(ctx context.Context, c Change, successors []string) (Verdict, error) {
+	v := j.decideUninstall(c.Addon, successors)
+	if v.Note == "" {
+		return v, nil
+	}
+
+	// The followed cluster may be about to read the same removal.
+	theirs := j.Report.Find(c.Addon)
+	for _, g := range j.Report.GitSyncs {
+		if theirs != nil && theirs.GitSync != g.Name {
+			continue
+		}
+
+		synced, err := j.hasSynced(ctx, c, g)
+		if !synced || g.Failing || err != nil {
+			return Verdict{Waits: fmt.Sprintf("%s may not have read %s yet", j.Cluster, c.describe(edit{}))}, err
+		}
+	}
+
+	return j.askIfUntested(v), nil
+}
+
+// decideUninstall judges an uninstall by the report alone. It is a pure function.
+func (j Judge) decideUninstall(name string, successors []string) Verdict {
+	soaked := func(run Run) bool { return j.Report.soaked(run, j.Soak) }
+
+	for _, successor := range successors {
+		if theirs := j.Report.Find(successor); theirs != nil && !slices.ContainsFunc(theirs.Runs, soaked) {
+			return Verdict{Waits: fmt.Sprintf("%s, which was added with it, has not soaked in %s", successor, j.Cluster)}
+		}
+	}
+
+	theirs := j.Report.Find(name)
+	record := j.Report.uninstallOf(name)
+
+	switch {
+	case theirs != nil && !theirs.Leaving && theirs.Phase != addons.PhaseUninstalling:
+		return Verdict{Note: fmt.Sprintf("not tested in %s, which retains %s", j.Cluster, name)}
+	case theirs != nil, record != nil && record.FinishedAt == nil:
+		return Verdict{Waits: fmt.Sprintf("%s has not uninstalled %s yet", j.Cluster, name)}
+	case record == nil:
+		return Verdict{Note: fmt.Sprintf("not tested in %s, which has recorded no uninstall of %s", j.Cluster, name)}
+	}
+
+	if until := record.FinishedAt.Add(j.Soak).UTC(); until.After(j.Report.Time) {
+		return Verdict{Waits: fmt.Sprintf("it is soaking in %s until %s", j.Cluster, until.Format(time.RFC3339)), Until: until}
+	}
+
+	return Verdict{}
+}
+
+// uninstallOf returns the record of an add-on's uninstall, or nil.
+func (r *Report) uninstallOf(name string) *addons.UninstallRecord {
+	for _, g := range r.GitSyncs {
+		for _, record := range g.Uninstalled {
+			if record.Addon == name {
+				return &record
+			}
+		}
+	}
+
+	return nil
+}
