@@ -343,6 +343,12 @@ func (s *settingsRun) notArrived() string {
 
 	// After a rollback, staging runs something other than its newest commit.
 	current := maps.Equal(parseSettings(tip(staged).tag), s.promoted.effective("staging"))
+
+	// A pod that is not restarted still runs the change that was rolled back.
+	if c := s.pair.staging; c.policy != onEveryChange && c.status.Rollback.Revision > 0 {
+		current = false
+	}
+
 	if !soaked || !current || !s.stagingRuns(want) || maps.Equal(want, parseSettings(tip(ran).tag)) {
 		return ""
 	}
