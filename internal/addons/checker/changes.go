@@ -38,7 +38,7 @@ type change struct {
 	diff string
 }
 
-// changes returns the add-ons that differ, sorted by name.
+// changes returns the add-ons that differ, sorted by name. It adds warnings to the current add-ons.
 func changes(ctx context.Context, previous, current *tree) (all []change) {
 	names := map[string]bool{}
 	for _, a := range slices.Concat(previous.addons, current.addons) {
@@ -79,6 +79,7 @@ func (t *tree) change(ctx context.Context, old, a *addon) (title, text string) {
 			hideRandom(before[id], after[id], again)
 		}
 	}
+	a.warnImmutable(before, after)
 	text += diff(before, after, t.Renderer.ShowSecrets)
 	if text == "" {
 		return "", ""

@@ -68,10 +68,13 @@ func (c *Check) Run(ctx context.Context, w io.Writer) error {
 	current.render(ctx)
 	current.checkHealthChecks()
 	current.checkTogether()
-	r := c.report(current)
+
+	// The comparison adds warnings, so it precedes the report.
+	var changed []change
 	if previous != nil {
-		r.against, r.changes = c.Against, changes(ctx, previous, current)
+		changed = changes(ctx, previous, current)
 	}
+	r := c.report(current, changed)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -196,8 +199,8 @@ func expand(ctx context.Context, repo *gogit.Repository, dir, revision string) p
 }
 
 // report returns one line per definition, followed by its warnings.
-func (c *Check) report(t *tree) *result {
-	r := &result{definitions: len(t.addons)}
+func (c *Check) report(t *tree, changed []change) *result {
+	r := &result{definitions: len(t.addons), against: c.Against, changes: changed}
 	add := func(state, format string, args ...any) {
 		r.report = append(r.report, line{state, fmt.Sprintf(format, args...)})
 	}
