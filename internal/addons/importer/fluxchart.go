@@ -13,6 +13,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
+// chartTemplate describes the source that Flux creates for a HelmRelease. Spec applies only to the default kind,
+// HelmChart.
+type chartTemplate struct {
+	Kind string    `json:"kind"`
+	Spec chartSpec `json:"spec"`
+}
+
 // chartSpec is the spec of a HelmChart, or of the template for one in a HelmRelease.
 type chartSpec struct {
 	Chart                    string          `json:"chart"`
@@ -27,7 +34,7 @@ type chartSpec struct {
 // fluxChart sets the chart source of d, the add-on that is converted from the HelmRelease `a`.
 func (im *importer) fluxChart(a *app, d *addon, spec helmReleaseSpec) {
 	if spec.ChartRef == nil {
-		im.helmChart(a, d, spec.Chart.Spec, a.namespace)
+		im.inlineChart(a, d, spec.Chart)
 		return
 	}
 	source := spec.ChartRef.resolve(a.namespace)
@@ -42,6 +49,21 @@ func (im *importer) fluxChart(a *app, d *addon, spec helmReleaseSpec) {
 		var chart chartSpec
 		a.decode(im.substituted(o), &chart, "interval", "suspend", "apiVersion")
 		im.helmChart(a, d, chart, source.namespace)
+	}
+}
+
+// inlineChart converts the source that Flux would create from a HelmRelease's template.
+func (im *importer) inlineChart(a *app, d *addon, template chartTemplate) {
+	switch template.Kind {
+	case "", kindHelmChart:
+		im.helmChart(a, d, template.Spec, a.namespace)
+	case kindOCIRepository:
+		source := &unstructured.Unstructured{Object: map[string]any{"kind": kindOCIRepository, "spec": a.object.valueAt("spec", "chart", "spec")}}
+		source.SetNamespace(a.namespace)
+		source.SetName(a.namespace + "-" + a.name)
+		d.Spec.Source.Helm = im.ociChart(a, object{Unstructured: source}, a.namespace)
+	default:
+		a.refuse("spec.chart.kind is %s; it must be HelmChart or OCIRepository", template.Kind)
 	}
 }
 

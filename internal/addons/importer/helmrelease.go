@@ -21,9 +21,7 @@ const (
 
 type helmReleaseSpec struct {
 	fluxCommon
-	Chart struct {
-		Spec chartSpec `json:"spec"`
-	} `json:"chart"`
+	Chart            chartTemplate  `json:"chart"`
 	ChartRef         *fluxRef       `json:"chartRef"`
 	ReleaseName      string         `json:"releaseName"`
 	StorageNamespace string         `json:"storageNamespace"`
@@ -84,8 +82,13 @@ type postRenderer struct {
 }
 
 func (im *importer) convertHelmRelease(a *app) {
+	exempt := harmlessIn(kindHelmRelease)
+	if a.object.stringAt("spec", "chart", "kind") == kindOCIRepository {
+		exempt = append(exempt, "chart.spec") // ociChart checks these fields
+	}
+
 	var spec helmReleaseSpec
-	a.decode(a.object, &spec, harmlessIn(kindHelmRelease)...)
+	a.decode(a.object, &spec, exempt...)
 	a.release = ref{kindRelease, cmp.Or(spec.StorageNamespace, a.namespace), spec.release(a.name)}
 	d := newAddon(addons.AddonSpec{
 		Namespace: cmp.Or(spec.TargetNamespace, a.namespace), ReleaseName: a.release.name, Prune: true,

@@ -107,13 +107,11 @@ func (l *live) sourcesOf(r ref) (sources []ref) {
 	}
 	var spec struct {
 		generatorSpec
-		SourceRef  fluxRef   `json:"sourceRef"`
-		ChartRef   fluxRef   `json:"chartRef"`
-		InputsFrom []fluxRef `json:"inputsFrom"`
-		Chart      struct {
-			Spec chartSpec `json:"spec"`
-		} `json:"chart"`
-		Include []struct {
+		SourceRef  fluxRef       `json:"sourceRef"`
+		ChartRef   fluxRef       `json:"chartRef"`
+		InputsFrom []fluxRef     `json:"inputsFrom"`
+		Chart      chartTemplate `json:"chart"`
+		Include    []struct {
 			Repository fluxRef `json:"repository"`
 		} `json:"include"`
 	}
@@ -129,6 +127,10 @@ func (l *live) sourcesOf(r ref) (sources []ref) {
 	if from := spec.Chart.Spec.SourceRef; from.Name != "" {
 		add("", from)
 		add(kindHelmChart, fluxRef{Namespace: from.Namespace, Name: r.namespace + "-" + r.name})
+	}
+
+	if spec.Chart.Kind == kindOCIRepository {
+		add(kindOCIRepository, fluxRef{Name: r.namespace + "-" + r.name})
 	}
 	for _, include := range spec.Include {
 		add(kindGitRepository, include.Repository)

@@ -42,6 +42,10 @@ func TestParentResumesAfterItsSourcesAreFetched(t *testing.T) {
 			"helmcharts flux-root, helmreleases root",
 		},
 		"a chart reference": {"helm.toolkit.fluxcd.io", release("chartRef: {kind: OCIRepository, name: apps}"), "ocirepositories apps, helmreleases root"},
+		"an inline OCIRepository": {
+			"helm.toolkit.fluxcd.io", release("chart: {kind: OCIRepository, spec: {url: 'oci://registry.example/apps'}}"),
+			"ocirepositories flux-root, helmreleases root",
+		},
 		"an input provider": {
 			"resourceset.fluxcd.controlplane.io", object("ResourceSet", "fluxcd.controlplane.io", "root", "inputsFrom: [{name: branches}]"),
 			"resourcesetinputproviders branches, resourcesets root",
