@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/bradleyfalzon/ghinstallation/v2"
+	"github.com/golang-jwt/jwt/v4"
 
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/internal/ratelimit"
@@ -20,7 +21,9 @@ import (
 // githubApp identifies a GitHub App and one of its installations. If the installation ID is zero, the installation
 // is looked up by its owner, an organization or user.
 type githubApp struct {
-	id, installation    int64
+	// id is the App's numeric ID or its client ID. GitHub accepts either as the issuer of a JWT.
+	id                  string
+	installation        int64
 	owner, key, baseURL string
 }
 
@@ -29,9 +32,14 @@ func githubAppOf(get func(key string) string) (app githubApp, err error) {
 		return app, nil
 	}
 	app.baseURL = strings.TrimRight(cmp.Or(get("githubAppBaseURL"), "https://api.github.com"), "/")
-	if app.id, err = strconv.ParseInt(get("githubAppID"), 10, 64); err != nil {
-		return app, fetch.Permanent("githubAppID must be a number")
+
+	app.id = get("githubAppClientID")
+	if number, err := strconv.ParseInt(get("githubAppID"), 10, 64); err == nil {
+		app.id = strconv.FormatInt(number, 10)
+	} else if app.id == "" || get("githubAppID") != "" {
+		return app, fetch.Permanent("githubAppID must be a number; for a client ID, set githubAppClientID instead")
 	}
+
 	installation := get("githubAppInstallationID")
 	if app.owner = get("githubAppInstallationOwner"); installation == "" && app.owner != "" {
 		return app, nil
@@ -82,7 +90,8 @@ func (r *Reader) installation(ctx context.Context, a Access) (*ghinstallation.Tr
 		return nil, err
 	}
 	base = ratelimit.Transport{Next: base, Waits: &r.waits, Login: a.app.key, Now: r.Now}
-	asApp, err := ghinstallation.NewAppsTransport(fetch.Listener{Transport: base, Silence: r.Silence}, a.app.id, []byte(a.app.key))
+
+	asApp, err := a.app.transport(fetch.Listener{Transport: base, Silence: r.Silence})
 	if err != nil {
 		return nil, fetch.Permanent("githubAppPrivateKey: %w", err)
 	}
@@ -97,9 +106,36 @@ func (r *Reader) installation(ctx context.Context, a Access) (*ghinstallation.Tr
 		}
 	}
 	if id == 0 {
-		return nil, fetch.Permanent("GitHub App %d is not installed for %q; check githubAppInstallationOwner", a.app.id, a.app.owner)
+		return nil, fetch.Permanent("GitHub App %s is not installed for %q; check githubAppInstallationOwner", a.app.id, a.app.owner)
 	}
 	return ghinstallation.NewFromAppsTransport(asApp, id), nil
+}
+
+// transport returns a transport that signs each request as the App.
+func (app githubApp) transport(base http.RoundTripper) (*ghinstallation.AppsTransport, error) {
+	key, err := jwt.ParseRSAPrivateKeyFromPEM([]byte(app.key))
+	if err != nil {
+		return nil, err
+	}
+	signer := issuerSigner{ghinstallation.NewRSASigner(jwt.SigningMethodRS256, key), app.id}
+
+	return ghinstallation.NewAppsTransportWithOptions(base, 0, ghinstallation.WithSigner(signer))
+}
+
+// issuerSigner replaces the issuer of each JWT, because ghinstallation accepts only a number.
+type issuerSigner struct {
+	next   ghinstallation.Signer
+	issuer string
+}
+
+func (s issuerSigner) Sign(claims jwt.Claims) (string, error) {
+	registered, ok := claims.(*jwt.RegisteredClaims)
+	if !ok {
+		return "", fetch.Permanent("set the issuer: unexpected claims of type %T", claims)
+	}
+	registered.Issuer = s.issuer
+
+	return s.next.Sign(registered)
 }
 
 // findInstallation returns the ID of the App's installation on an account, or 0 if there is none.
