@@ -187,7 +187,8 @@ func (t Ticket) observeRefusal(attempt *Attempt, now time.Time) Verdict {
 	q.Refusals++
 	q.Surprising = q.Surprising || (a.Known() || s.Rotating) && !a.IsProbe(t.own)
 
-	s.blind = attempt.NoControl
+	// No crawl has a control before its first response.
+	s.blind = attempt.NoControl && s.works()
 	attempt.weighEvidence(a)
 
 	if t.mustTestWait(attempt, now) {

@@ -61,7 +61,7 @@ type Site struct {
 	working, strangers int
 	// lastRefused is the latest address whose refusal counted against the whole site.
 	lastRefused *Address
-	// blind is true if the latest refusal had no control.
+	// blind is true if the latest refusal had no control, although the site had served a page.
 	blind bool
 
 	history [kinds]history
@@ -133,7 +133,7 @@ func (s *Site) Refuses(a *Address) bool {
 }
 
 // NeedsOtherPage reports whether only another page can show if the pause of the site, or else of an address, has a cause.
-func (s *Site) NeedsOtherPage(a *Address) bool { return s.blind && s.works() && !s.Refuses(a) }
+func (s *Site) NeedsOtherPage(a *Address) bool { return s.blind && !s.Refuses(a) }
 
 // Limited reports whether the site as a whole is paused, or has shown a limit.
 func (s *Site) Limited() bool { return s.all.Paused() || s.each.Active() || s.whole.Active() }

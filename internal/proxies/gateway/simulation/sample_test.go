@@ -2,8 +2,10 @@ package simulation_test
 
 import (
 	"maps"
+	"net/http"
 	"slices"
 	"testing"
+	"time"
 )
 
 // maxSlowdown bounds a crawl's time over its recorded time. The order of goroutines differs from run to run.
@@ -46,5 +48,29 @@ func TestGatewayIsNoWorseThanAPlainProxy(t *testing.T) {
 		if c.losesMore() || c.isSlow() || c.gateway.repeated > 0 || c.gateway.falseBans > 0 {
 			t.Errorf("want as many pages in about the same time, no repeated effect and no false ban: %s", c)
 		}
+	}
+}
+
+// The first refusals of these crawls come before any response. Learning from them leaves about 5 % of the requests
+// refused, and starting again with each address about 8 %.
+func TestALimitOnConcurrencyIsLearnedFromTheFirstBurst(t *testing.T) {
+	const crawls, maxRefused = 8, 0.065
+
+	var refused float64
+
+	for seed := range uint64(crawls) {
+		r := runFor(t, &scenario{
+			seed: seed, status: http.StatusServiceUnavailable, latency: 1500 * time.Millisecond,
+			limit: limit{kind: concurrency, perAddress: true, burst: 2, perSecond: 1, factor: 1, window: time.Second},
+			exits: slices.Repeat([]exit{{delay: time.Millisecond}}, 10), gateways: 1,
+			pages: 400, clients: 32, tokens: 1, behavior: behavior{timeout: clientTimeout},
+		}, time.Hour)
+		refused += r.refused / crawls
+	}
+
+	t.Logf("%.1f %% of the requests were refused", 100*refused)
+
+	if refused > maxRefused {
+		t.Errorf("want at most %.1f %%", 100*maxRefused)
 	}
 }
