@@ -54,5 +54,17 @@ func (s *Site) hasBanned(a *Address, k kind, now time.Time) bool {
 	uninterrupted := s.wakeUntil.Before(since.Add(IdleAfter))
 	lasting := pausedFor >= banAfter && (tested || uninterrupted && s.restarted.Before(since.Add(IdleAfter)))
 
-	return lasting && (alone || k == banPage) || alone && !a.Known() && tested && uninterrupted
+	// A site that has since stopped serving anyone, as after an expired cookie, says nothing about this address.
+	stillAlone := alone && now.Sub(s.all.lastServed) < max(pausedFor, banAfter)/2
+
+	switch {
+	case lasting && k == banPage:
+		return true
+	case a.Known():
+		return lasting && stillAlone
+	case now.Sub(s.history[k].met) < stormFor: // addresses that work get the same refusal
+		return false
+	}
+
+	return stillAlone && (lasting || tested && uninterrupted)
 }

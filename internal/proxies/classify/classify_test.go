@@ -143,6 +143,33 @@ func TestAddressIsBannedOnlyIfItsRefusalsLast(t *testing.T) {
 	}
 }
 
+func TestAddressIsNotBannedWhileOthersFareNoBetter(t *testing.T) {
+	for name, tt := range map[string]struct {
+		address int
+		// others are the responses to address 0 between two refusals.
+		others []Outcome
+	}{
+		"the site serves no one any longer":  {1, nil},
+		"a working address is refused alike": {2, []Outcome{denied, ok, ok}},
+	} {
+		c := newCrawl()
+		c.send(tt.address, Attempt{Outcome: denied})
+		c.send(tt.address, Attempt{Outcome: denied})
+		c.send(0, Attempt{Outcome: ok})
+
+		for i := range 120 {
+			for _, o := range tt.others {
+				c.send(0, Attempt{Outcome: o})
+			}
+
+			if c.send(tt.address, Attempt{Outcome: denied}).Concern == Ban {
+				t.Errorf("%s: banned after %d further refusals, want no ban", name, i+1)
+				break
+			}
+		}
+	}
+}
+
 func TestClosedDirectoryDoesNotProlongAPause(t *testing.T) {
 	for name, tt := range map[string]struct {
 		cause  Attempt
