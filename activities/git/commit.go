@@ -28,6 +28,9 @@ var (
 	ErrRejected = errors.New("push rejected")
 )
 
+// ErrRefused is the ErrRejected of a server's rule or hook, such as branch protection. Another branch may accept the commit.
+var ErrRefused = fmt.Errorf("%w", ErrRejected)
+
 const committerEmail = "fairlead@localhost"
 
 // Change is the content of one commit.
@@ -37,6 +40,8 @@ type Change struct {
 	// Author is a name or an email address.
 	Author  string
 	Message string
+	// NewBranch, if set, is created for the commit, and the branch of the tip is left unchanged.
+	NewBranch string
 }
 
 // Commit adds a commit on top of tip and returns its ID. It never overwrites other commits:
@@ -64,6 +69,11 @@ func (r *Repo) Commit(ctx context.Context, tip Tip, change Change) (string, erro
 	if err != nil {
 		return "", err
 	}
+
+	if change.NewBranch != "" {
+		tip = Tip{Branch: change.NewBranch}
+	}
+
 	if err := r.push(ctx, tip, commit, b.added); err != nil {
 		return "", fmt.Errorf("push to branch %s of %s: %w", tip.Branch, r.location, err)
 	}

@@ -13,19 +13,23 @@ import (
 	"example.com/fairlead/activities/internal/ratelimit"
 )
 
+// maxAPIReply allows for a pull request with GitLab's longest description.
+const maxAPIReply = 8 << 20
+
 // PostJSON posts to the API of the repository's host with the repository's credentials, and returns the status and the
 // start of the body. A password is sent as a token unless basic is true. If the host limits the rate of requests, the
 // result is an error and the time that the host gives, if any.
 func (r *Repo) PostJSON(ctx context.Context, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
-	return r.callAPI(ctx, http.MethodPost, to, body, basic)
+	return r.CallAPI(ctx, http.MethodPost, to, body, basic)
 }
 
 // GetJSON is like PostJSON for a GET request. A password is sent as a token.
 func (r *Repo) GetJSON(ctx context.Context, from *url.URL) (status int, reply []byte, retryAt time.Time, err error) {
-	return r.callAPI(ctx, http.MethodGet, from, nil, false)
+	return r.CallAPI(ctx, http.MethodGet, from, nil, false)
 }
 
-func (r *Repo) callAPI(ctx context.Context, method string, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
+// CallAPI is like PostJSON for any method.
+func (r *Repo) CallAPI(ctx context.Context, method string, to *url.URL, body []byte, basic bool) (status int, reply []byte, retryAt time.Time, err error) {
 	c := *r.credentials
 	if c.Token == "" && !basic {
 		c = Credentials{Token: c.Password}
@@ -53,6 +57,6 @@ func (r *Repo) callAPI(ctx context.Context, method string, to *url.URL, body []b
 		return 0, nil, retryAt, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	reply, _ = io.ReadAll(io.LimitReader(resp.Body, maxErrorBody)) // the status decides
+	reply, _ = io.ReadAll(io.LimitReader(resp.Body, maxAPIReply)) // the status decides
 	return resp.StatusCode, reply, retryAt, nil
 }

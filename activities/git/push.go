@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,10 @@ import (
 // outcomeTimeout limits the check of a failed push. The check outlives the caller's context, whose expiry may be why
 // the response was lost.
 const outcomeTimeout = 5 * time.Second
+
+// storageFailure matches git's reports of a push that lost a race or could not be stored. The winner of a race may
+// still hold the lock, so the branch need not have moved yet.
+var storageFailure = regexp.MustCompile(`cannot lock ref|failed to (lock|update ref)|reference already exists|incorrect old value|unpack error`)
 
 func (r *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects *memory.Storage) error {
 	update := &packp.Command{Name: plumbing.NewBranchReferenceName(tip.Branch), Old: plumbing.NewHash(tip.Commit), New: commit}
@@ -51,7 +56,7 @@ func (r *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects 
 		}
 		return ErrMoved
 	case IsDenied(err):
-		return fmt.Errorf("%w: the credentials have no write access", ErrRejected)
+		return fmt.Errorf("%w: the credentials have no write access; a token needs Contents: write on GitHub, write_repository on GitLab, or write:repository on Gitea", ErrRejected)
 	case errors.Is(err, ErrRejected):
 		return err
 	}
@@ -87,7 +92,12 @@ func (r *Repo) pushRemote(ctx context.Context, update *packp.Command, objects *m
 	case report == nil && err == nil:
 		return errors.New("the server did not confirm the push")
 	case report != nil && err != nil:
-		return fmt.Errorf("%w: %s", ErrRejected, withoutLogin(fmt.Sprintf("%s (%v)", messages.String(), err), r.credentials.OrNone()))
+		class := ErrRefused
+		if storageFailure.MatchString(err.Error()) {
+			class = ErrRejected
+		}
+
+		return fmt.Errorf("%w: %s", class, withoutLogin(fmt.Sprintf("%s (%v)", messages.String(), err), r.credentials.OrNone()))
 	}
 	return err
 }
@@ -144,7 +154,11 @@ func swapReference(store *filesystem.Storage, update *packp.Command) (err error)
 	if err := errors.Join(err, lock.Close()); err != nil {
 		return err
 	}
-	if now, err := store.Reference(update.Name); err != nil || now.Hash() != update.Old {
+
+	now, err := store.Reference(update.Name)
+	creates := update.Old.IsZero() && errors.Is(err, plumbing.ErrReferenceNotFound)
+
+	if !creates && (err != nil || now.Hash() != update.Old) {
 		return errors.Join(ErrMoved, err)
 	}
 	return dir.Rename(name+".lock", name)

@@ -32,11 +32,12 @@ var (
 	// They list the commits oldest first.
 	squashBullet = regexp.MustCompile(`^\* `)
 	trailerLine  = regexp.MustCompile(`^\s*([A-Za-z0-9]+(-[A-Za-z0-9]+)+: |-+$|\(cherry picked from )`)
+	quotedTitle  = regexp.MustCompile(`(Revert|Reapply) "`)
 	revertLine   = regexp.MustCompile(`^\s*(Revert|Reapply) "`)
 )
 
 // intentOf returns the intent of a commit message for the named add-on. It accepts the uninstall trailer on any
-// line, because squash merges move and indent it.
+// line, because squash merges move and indent it. It also accepts checkout.UninstallMark in the subject.
 func intentOf(message, name string) intent {
 	lines, found := strings.Split(strings.ReplaceAll(message, "\r\n", "\n"), "\n"), intentRetain
 	for i, line := range lines {
@@ -49,6 +50,13 @@ func intentOf(message, name string) intent {
 		}
 		found = intentUnclear
 	}
+
+	// A squash may retain only the title of a pull request. A revert quotes a title without requesting anything.
+	marked := strings.Contains(lines[0], checkout.UninstallMark(name)) && !quotedTitle.MatchString(lines[0])
+	if marked && found == intentRetain {
+		return intentUninstall
+	}
+
 	return found
 }
 

@@ -9,6 +9,7 @@ func TestIntentOfSquashedMessages(t *testing.T) {
 	const (
 		uninstall = "Remove web\n\nFairlead-Uninstall: web"
 		revert    = "Revert \"Remove web\"\n\nThis reverts commit 1a2b3c4."
+		title     = "addons: uninstall web [Fairlead-Uninstall: web]"
 		plain     = "Stop managing web"
 	)
 	joined := func(messages ...string) string { return strings.Join(messages, "\n\n") + "\n" }
@@ -20,6 +21,12 @@ func TestIntentOfSquashedMessages(t *testing.T) {
 		want    intent
 	}{
 		"only the trailer":             {"Fairlead-Uninstall: db, web", intentUninstall},
+		"title, GitLab":                {title, intentUninstall},
+		"title and description":        {joined(title+" (#7)", "### Add-on check", "Changed: 1."), intentUninstall},
+		"title of another add-on":      {"[Fairlead-Uninstall: website]", intentRetain},
+		"title in the body":            {joined(plain, "Replaces "+title), intentRetain},
+		"title, reverted":              {`Merge pull request 'Revert "` + title + `"' (#8)`, intentRetain},
+		"title, withdrawn":             {title + github(uninstall, revert, plain), intentUnclear},
 		"another add-on":               {uninstall + "site", intentRetain},
 		"signed off":                   {joined(uninstall, "Signed-off-by: A <a@example.com>", "(cherry picked from commit 1a2b3c4)"), intentUninstall},
 		"revert of the install":        {joined(revert, "Fairlead-Uninstall: web"), intentUninstall},

@@ -18,9 +18,7 @@ import (
 // gitCommands are the commands that read and commit definitions.
 func (c commands) gitCommands() []*cobra.Command {
 	return []*cobra.Command{
-		c.catalog(), c.install(), c.edit(), c.revisions(), c.rollback(),
-		c.patch("suspend", "Stop syncing an add-on, with a commit", client.AddonPatch{Suspend: new(true)}),
-		c.patch("resume", "Resume a suspended add-on, with a commit", client.AddonPatch{Suspend: new(false)}),
+		c.catalog(), c.install(), c.edit(), c.revisions(), c.rollback(), c.suspend(), c.resume(),
 		c.patch("allow-adopt-changes", "Let a blocked adoption change existing objects, with a commit", client.AddonPatch{AllowAdoptChanges: new(true)}),
 	}
 }
@@ -29,10 +27,7 @@ func (c commands) patch(verb, short string, patch client.AddonPatch) *cobra.Comm
 	cmd := &cobra.Command{Use: verb + " NAME", Short: short, Args: requireName(verb + " NAME")}
 	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		done, err := api.PatchAddon(ctx, args[0], patch)
-		if err := printCommit(cmd, done, err); err != nil || patch.Suspend == nil || *patch.Suspend {
-			return err
-		}
-		return checkNotPaused(ctx, api, args[0])
+		return printCommit(cmd, done, err)
 	})
 }
 
@@ -65,7 +60,7 @@ the file changed in git meanwhile, nothing is committed and your text is saved.`
 	}
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "replace the definition with this `file`, or - for standard input")
 	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-		current, err := api.Definition(ctx, args[0])
+		current, err := api.Draft(ctx, args[0])
 		if err != nil {
 			return err
 		}
@@ -100,7 +95,13 @@ func inEditor(cmd *cobra.Command, text string, commit func(file string) error) e
 	if err := editor.Run(); err != nil {
 		return fmt.Errorf("run the editor on %s: %w", draft.Name(), err)
 	}
-	if err := commit(draft.Name()); err != nil {
+
+	err = commit(draft.Name())
+	if apiErr, ok := errors.AsType[*client.Error](err); ok && apiErr.Proposal != nil {
+		return errors.Join(err, os.Remove(draft.Name()))
+	}
+
+	if err != nil {
 		return fmt.Errorf("%w\nyour text is saved in %s", err, draft.Name())
 	}
 	return os.Remove(draft.Name())

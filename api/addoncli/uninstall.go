@@ -55,6 +55,11 @@ func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 	if _, err := fmt.Fprintln(out, u.summary(ctx, api, a)+dependentsWarning(a)); err != nil {
 		return err
 	}
+
+	if a.GitSync != "" {
+		cmd.PrintErrln(reachesEveryCluster)
+	}
+
 	if !u.yes {
 		if err := prompt.Continue(cmd); err != nil {
 			return err

@@ -85,6 +85,8 @@ type AddonDetails struct {
 	ChangedBy *CommitRef `json:"changedBy,omitempty"`
 	// SuspendedBy is the commit that set spec.suspend, while it is set.
 	SuspendedBy *CommitRef `json:"suspendedBy,omitempty"`
+	// PausedBy is who paused the add-on in this cluster through the API, while it is paused.
+	PausedBy string `json:"pausedBy,omitempty"`
 	// GitSync names the GitSync that manages the add-on.
 	GitSync string `json:"gitSync,omitempty"`
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.

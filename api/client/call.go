@@ -35,6 +35,8 @@ type call struct {
 	timeout time.Duration
 	// once disables retries.
 	once bool
+	// final, if set, is an error that is not retried.
+	final error
 	// cancelGrace delays cancellation: an attempt is not canceled until this long after it started. If the server
 	// grants a lease in that time, the client still receives the lease and can release it.
 	cancelGrace time.Duration
@@ -71,7 +73,7 @@ func (c *Client) do(ctx context.Context, op call) (*reply, error) {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; last: %w", context.Cause(ctx), err)
 		}
-		if op.once || !isTransient(err, attempt) {
+		if op.once || errors.Is(err, op.final) || !isTransient(err, attempt) {
 			return nil, err
 		}
 		left := c.options.Patience - paused

@@ -126,7 +126,7 @@ func (c *Client) commit(ctx context.Context, name string, op call) (done Commit,
 	op.timeout = gitTimeout
 	err = c.doInto(ctx, op, &done)
 	if apiErr := new(Error); errors.As(err, &apiErr) && apiErr.Code == "conflict" {
-		current, _ := c.Definition(ctx, name)
+		current, _ := c.Draft(ctx, name)
 		err = &ConflictError{Current: current, apiErr: apiErr}
 	}
 	if err != nil {

@@ -44,6 +44,8 @@ var (
 // ErrReleased is returned by Lease.Err after Close or Detach.
 var ErrReleased = errors.New("the lease was released or detached")
 
+var errGitUnavailable = errors.New("git is unavailable")
+
 // Error codes that affect retries.
 const (
 	codeNoMatch  = "no_match"
@@ -66,6 +68,7 @@ var sentinels = map[string]error{
 	"no_leader":         ErrUnavailable,
 	"busy":              ErrUnavailable,
 	"unknown_addon":     ErrUnknownAddon,
+	"git_unavailable":   errGitUnavailable,
 	"no_plan":           ErrNoPlan,
 	"other_plan":        ErrOtherPlan,
 }
@@ -82,6 +85,8 @@ type Error struct {
 	RetryAfter time.Duration
 	// Field, if set, is the JSON name of the wrong field of the request.
 	Field string
+	// Proposal is set if a change to a definition was proposed instead of committed.
+	Proposal *Proposal
 }
 
 func (e *Error) Error() string {
@@ -124,16 +129,18 @@ func (e *NoMatch) Unwrap() error { return e.apiErr }
 // decodeError decodes an error response.
 func decodeError(status int, header http.Header, body []byte) error {
 	var payload struct {
-		Error             string `json:"error"`
-		Message           string `json:"message"`
-		Field             string `json:"field"`
-		RequestID         string `json:"requestID"`
-		RetryAfterSeconds int64  `json:"retryAfterSeconds"`
+		Error             string    `json:"error"`
+		Message           string    `json:"message"`
+		Field             string    `json:"field"`
+		RequestID         string    `json:"requestID"`
+		Proposal          *Proposal `json:"proposal"`
+		RetryAfterSeconds int64     `json:"retryAfterSeconds"`
 	}
 	e := &Error{Status: status}
 	if json.Unmarshal(body, &payload) == nil {
 		e.Code, e.Message, e.RequestID = payload.Error, payload.Message, payload.RequestID
 		e.Field = payload.Field
+		e.Proposal = payload.Proposal
 		e.RetryAfter = time.Duration(payload.RetryAfterSeconds) * time.Second
 	}
 	if seconds, err := strconv.Atoi(header.Get("Retry-After")); err == nil && e.RetryAfter == 0 {

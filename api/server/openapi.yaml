@@ -487,6 +487,7 @@ paths:
         "202": {description: Deletion has started., content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
         "409": {description: "`managed_in_git`: it is defined in git, but no GitSync manages it. `being_deleted`: a deletion with a different uninstall value is in progress. `no_inventory`: the list of objects to uninstall is lost.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "424": {$ref: "#/components/responses/PushRejected"}
         "503": {$ref: "#/components/responses/NoAddons"}
         default: {$ref: "#/components/responses/Problem"}
     put:
@@ -521,6 +522,39 @@ paths:
       summary: Get the definition at the tip of its branch.
       responses:
         "200": {description: "The definition.", content: {application/json: {schema: {$ref: "#/components/schemas/Definition"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/draft:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    get:
+      operationId: getDraft
+      summary: Get the definition in the open proposal, or else at the tip of its branch.
+      responses:
+        "200": {description: "The text and version that an edit starts from.", content: {application/json: {schema: {$ref: "#/components/schemas/Definition"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/proposal:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    get:
+      operationId: getProposal
+      summary: Get the change that waits to be merged.
+      responses:
+        "200": {description: "The last known state, checked at most every 15 seconds. The branch is empty if no change waits.", content: {application/json: {schema: {$ref: "#/components/schemas/Proposal"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/pause:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    put:
+      operationId: pauseAddon
+      summary: Pause an add-on in this cluster, without a commit. Requires the operator scope.
+      responses:
+        "200": {description: "The add-on.", content: {application/json: {schema: {$ref: "#/components/schemas/Addon"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: unpauseAddon
+      summary: End the pause in this cluster. Requires the operator scope.
+      responses:
+        "200": {description: "The add-on.", content: {application/json: {schema: {$ref: "#/components/schemas/Addon"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/revisions:
     parameters:
@@ -1081,7 +1115,7 @@ components:
     UnknownAddon: {description: "`unknown_addon`: there is no such add-on.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
     DefinitionConflict: {description: "`conflict`: the file is at another version, given in current. `not_in_git`: the Addon was not created from git. `no_gitsync`: no GitSync is selected. `duplicate_definition`: several files define the add-on.", content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {type: object, properties: {current: {$ref: "#/components/schemas/Definition"}}}]}}}}
     InvalidDefinition: {description: "`invalid_definition`: the message gives each line and cause.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
-    PushRejected: {description: "`push_rejected`: the git server refused the commit, and the message gives its reason.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+    PushRejected: {description: "`push_rejected`: the git server refused the commit, and the message gives its reason. If `proposal` is set, the change waits there to be merged.", content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Problem"}, {type: object, properties: {proposal: {$ref: "#/components/schemas/Proposal"}}}]}}}}
   schemas:
     Change:
       type: object
@@ -1996,6 +2030,7 @@ components:
             undone: {$ref: "#/components/schemas/CommitRef"}
             gitSync: {type: string, description: The GitSync that manages the add-on.}
             warning: {type: string}
+            pausedBy: {type: string, description: Who paused the add-on in this cluster through the API.}
             markedForUninstall: {type: boolean, description: Deleting the add-on also deletes its objects.}
             resolved: {type: object, description: The exact revision that the source resolved to.}
             objects: {type: array, items: {$ref: "#/components/schemas/ObjectRef"}, description: The first 500 applied objects.}
@@ -2196,6 +2231,12 @@ components:
         file: {type: string}
         version: {type: string, description: Identifies the text. Empty if the file does not exist.}
         yaml: {type: string}
+    Proposal:
+      type: object
+      required: [branch, url]
+      properties:
+        branch: {type: string}
+        url: {type: string, description: The page of the pull request. Empty if Fairlead has opened none.}
     DefinitionCommit:
       allOf:
         - $ref: "#/components/schemas/Definition"

@@ -204,6 +204,11 @@ spec:
                 - message: repo must not contain credentials; use credentialsSecretRef
                   rule: '!self.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'') ||
                     self.matches(''^https?://[A-Za-z0-9._-]{1,50}@(bitbucket[.]org/|[^/@]+/(.*/)?_git/)'')'
+              requirePullRequest:
+                description: |-
+                  requirePullRequest turns each edit from the console or the API into a pull request, even if the credentials
+                  may push to the branch. By default, only an edit that the branch refuses becomes one.
+                type: boolean
               serviceAccountRef:
                 description: |-
                   serviceAccountRef confines every Addon of this GitSync to the permissions of a ServiceAccount. A definition

@@ -14,7 +14,9 @@ import (
 	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
@@ -41,12 +43,24 @@ func (r *runner) servedAddons(record func(api.Activity)) *server.Addons {
 		Inspector: inspector,
 		Charts:    r.trackCharts(inspector),
 
-		Git:         &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Log: r.log, Committed: committed},
+		Git:         &editor.Editor{Client: r.live, Source: r.gitSource(r.temporaryGitReader()), Renderer: r.proposalRenderer(), Log: r.log, Committed: committed},
 		GitBase:     r.addons.gitBaseURL,
 		Live:        r.live,
 		Namespace:   r.addons.system,
 		CatalogFile: r.console.CatalogFile,
 	}
+}
+
+// proposalRenderer renders the diffs of pull requests. Templates run in a child, so that no chart can stop the API.
+func (r *runner) proposalRenderer() source.Offline {
+	self, _ := runningProgram() // without it, a description reports that the render failed
+	reader := r.temporaryGitReader()
+	reader.BaseURL = r.addons.gitBaseURL
+
+	// Each child exits after its render, so none has to be closed.
+	renderer := &child.Renderer{Command: []string{self, RenderChildName}, Renders: 1}
+
+	return source.Offline{Renderer: renderer, Charts: r.temporaryCharts(), Git: reader, RemoteHosts: r.addons.remoteHosts}
 }
 
 // cacheAddons warms the Addon cache before the first request. A missing CRD is not an error, because it may be

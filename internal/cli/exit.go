@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 
+	"example.com/fairlead/api/addoncli"
+	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/leasecli"
 )
 
@@ -15,6 +17,20 @@ func reportError(w io.Writer, err error) int {
 	if errors.As(err, &ended) {
 		return ended.Code
 	}
+
+	// These changes are not on the GitSync's branch, so a script must not take them for a success.
+	const exitProposed, exitPausedLocally = 3, 4
+
+	if apiErr, ok := errors.AsType[*client.Error](err); ok && apiErr.Proposal != nil {
+		_, _ = fmt.Fprintln(w, apiErr.Message)
+		return exitProposed
+	}
+
 	_, _ = fmt.Fprintln(w, "fairlead:", err)
+
+	if errors.Is(err, addoncli.ErrPausedLocally) {
+		return exitPausedLocally
+	}
+
 	return 1
 }

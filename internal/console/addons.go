@@ -104,10 +104,13 @@ func addonList(r *request) error {
 	}{bar, shown, syncs}, nil)
 }
 
-func addonDetail(r *request) error {
+func addonDetail(r *request) error { return r.showAddon(nil) }
+
+func (r *request) showAddon(problem error) error {
 	var data struct {
 		Addon       *addon
 		GitProblems map[string]string
+		Proposal    client.Proposal
 	}
 	// unknown_addon is not an error here: an add-on that was just committed to git does not exist in the cluster
 	// yet. Its page polls until it does.
@@ -125,7 +128,10 @@ func addonDetail(r *request) error {
 	if data.GitProblems, err = r.gitProblems(data.Addon); err != nil {
 		return err
 	}
-	return r.show("addon", r.PathValue("name"), data, nil)
+
+	_ = r.get("/v1"+r.objectPath()+"/proposal", &data.Proposal) // fails for an add-on that is not in git
+
+	return r.show("addon", r.PathValue("name"), data, problem)
 }
 
 // gitProblems returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync name.

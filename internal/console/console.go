@@ -157,6 +157,7 @@ func signedInPages() map[string]handler {
 		"POST /addons/{name}/approve":  approvePlan,
 		"POST /addons/{name}/refresh":  refreshAddon,
 		"POST /addons/{name}/settings": changeSetting,
+		"POST /addons/{name}/pause":    pauseAddon,
 		"GET /addons/{name}/diff":      compareReleases,
 		"GET /addons/{name}/edit":      editForm,
 		"POST /addons/{name}/edit":     saveEdit,

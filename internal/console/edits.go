@@ -31,10 +31,12 @@ type revision struct {
 }
 
 // commit calls an API endpoint that creates a git commit. It then redirects to the path in next, where the page
-// shows the commit ID.
+// shows the commit ID or the proposal.
 func (r *request) commit(method, path string, body any, next string) error {
 	var done client.Commit
-	if err := r.call(method, "/v1"+path, body, &done); err != nil {
+	if err := r.call(method, "/v1"+path, body, &done); httpErrorOf(err).Proposal != nil {
+		return r.redirect(next)
+	} else if err != nil {
 		return err
 	}
 	return r.redirect(next + "?done=" + cmp.Or(done.Commit, "unchanged"))
@@ -45,12 +47,30 @@ func changeSetting(r *request) error {
 	for key := range r.PostForm {
 		patch[key] = r.PostForm.Get(key) == "true"
 	}
-	return r.commit(http.MethodPatch, r.objectPath(), patch, r.objectPath())
+
+	// Suspend is for an emergency, so it must work without git.
+	err := r.commit(http.MethodPatch, r.objectPath(), patch, r.objectPath())
+	if err == nil || !patch["suspend"] || r.call(http.MethodPut, "/v1"+r.objectPath()+"/pause", nil, nil) != nil {
+		return err
+	}
+
+	// A redirect would lose the cause, so show the add-on's page here, and let it poll its own path.
+	r.URL.Path = r.objectPath()
+
+	return r.showAddon(&httpError{status: httpErrorOf(err).status, Message: "The add-on is paused here instead, because the suspension could not be committed.\nCause: " + err.Error()})
+}
+
+func pauseAddon(r *request) error {
+	if r.PostForm.Has("resume") {
+		return r.act(http.MethodDelete, "/pause", nil, "resumed")
+	}
+
+	return r.act(http.MethodPut, "/pause", nil, "")
 }
 
 func editForm(r *request) error {
 	var e editPage
-	if err := r.get("/v1"+r.objectPath()+"/definition", &e.Definition); err != nil {
+	if err := r.get("/v1"+r.objectPath()+"/draft", &e.Definition); err != nil {
 		return err
 	}
 	return r.show("edit", r.PathValue("name"), e, nil)
@@ -85,9 +105,16 @@ func (r *request) reviewEdit(e editPage) ([]diffLine, error) {
 		return nil, err
 	}
 	var current client.Definition
-	if err := r.get("/v1"+r.objectPath()+"/definition", &current); err != nil {
+	if err := r.get("/v1"+r.objectPath()+"/draft", &current); err != nil {
 		return nil, err
 	}
+
+	// If an earlier attempt pushed this text but failed to save its pull request, the user must be able to repeat it.
+	if current.Version != e.Version {
+		current = client.Definition{}
+		_ = r.get("/v1"+r.objectPath()+"/definition", &current) // a proposed install has none
+	}
+
 	return diffOf(current.YAML, e.YAML), nil
 }
 
@@ -140,7 +167,9 @@ func removeAddon(r *request) error {
 		return r.showRemoveForm(&httpError{status: http.StatusUnprocessableEntity, Message: "Type " + name + " to confirm the uninstall."})
 	}
 	var done client.Removal
-	if err := r.call(http.MethodDelete, "/v1"+r.objectPath()+"?uninstall="+strconv.FormatBool(uninstall), nil, &done); err != nil {
+	if err := r.call(http.MethodDelete, "/v1"+r.objectPath()+"?uninstall="+strconv.FormatBool(uninstall), nil, &done); httpErrorOf(err).Proposal != nil {
+		return r.redirect(r.objectPath())
+	} else if err != nil {
 		return r.showRemoveForm(err)
 	}
 	return r.redirect("/addons?done=" + done.Commit)

@@ -54,6 +54,7 @@ var notices = map[string]string{
 	"rollback":  "Rollback requested. Review its plan and approve it.",
 	"canceled":  "Rollback canceled.",
 	"unchanged": "Nothing to commit: the definition is unchanged.",
+	"resumed":   "The pause in this cluster has ended.",
 	"sync":      "Sync requested.",
 	"replace":   "Replacement requested.",
 	"cooldown":  "Cooldown started.",

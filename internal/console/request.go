@@ -37,6 +37,8 @@ type httpError struct {
 	Field string `json:"field"`
 	// Current is set if an edit conflicts with git. It is the add-on definition that git currently holds.
 	Current *client.Definition `json:"current"`
+	// Proposal is set if a change was proposed instead of committed.
+	Proposal *client.Proposal `json:"proposal"`
 	// Values and Secret are those of a client.ChartOwned.
 	Values string `json:"values"`
 	Secret string `json:"secret"`

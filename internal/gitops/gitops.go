@@ -3,14 +3,20 @@
 package gitops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 )
 
-// Editor reads and changes definitions in git. Each change is at most one commit.
+// Editor reads and changes definitions in git. Each change is at most one commit. If the branch requires a pull
+// request, the change is proposed, and the error is a *ProposedError.
 type Editor interface {
 	Definition(ctx context.Context, name string) (Definition, error)
+	// Proposal returns the add-on's open proposal, or the zero Proposal. It may be some seconds out of date.
+	Proposal(ctx context.Context, name string) (Proposal, error)
+	// Draft returns the definition in the open proposal, or else the same as Definition.
+	Draft(ctx context.Context, name string) (Definition, error)
 	// Revisions returns recent versions of a definition, newest first.
 	Revisions(ctx context.Context, name string) ([]Revision, error)
 	// Put creates a definition if r.Version is empty, and replaces it otherwise. If r.Version is empty and the
@@ -44,6 +50,8 @@ type Request struct {
 	Version string
 	// DryRun validates the change without committing it.
 	DryRun bool
+	// Direct makes the change fail instead of being proposed.
+	Direct bool
 }
 
 // Flags are the settings that Patch changes. A nil field leaves its setting unchanged.
@@ -88,4 +96,20 @@ func (e *ConflictError) Error() string {
 		return e.Current.File + " was deleted from git"
 	}
 	return e.Current.File + " is at version " + e.Current.Version + " in git; review that text and retry with its version"
+}
+
+// Proposal is a change that waits on a branch of its own.
+type Proposal struct {
+	Branch string `json:"branch"`
+	// URL is the page of its pull request, if Fairlead has opened one.
+	URL string `json:"url"`
+}
+
+func (p Proposal) String() string { return cmp.Or(p.URL, "branch "+p.Branch) }
+
+// ProposedError reports that a change was proposed. It is an error so that no caller takes the change for applied.
+type ProposedError struct{ Proposal Proposal }
+
+func (e *ProposedError) Error() string {
+	return "the change is proposed, not applied; to apply it, merge " + e.Proposal.String()
 }

@@ -42,6 +42,12 @@ LEVEL = error
 
 // startGitea returns the address of a Gitea server and a token of its user "ops".
 func startGitea(t *testing.T) (address, token string) {
+	address, token, _ = startGiteaWithReader(t)
+	return address, token
+}
+
+// startGiteaWithReader also returns a token that may only read.
+func startGiteaWithReader(t *testing.T) (address, token, readToken string) {
 	free, err := ports.Reserve(1)
 	if err != nil {
 		t.Fatal(err)
@@ -60,12 +66,15 @@ func startGitea(t *testing.T) (address, token string) {
 	for _, args := range []string{
 		"migrate",
 		"admin user create --username ops --random-password --email ops@example.com --must-change-password=false",
+		"admin user generate-access-token --username ops --token-name read --scopes read:repository --raw",
 		"admin user generate-access-token --username ops --scopes all --raw",
 	} {
 		out, err := gitea(args).CombinedOutput()
 		if err != nil {
 			t.Fatalf("gitea %s: %v\n%s", args, err, out)
 		}
+
+		readToken = token
 		token = regexp.MustCompile(`[0-9a-f]{40}`).FindString(string(out))
 	}
 	web := gitea("web")
@@ -79,7 +88,8 @@ func startGitea(t *testing.T) (address, token string) {
 		resp, err := http.Get("http://" + address + "/api/healthz")
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})
-	return address, token
+
+	return address, token, readToken
 }
 
 func TestSoakGitea(t *testing.T) {
@@ -122,7 +132,7 @@ func TestSoakGitea(t *testing.T) {
 		t.Errorf("the console committed %q", got)
 	}
 	post("/repos/ops/gitops/branch_protections", `{"rule_name": "main"}`)
-	b.click("#suspend", "nothing was committed", "protected branch")
+	b.click("#suspend", "Not applied yet", "/pulls/1")
 	b.open(s.http+"/addons/web/revisions", "Add web", "suspend web")
 	b.open(s.http+"/git", "Workflow")
 	b.click(`a[href^="/workflow"]`, "gitsync/gitea/", "fairlead-gitsync")

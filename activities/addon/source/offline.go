@@ -28,9 +28,10 @@ import (
 // ErrNoNetwork means that a render needs a download, but the client for it (Offline.Charts or Offline.Git) is nil.
 var ErrNoNetwork = errors.New("downloads are disabled")
 
-// Offline renders add-ons without a cluster, with the worker's pipeline. Templates run in this
-// process.
+// Offline renders add-ons without a cluster, with the worker's pipeline.
 type Offline struct {
+	// Renderer runs the templates of charts. If it is nil, they run in this process.
+	Renderer Renderer
 	// Charts downloads charts, and Git fetches the remote bases of kustomizations. Either may be nil.
 	Charts *charts.Fetcher
 	Git    *git.Reader
@@ -91,7 +92,7 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 	in := &inputs{capabilities: o.Capabilities}
 	p := &pipeline{
 		pipelineOutput: pipelineOutput{spec: a.Spec}, in: in, repository: repository, fetcher: o.Charts,
-		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: inProcess{}, hash: unkeyedHash},
+		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: cmp.Or[Renderer](o.Renderer, inProcess{}), hash: unkeyedHash},
 	}
 	in.skip = func(field, kind, name string) {
 		p.warn("%s: %s %s is skipped: rendering without a cluster", field, kind, name)
@@ -136,7 +137,15 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 
 // complete runs the stages that follow the pipeline: the chart's templates, and the spec's options.
 func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput) (out Output, err error) {
-	if p.chart != nil {
+	switch {
+	case p.chart != nil && o.Renderer != nil:
+		req := in.renderRequest(&a.Spec, a.Release(), p.values)
+		req.Hash = unkeyedHash
+
+		if out.Set, _, _, err = o.Renderer.Chart(ctx, p.chart.Archive, req); err != nil {
+			return out, err
+		}
+	case p.chart != nil:
 		result, err := template(ctx, p.chart.Archive, in.renderRequest(&a.Spec, a.Release(), p.values))
 		if err != nil {
 			return out, err
@@ -149,7 +158,7 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 		if len(p.folder.Objects) == 0 {
 			out.verbatim = result.Text
 		}
-	} else if p.folder.Text != nil {
+	case p.folder.Text != nil:
 		out.verbatim = func(bool) string { return string(p.folder.Text) }
 	}
 	err = out.finish(ctx, p)

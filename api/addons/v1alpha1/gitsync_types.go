@@ -85,6 +85,10 @@ type GitSyncSpec struct {
 	// credentialsSecretRef.
 	// +optional
 	CommitStatus *CommitStatus `json:"commitStatus,omitempty"`
+	// requirePullRequest turns each edit from the console or the API into a pull request, even if the credentials
+	// may push to the branch. By default, only an edit that the branch refuses becomes one.
+	// +optional
+	RequirePullRequest bool `json:"requirePullRequest,omitempty"`
 	// serviceAccountRef confines every Addon of this GitSync to the permissions of a ServiceAccount. A definition
 	// cannot name another account, or take over an Addon that has another account or none.
 	// +optional

@@ -1,5 +1,5 @@
 // Package commitstatus reports on each commit what has become of the add-ons that it changed. It only observes Addons
-// and GitSyncs, so a git host's failure cannot delay a sync.
+// and GitSyncs, so a git host's failure cannot delay a sync. It also has the client for pull requests on the same hosts.
 //
 // # GitLab
 //

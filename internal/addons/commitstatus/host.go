@@ -139,6 +139,11 @@ func (h host) payloadOf(s credit.Status) payload {
 
 // endpoint returns the URL that takes the statuses of a commit.
 func (h host) endpoint(commit string) (*url.URL, error) {
+	return h.resourceURL("statuses/" + commit)
+}
+
+// resourceURL returns the API's URL for a path below the repository, or for the repository if the path is empty.
+func (h host) resourceURL(resource string) (*url.URL, error) {
 	web := giturl.Web(h.address)
 	if web == nil {
 		return nil, errors.New("a local repository has no commit statuses")
@@ -151,7 +156,7 @@ func (h host) endpoint(commit string) (*url.URL, error) {
 		}
 		// If GitLab is served under a path, that path is not part of the project's.
 		project = strings.TrimPrefix("/"+project, strings.TrimSuffix(base.Path, "api/v4"))
-		return url.Parse(base.String() + "/projects/" + url.PathEscape(strings.TrimPrefix(project, "/")) + "/statuses/" + commit)
+		return url.Parse(base.String() + "/projects/" + url.PathEscape(strings.TrimPrefix(project, "/")) + strings.TrimSuffix("/"+resource, "/"))
 	}
 	owner, name := path.Split(project)
 	prefix, owner := path.Split(strings.TrimSuffix(owner, "/"))
@@ -167,5 +172,5 @@ func (h host) endpoint(commit string) (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
-	return api.JoinPath("repos", owner, name, "statuses", commit), nil
+	return api.JoinPath("repos", owner, name, resource), nil
 }

@@ -26,6 +26,9 @@ import (
 // along with its definition. Its value is the add-on's name.
 const UninstallTrailer = "Fairlead-Uninstall"
 
+// UninstallMark returns the form of the trailer for the subject of a commit, or the title of a pull request.
+func UninstallMark(name string) string { return "[" + UninstallTrailer + ": " + name + "]" }
+
 // cachedGuesses is the maximum number of guesses that are cached between polls. A guess records whether a file's
 // content looks like an add-on definition.
 const cachedGuesses = 100_000

@@ -14,8 +14,10 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops"
 	"example.com/fairlead/internal/gitops/checkout"
 )
@@ -25,6 +27,9 @@ const (
 	maxAttempts     = 5
 	maxRevisions    = 20
 	minCommitDigits = 7
+
+	verbInstall   = "install"
+	verbUninstall = "uninstall"
 )
 
 // Editor implements gitops.Editor.
@@ -33,12 +38,16 @@ type Editor struct {
 	Client client.Client
 	Source *checkout.Source
 	Log    *slog.Logger
-	// Committed, if set, is called after each push, with the verb of the commit's subject. It must not block.
+	// Renderer renders the diff for a pull request. It must hold no secrets.
+	Renderer source.Offline
+	// Committed, if set, is called after each push to a GitSync's branch, with the verb of the commit's subject. It must not block.
 	Committed func(r gitops.Request, commit, verb string)
 
 	// locks holds a semaphore per GitSync. It serializes this process's commits, whose pushes would otherwise
 	// conflict with each other.
 	locks sync.Map
+	// checked holds the time at which Proposal last queried the host, by add-on.
+	checked sync.Map
 }
 
 // An edit describes one commit. The text field is the new content of the definition, or nil to delete the file.
@@ -76,7 +85,7 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 	return e.commit(ctx, r, func(t *target) (edit, error) {
 		switch {
 		case t.text == nil:
-			return edit{text: []byte(text), verb: "install"}, nil
+			return edit{text: []byte(text), verb: verbInstall}, nil
 		case r.Version == "" && text != string(t.text):
 			return edit{}, &gitops.ConflictError{Current: t.definitionWith(t.text)}
 		case bytes.Contains(t.text, []byte("\r\n")) && !strings.Contains(text, "\r"):
@@ -88,6 +97,9 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 
 // Patch implements gitops.Editor.
 func (e *Editor) Patch(ctx context.Context, r gitops.Request, flags gitops.Flags) (gitops.Commit, error) {
+	// A suspension cannot wait for a review, and a later merge would suspend the add-on again after the emergency.
+	r.Direct = flags.Suspend != nil && *flags.Suspend
+
 	return e.commit(ctx, r, func(t *target) (edit, error) {
 		if err := cmp.Or(t.mustExist(), e.validate(t, t.text)); err != nil {
 			return edit{}, err
@@ -119,7 +131,7 @@ func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (
 			}
 		}
 		if uninstall {
-			return edit{verb: "uninstall", body: checkout.UninstallTrailer + ": " + r.Name + "\n"}, t.mustExist()
+			return edit{verb: verbUninstall, body: checkout.UninstallTrailer + ": " + r.Name + "\n"}, t.mustExist()
 		}
 		return edit{verb: "remove", body: "Its objects keep running.\n"}, t.mustExist()
 	})
@@ -165,14 +177,43 @@ func (e *Editor) commit(ctx context.Context, r gitops.Request, change func(*targ
 	return done, err
 }
 
+// attempt commits a change to the GitSync's branch, or else proposes it.
 func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, change func(*target) (edit, error)) (done gitops.Commit, verb string, err error) {
 	if err := t.fetch(ctx, e.Source); err != nil {
 		return done, "", err
 	}
-	next, err := change(t)
+
+	done, next, err := e.apply(ctx, t, r, change)
+	refused := errors.Is(err, git.ErrRefused)
+	// With another version than the branch's, nothing was pushed. That version may be the open proposal's.
+	otherVersion := r.Version != "" && r.Version != t.version()
+
+	if mayPropose := refused || otherVersion; r.Direct || !mayPropose {
+		return done, next.verb, err
+	}
+
+	// An earlier request may have stored a proposal while this one waited for the lock.
+	var latest addons.GitSync
+	if err := e.Client.Get(ctx, client.ObjectKeyFromObject(t.sync), &latest); err != nil {
+		return done, "", err
+	}
+
+	t.sync.ObjectMeta = latest.ObjectMeta
+
+	draft, draftErr := e.draft(ctx, t)
+	if draftErr == nil && (refused || draft != nil) {
+		done.Definition, err = e.propose(ctx, t, draft, r, change, next.verb)
+	}
+
+	return done, "", cmp.Or(draftErr, err)
+}
+
+// apply validates a change to a fetched target, and pushes it.
+func (e *Editor) apply(ctx context.Context, t *target, r gitops.Request, change func(*target) (edit, error)) (done gitops.Commit, next edit, err error) {
+	next, err = change(t)
 	err = cmp.Or(err, e.validate(t, next.text))
 	if err != nil {
-		return done, "", err
+		return done, next, err
 	}
 	done.Definition = t.definitionWith(next.text)
 	switch current := t.definitionWith(t.text); {
@@ -182,7 +223,8 @@ func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, chang
 	case !r.DryRun:
 		done.Commit, err = t.push(ctx, r.Who, next)
 	}
-	return done, next.verb, err
+
+	return done, next, err
 }
 
 func (e *Editor) validate(t *target, text []byte) error {
@@ -203,8 +245,18 @@ func (e *Editor) validate(t *target, text []byte) error {
 }
 
 func (t *target) push(ctx context.Context, who string, next edit) (string, error) {
-	message := fmt.Sprintf("addons: %s %s (by %s via fairlead)\n\n%s", next.verb, t.name, who, next.body)
-	change := git.Change{Files: map[string][]byte{t.file: next.text}, Author: who, Message: strings.TrimSpace(message) + "\n"}
+	subject := fmt.Sprintf("addons: %s %s (by %s via fairlead)", next.verb, t.name, who)
+	if t.proposal != nil {
+		subject += titleMark(next.verb, t.name) // the subject is the default title of a pull request that a person opens
+	} else if t.sync.Spec.RequirePullRequest {
+		return "", fmt.Errorf("%w: %w: GitSync %s has requirePullRequest", gitops.ErrRejected, git.ErrRefused, t.sync.Name)
+	}
+
+	change := git.Change{Files: map[string][]byte{t.file: next.text}, Author: who, Message: strings.TrimSpace(subject+"\n\n"+next.body) + "\n"}
+	if t.proposal != nil && t.proposal.Branch != t.tip.Branch {
+		change.NewBranch = t.proposal.Branch
+	}
+
 	if next.text == nil && len(t.tip.Files) == 1 {
 		// Git does not store an empty folder, and a GitSync deletes no Addons while its folder is missing. A
 		// placeholder file keeps the folder when its last definition is removed.

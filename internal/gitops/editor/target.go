@@ -31,6 +31,8 @@ type target struct {
 	file string
 	// text is nil if the file does not exist.
 	text []byte
+	// proposal is set if commits go to its branch instead of the GitSync's.
+	proposal *proposal
 }
 
 // locate finds the GitSync that is responsible for an add-on.
@@ -45,15 +47,15 @@ func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) 
 	}
 	t := &target{name: r.Name}
 	t.syncedFile, _ = a.DefinedIn()
-	t.sync, err = e.gitSync(ctx, cmp.Or(a.Labels[addons.LabelGitSync], r.GitSync))
+	t.sync, err = e.gitSync(ctx, cmp.Or(a.Labels[addons.LabelGitSync], r.GitSync), r.Name)
 	if errors.Is(err, gitops.ErrNoGitSync) && r.GitSync != "" { // the Addon's label may name a GitSync that was deleted
-		t.sync, err = e.gitSync(ctx, r.GitSync)
+		t.sync, err = e.gitSync(ctx, r.GitSync, r.Name)
 	}
 	return t, err
 }
 
-// gitSync returns the named GitSync, or the only one if name is empty.
-func (e *Editor) gitSync(ctx context.Context, name string) (*addons.GitSync, error) {
+// gitSync returns the named GitSync. If name is empty, it returns the only one, or the one with a proposal for the add-on.
+func (e *Editor) gitSync(ctx context.Context, name, addon string) (*addons.GitSync, error) {
 	var list addons.GitSyncList
 	if err := e.Client.List(ctx, &list); err != nil && !meta.IsNoMatchError(err) {
 		return nil, err
@@ -69,6 +71,10 @@ func (e *Editor) gitSync(ctx context.Context, name string) (*addons.GitSync, err
 	}
 	var names []string
 	for _, g := range matches {
+		if g.Annotations[proposalPrefix+addon] != "" {
+			return &g, nil
+		}
+
 		names = append(names, g.Name)
 	}
 	return nil, fmt.Errorf("%w selected: the add-on is not synced yet; to install it, choose one of %s with --git-sync or the field gitSync", gitops.ErrNoGitSync, strings.Join(names, ", "))
@@ -109,6 +115,8 @@ func (t *target) mustExist() error {
 	}
 	return fmt.Errorf("%w: no file in %s on branch %s defines %s", gitops.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
 }
+
+func (t *target) version() string { return t.definitionWith(t.text).Version }
 
 // definitionWith returns the Definition that the target file would have with the given content. A nil text
 // means that the file does not exist.

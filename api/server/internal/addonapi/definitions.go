@@ -77,6 +77,14 @@ func (h definitions) getDefinition(r *http.Request, req gitops.Request) (gitops.
 	return h.git.Definition(r.Context(), req.Name)
 }
 
+func (h definitions) getDraft(r *http.Request, req gitops.Request) (gitops.Definition, error) {
+	return h.git.Draft(r.Context(), req.Name)
+}
+
+func (h definitions) getProposal(r *http.Request, req gitops.Request) (gitops.Proposal, error) {
+	return h.git.Proposal(r.Context(), req.Name)
+}
+
 func (h definitions) getRevisions(r *http.Request, req gitops.Request) (map[string][]gitops.Revision, error) {
 	revisions, err := h.git.Revisions(r.Context(), req.Name)
 	return map[string][]gitops.Revision{"revisions": httpapi.OrEmpty(revisions)}, err
@@ -155,6 +163,17 @@ func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 		}{httpapi.Problem{Error: "conflict", Message: err.Error(), RequestID: httpapi.RequestID(r.Context())}, conflict.Current})
 		return true
 	}
+
+	// A proposal has the status and code of a rejected push, so that no client takes it for a commit.
+	if proposed, ok := errors.AsType[*gitops.ProposedError](err); ok {
+		httpapi.Respond(w, http.StatusFailedDependency, struct {
+			httpapi.Problem
+			Proposal gitops.Proposal `json:"proposal"`
+		}{httpapi.Problem{Error: "push_rejected", Message: err.Error(), RequestID: httpapi.RequestID(r.Context())}, proposed.Proposal})
+
+		return true
+	}
+
 	for _, class := range []struct {
 		err    error
 		status int

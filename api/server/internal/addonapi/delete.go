@@ -90,7 +90,9 @@ func (h removals) removeFromGit(w http.ResponseWriter, r *http.Request, addon *a
 	httpapi.ExtendDeadline(w, gitTimeout)
 	ctx, cancel := context.WithTimeout(r.Context(), gitTimeout)
 	defer cancel()
-	done, err := h.git.Remove(ctx, gitops.Request{Name: addon.Name, Who: httpapi.CallerOf(r).Name}, uninstall)
+
+	// An eject is never proposed, because its dry run would be out of date by the merge.
+	done, err := h.git.Remove(ctx, gitops.Request{Name: addon.Name, Who: httpapi.CallerOf(r).Name, Direct: addon.Ejects()}, uninstall)
 	if err == nil {
 		httpapi.Respond(w, http.StatusAccepted, removalOf(addon, uninstall, done.Commit))
 	}

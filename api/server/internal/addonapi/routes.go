@@ -95,6 +95,8 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("GET /v1/addons/{name}/plan", plans{a.store, o.Plan, o.Suspended, make(chan struct{}, maxPlanDownloads)}.getPlan)
 	route("POST /v1/addons/{name}/sync", approvals{o.Objects, o.Signer, o.Log}.syncAddon)
 	route("POST /v1/addons/{name}/refresh", a.store.refreshAddon)
+	route("PUT /v1/addons/{name}/pause", a.store.pauseAddon)
+	route("DELETE /v1/addons/{name}/pause", a.store.pauseAddon)
 
 	rollback := rollbacks{a.store, o.Log}
 	route("POST /v1/addons/{name}/releases/{number}/rollback", rollback.planRollback)
@@ -110,6 +112,8 @@ func (a *Routes) Register(r chi.Router, serve func(httpapi.Handler) http.Handler
 	route("PATCH /v1/addons/{name}", withGitRequest(o.Git, definition.patchAddon))
 	route("POST /v1/addons/{name}/rollback", withGitRequest(o.Git, definition.rollbackAddon))
 	route("GET /v1/addons/{name}/definition", withGitRequest(o.Git, definition.getDefinition))
+	route("GET /v1/addons/{name}/draft", withGitRequest(o.Git, definition.getDraft))
+	route("GET /v1/addons/{name}/proposal", withGitRequest(o.Git, definition.getProposal))
 	route("GET /v1/addons/{name}/revisions", withGitRequest(o.Git, definition.getRevisions))
 
 	route("GET /v1/gitsyncs", a.syncs.listGitSyncs)

@@ -75,6 +75,8 @@ type addonDetails struct {
 	Definition  string         `json:"definition,omitempty"`
 	ChangedBy   *api.CommitRef `json:"changedBy,omitempty"`
 	SuspendedBy *api.CommitRef `json:"suspendedBy,omitempty"`
+	// PausedBy is who paused the add-on in this cluster through the API, while it is paused.
+	PausedBy string `json:"pausedBy,omitempty"`
 	// GitSync names the GitSync that manages the add-on.
 	GitSync string `json:"gitSync,omitempty"`
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
@@ -210,6 +212,10 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		Conditions: httpapi.OrEmpty(a.Status.Conditions),
 		Releases:   httpapi.OrEmpty(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
 	}
+	if a.Annotations[addons.AnnotationPaused] == "true" {
+		d.PausedBy = a.Annotations[annotationPausedBy]
+	}
+
 	d.RollbackRequest, _ = a.RollbackRequest()
 	if p := a.Status.Plan; p != nil {
 		d.Risk = p.Risk
