@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
@@ -49,19 +52,26 @@ func TestSoakPullRequests(t *testing.T) {
 	s.host("POST", protectedRepo+"/branch_protections", `{"rule_name": "main", "enable_push": false}`)
 
 	s.start()
+
+	defer func() {
+		if t.Failed() {
+			t.Log(s.kubectl("get", "gitsync,radd,events", "-A", "-o", "wide"))
+		}
+	}()
+
 	s.createObject("{apiVersion: v1, kind: Secret, metadata: {name: gitea, namespace: fairlead-system}, stringData: {token: %q}}", token)
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: GitSync, metadata: {name: gitea},
   spec: {repo: "http://%s/ops/gitops.git", interval: 3s, credentialsSecretRef: {name: gitea}}}`, address)
 	s.b = newBrowser(t)
 	s.b.open(s.loginLink(), "main@")
 
+	s.closeUninstall("kept")
+	s.lackPermissions("kept", token, readToken)
+
 	for _, style := range []string{"merge", "squash", "rebase"} {
 		s.useCommands("cli-"+style, style)
 		s.useConsole("web-"+style, style)
 	}
-
-	s.closeUninstall("kept")
-	s.lackPermissions("kept", token, readToken)
 }
 
 func (s protectedStack) useCommands(name, style string) {
@@ -138,12 +148,13 @@ func (s protectedStack) closeUninstall(name string) {
 }
 
 func (s protectedStack) lackPermissions(name, token, readToken string) {
+	// With the key password, git sends only Basic authentication. Gitea 1.25 checks the scope of a push only for that.
 	use := func(token string) {
-		s.kubectl("-n", "fairlead-system", "patch", "secret", "gitea", "-p", fmt.Sprintf(`{"stringData": {"token": %q}}`, token))
+		s.kubectl("-n", "fairlead-system", "patch", "secret", "gitea", "-p", fmt.Sprintf(`{"stringData": {"token": "", "username": "ops", "password": %q}}`, token))
 	}
 
 	use(readToken)
-	s.exits(1, "write:repository", "uninstall", name, "--yes")
+	s.exits(1, "no write access", "uninstall", name, "--yes")
 	s.editWord("one", "typed", "no write access", "write:repository")
 
 	// Gitea has one scope for both, so only the repository can allow pushes without pull requests.
@@ -176,8 +187,11 @@ func (s protectedStack) awaitNoLink() {
 func (s protectedStack) awaitWord(name, want string) {
 	s.t.Helper()
 	eventually.Sees(s.t, name+" has the word "+want, time.Minute, func() (bool, string) {
-		got := s.kubectl("-n", "default", "get", "configmap", name, "--ignore-not-found", "-o", "jsonpath={.data.word}")
-		return got == want, got
+		var got corev1.ConfigMap
+
+		err := s.client().Get(s.t.Context(), client.ObjectKey{Namespace: "default", Name: name}, &got)
+
+		return client.IgnoreNotFound(err) == nil && got.Data["word"] == want, fmt.Sprint(got.Data, err)
 	})
 }
 
