@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/fairlead/activities/internal/follow"
+	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/rollout"
 )
@@ -28,7 +29,12 @@ func (p *plan) holdUninstalls(ctx context.Context) {
 	var ready []removal
 
 	for _, r := range p.removals {
-		if !r.uninstalls() || r.addon.Annotations[rollout.UninstallApprovedAnnotation] == r.commit {
+		approved := r.uninstalls() && r.addon.Annotations[rollout.UninstallApprovedAnnotation] == r.commit
+		if approved {
+			r.author = cmp.Or(r.addon.Annotations[remove.AnnotationBy], r.author)
+		}
+
+		if approved || !r.uninstalls() {
 			ready = append(ready, r)
 			continue
 		}

@@ -115,8 +115,8 @@ spec:
                 description: |-
                   credentialsSecretRef names a Secret in Fairlead's namespace with the repository's credentials. For HTTPS, set
                   the key token, or the keys username and password. For SSH, set identity and known_hosts. For a GitHub App,
-                  set githubAppID, githubAppPrivateKey, and either githubAppInstallationID or githubAppInstallationOwner. The
-                  Secret may also hold a CA certificate in ca.crt (or caFile), and a client certificate in tls.crt and tls.key.
+                  set githubAppID or githubAppClientID, githubAppPrivateKey, and githubAppInstallationID or githubAppInstallationOwner.
+                  The Secret may also hold a CA certificate in ca.crt (or caFile), and a client certificate in tls.crt and tls.key.
                 properties:
                   name:
                     description: name is the name of the Secret.

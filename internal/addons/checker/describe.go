@@ -45,11 +45,7 @@ func Describe(ctx context.Context, renderer *source.Offline, branch string, befo
 		changed[0].diff = folded + changed[0].diff
 	}
 
-	r := c.report(current)
-	r.against = branch
-	r.changes = changed
-
-	return markdown(r)
+	return markdown(c.report(current, changed))
 }
 
 func (c *Check) renderVersion(ctx context.Context, v Version) *tree {

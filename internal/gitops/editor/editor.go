@@ -124,7 +124,11 @@ func (e *Editor) Rollback(ctx context.Context, r gitops.Request, commit string) 
 
 // Remove implements gitops.Editor.
 func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (gitops.Commit, error) {
-	return e.commit(ctx, r, func(t *target) (edit, error) {
+	var g *addons.GitSync
+
+	done, err := e.commit(ctx, r, func(t *target) (edit, error) {
+		g = t.sync
+
 		for _, f := range t.tip.Files {
 			if f.Name == t.name && f.Path != t.file {
 				return edit{}, fmt.Errorf("%w: %s also defines %s and would take over from %s; delete that file or change its name field first", gitops.ErrDuplicate, f.Path, t.name, t.file)
@@ -135,6 +139,11 @@ func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (
 		}
 		return edit{verb: "remove", body: "Its objects keep running.\n"}, t.mustExist()
 	})
+	if uninstall && g != nil {
+		err = e.skipSoak(ctx, g, r, done.Commit, err)
+	}
+
+	return done, err
 }
 
 func (e *Editor) read(ctx context.Context, name string) (*target, error) {

@@ -192,6 +192,13 @@ func viewOfAddon(a *addons.Addon) addonView {
 	// The summary is derived again, because a status that an earlier version wrote has none.
 	s := a.Status.Summarize()
 	v.Running, v.Pending, v.WaitingFor, v.WaitingUntil = s.Running, s.Pending, s.WaitingFor, s.Until
+
+	// The Addon is not deleted while its uninstall waits for a soak or an approval. Its GitSync has the reason.
+	if a.Annotations[addons.AnnotationUninstallPlanned] == "true" && !v.Deleting {
+		v.Pending = "uninstall"
+		v.WaitingFor = cmp.Or(v.WaitingFor, "GitSync")
+	}
+
 	if h := a.Status.Health; h != nil {
 		v.Health, v.HealthMessage = h.Status, h.Message
 	}

@@ -1,0 +1,40 @@
+package editor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/api/addons/remove"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/gitops"
+)
+
+// skipSoak lets the uninstall that a person has requested go ahead without the followed clusters. commit and commitErr are
+// the result of deleting the definition. If an earlier commit has deleted it, that commit's uninstall goes ahead.
+func (e *Editor) skipSoak(ctx context.Context, g *addons.GitSync, r gitops.Request, commit string, commitErr error) error {
+	if held := g.Status.HeldUninstall(r.Name); held != nil && errors.Is(commitErr, gitops.ErrNotFound) {
+		commit = held.Commit
+	}
+
+	if commit == "" || len(g.Followed()) == 0 {
+		return commitErr
+	}
+
+	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: r.Name}}
+	patch := client.MergeFrom(a.DeepCopy())
+	a.Annotations = map[string]string{rollout.UninstallApprovedAnnotation: commit, remove.AnnotationBy: r.Who}
+
+	if err := e.Client.Patch(ctx, a, patch, kube.FieldOwner); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("the uninstall of %s is committed, but still waits for the followed clusters; repeat it: %w", r.Name, err)
+	}
+
+	_ = gitops.Refresh(ctx, e.Client, g) // otherwise the next poll finds the annotation
+
+	return nil
+}
