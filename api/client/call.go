@@ -73,6 +73,7 @@ func (c *Client) do(ctx context.Context, op call) (*reply, error) {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; last: %w", context.Cause(ctx), err)
 		}
+
 		if op.once || errors.Is(err, op.final) || !isTransient(err, attempt) {
 			return nil, err
 		}

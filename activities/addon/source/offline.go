@@ -142,7 +142,8 @@ func (o *Offline) complete(ctx context.Context, a *addons.Addon, in *inputs, p *
 		req := in.renderRequest(&a.Spec, a.Release(), p.values)
 		req.Hash = unkeyedHash
 
-		if out.Set, _, _, err = o.Renderer.Chart(ctx, p.chart.Archive, req); err != nil {
+		out.Set, _, _, err = o.Renderer.Chart(ctx, p.chart.Archive, req)
+		if err != nil {
 			return out, err
 		}
 	case p.chart != nil:

@@ -156,6 +156,7 @@ func (h host) resourceURL(resource string) (*url.URL, error) {
 		}
 		// If GitLab is served under a path, that path is not part of the project's.
 		project = strings.TrimPrefix("/"+project, strings.TrimSuffix(base.Path, "api/v4"))
+
 		return url.Parse(base.String() + "/projects/" + url.PathEscape(strings.TrimPrefix(project, "/")) + strings.TrimSuffix("/"+resource, "/"))
 	}
 	owner, name := path.Split(project)
@@ -172,5 +173,6 @@ func (h host) resourceURL(resource string) (*url.URL, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return api.JoinPath("repos", owner, name, resource), nil
 }

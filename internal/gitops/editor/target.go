@@ -47,6 +47,7 @@ func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) 
 	}
 	t := &target{name: r.Name}
 	t.syncedFile, _ = a.DefinedIn()
+
 	t.sync, err = e.gitSync(ctx, cmp.Or(a.Labels[addons.LabelGitSync], r.GitSync), r.Name)
 	if errors.Is(err, gitops.ErrNoGitSync) && r.GitSync != "" { // the Addon's label may name a GitSync that was deleted
 		t.sync, err = e.gitSync(ctx, r.GitSync, r.Name)
