@@ -65,6 +65,7 @@ func sourceChange(ctx context.Context, sources optional.CommitDescriber, o *addo
 	if single, _ := repo.IsParent(ctx, previous, tip); single {
 		return "", git.Summary{}, false
 	}
+
 	id, summary, err := repo.Arrival(ctx, tip, func(files fs.FS) string { return credit.Fingerprint(source.Content(ctx, &o.Spec, files)) })
 	if err != nil || id == tip || id == previous {
 		return "", git.Summary{}, false

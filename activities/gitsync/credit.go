@@ -58,6 +58,7 @@ func (p *plan) creditSuspensions(ctx context.Context) {
 		if w.spec.Suspend == (w.current != nil && w.current.Spec.Suspend) {
 			continue
 		}
+
 		id, summary, err := p.tip.Repo.Arrival(ctx, p.tip.Commit, func(files fs.FS) string {
 			text, _ := fs.ReadFile(files, w.file) // a missing or invalid file suspends nothing
 			d, err := definition.Parse(w.file, text)
@@ -108,6 +109,7 @@ func (p *plan) unreadChanges(ctx context.Context, w *write) (commits []string) {
 		if err != nil || parent == "" || parent == synced {
 			break
 		}
+
 		at, _, err = repo.Arrival(ctx, parent, fingerprint)
 		if err != nil {
 			break

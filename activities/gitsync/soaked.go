@@ -287,6 +287,7 @@ func (s *search) propose(ctx context.Context, w write) (candidate, error) {
 	c.Chart = follow.ChartOf(&w.spec, "")
 	c.Inputs = source.Inputs
 	c.SourceCommit = source.Commit
+
 	return candidate{write: w, change: c, source: source}, err
 }
 

@@ -125,6 +125,7 @@ func (r *Reporter) blame(ctx context.Context, g *addons.GitSync, file string) st
 	if err != nil {
 		return ""
 	}
+
 	commit, _, err := repo.Arrival(ctx, g.Status.Commit, func(files fs.FS) string {
 		content, err := fs.ReadFile(files, file)
 		// An edit that leaves the file unparsable did not break it.
