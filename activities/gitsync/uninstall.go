@@ -83,6 +83,11 @@ func (p *plan) heldUninstall(r removal) addons.HeldUninstall {
 
 // judgeUninstall returns the first reason to wait, or else what the followed clusters could not vouch for.
 func (p *plan) judgeUninstall(ctx context.Context, a *addons.Addon, held addons.HeldUninstall) rollout.Verdict {
+	// On a protected branch, a pause is the only quick way to stop an uninstall.
+	if a.Annotations[addons.AnnotationPaused] == "true" {
+		return rollout.Verdict{Waits: "the add-on is paused in this cluster"}
+	}
+
 	reports, err := p.followed()
 	if err != nil {
 		return rollout.Verdict{Waits: "a followed cluster is unreachable: " + err.Error()}
@@ -142,13 +147,16 @@ func (p *plan) uninstalled() []addons.UninstallRecord {
 
 	for _, r := range p.removals {
 		if r.uninstalls() && slices.Contains(p.removed, r.addon.Name) {
+			records = slices.DeleteFunc(records, func(earlier addons.UninstallRecord) bool { return earlier.Addon == r.addon.Name })
 			records = append(records, addons.UninstallRecord{Addon: r.addon.Name})
 		}
 	}
 
-	records = slices.DeleteFunc(records, func(r addons.UninstallRecord) bool { return p.tip.Find(r.Addon, "") != nil })
 	for i, r := range records {
-		if r.FinishedAt == nil && p.existing[r.Addon] == nil {
+		switch {
+		case p.tip.Find(r.Addon, "") != nil:
+			records[i].Reverted = true
+		case r.InProgress() && p.existing[r.Addon] == nil:
 			records[i].FinishedAt = &metav1.Time{Time: p.now}
 		}
 	}
@@ -158,5 +166,5 @@ func (p *plan) uninstalled() []addons.UninstallRecord {
 
 // watchesUninstall reports whether the status may change without a commit, because an uninstall waits or runs.
 func (p *plan) watchesUninstall() bool {
-	return len(p.held) > 0 || slices.ContainsFunc(p.uninstalled(), func(r addons.UninstallRecord) bool { return r.FinishedAt == nil })
+	return len(p.held) > 0 || slices.ContainsFunc(p.uninstalled(), addons.UninstallRecord.InProgress)
 }

@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // newFollower returns a fixture with the add-ons a, b and c, whose followed cluster releases nothing.
@@ -65,4 +67,17 @@ func TestAHeldUninstallCanBeWithdrawn(t *testing.T) {
 	w.sync("Synced")
 
 	equal(t, []string{w.deletionState("a"), w.deletionState("b")}, []string{"released", "released"})
+}
+
+func TestAPauseHoldsAnUninstallUnlessAPersonApprovesIt(t *testing.T) {
+	w := newFollower(t)
+	w.pushUninstall("a")
+	w.patch(w.addon("a"), `{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}}}`)
+
+	held := w.sync("Synced").HeldUninstalls[0]
+	contains(t, held.Message, "paused in this cluster")
+
+	w.patch(w.addon("a"), fmt.Sprintf(`{"metadata":{"annotations":{%q:%q}}}`, rollout.UninstallApprovedAnnotation, held.Commit))
+	w.sync("Synced")
+	equal(t, w.deletionState("a"), "uninstalled")
 }

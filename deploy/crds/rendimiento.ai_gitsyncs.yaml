@@ -384,7 +384,8 @@ spec:
                       description: author is who deleted the definition.
                       type: string
                     cause:
-                      description: cause is Untested if the uninstall needs approval.
+                      description: cause is Untested or Stalled if the wait does not
+                        end without a person.
                       enum:
                       - Untested
                       - Behind
@@ -504,6 +505,10 @@ spec:
                         be gone.
                       format: date-time
                       type: string
+                    reverted:
+                      description: reverted is true if the definition has since been
+                        restored.
+                      type: boolean
                   required:
                   - addon
                   type: object

@@ -38,7 +38,7 @@ func TestSoakASuccessorSoaksBeforeTheUninstall(t *testing.T) {
 	p.production.awaitHold("store", "has not accepted")
 	p.production.awaitHeldUninstall("shop", "store, which was added with it, has not soaked in staging")
 
-	if list := p.production.fairlead("addon", "list"); !strings.Contains(list, "uninstall") {
+	if list := p.production.fairlead("addon", "list"); !strings.Contains(list, "Uninstall") {
 		t.Errorf("the list does not show the uninstall:\n%s", list)
 	}
 

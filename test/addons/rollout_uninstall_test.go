@@ -82,6 +82,11 @@ func TestAnUninstallSoaks(t *testing.T) {
 			s.pass(1)
 			s.pushOld("Restore old", oldDefinition, both...)
 		}},
+		"reverted in staging only": {layout: separate, retained: true, hold: "waiting for approval: staging has restored old", play: func(s *stagedRun) {
+			s.pushOld(uninstallOld, "", both...)
+			s.pass(1)
+			s.pushOld("Restore old", oldDefinition, "staging")
+		}},
 		"only in production": {layout: oneBranch, play: func(s *stagedRun) { s.pushOld(uninstallOld, "", "production") }},
 		"only in production, with approveUntested": {
 			layout: oneBranch, approveUntested: true, retained: true, hold: "waiting for approval: not tested in staging",

@@ -121,6 +121,9 @@ func (s *GitSyncStatus) HeldUninstall(addon string) *HeldUninstall {
 	return &s.HeldUninstalls[i]
 }
 
+// InProgress reports whether the uninstall has neither finished nor been reverted.
+func (r UninstallRecord) InProgress() bool { return r.FinishedAt == nil && !r.Reverted }
+
 // DefinedIn returns the file and commit that the Addon was last updated from. Both are empty
 // for an Addon that does not come from git.
 func (a *Addon) DefinedIn() (file, commit string) {

@@ -242,7 +242,7 @@ type HeldUninstall struct {
 	With []string `json:"with,omitempty"`
 	// message says what the uninstall waits for.
 	Message string `json:"message"`
-	// cause is Untested if the uninstall needs approval.
+	// cause is Untested or Stalled if the wait does not end without a person.
 	// +optional
 	Cause HoldCause `json:"cause,omitempty"`
 }
@@ -254,4 +254,7 @@ type UninstallRecord struct {
 	// finishedAt is when the Addon was first seen to be gone.
 	// +optional
 	FinishedAt *metav1.Time `json:"finishedAt,omitempty"`
+	// reverted is true if the definition has since been restored.
+	// +optional
+	Reverted bool `json:"reverted,omitempty"`
 }

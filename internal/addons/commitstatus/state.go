@@ -8,6 +8,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/rollout"
 )
 
 // The states of a commit. They quote no message from the cluster, because the repository may be public.
@@ -42,7 +43,7 @@ func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now ti
 	for _, a := range managed {
 		commit := credit.Of(a).ID
 		current[[2]string{a.Name, commit}] = true
-		latest[a.Name] = stateOf(a, commit, now)
+		latest[a.Name] = stateOf(a, g, commit, now)
 		for _, earlier := range unseenCommits(l, a, commit, latest[a.Name]) {
 			set(a.Name, earlier, waiting)
 		}
@@ -148,7 +149,7 @@ func record(l *credit.Ledger, addon, commit, state string) bool {
 }
 
 // stateOf returns the state of the commit that last changed a, or "" if there is nothing to report.
-func stateOf(a *addons.Addon, commit string, now time.Time) string {
+func stateOf(a *addons.Addon, g *addons.GitSync, commit string, now time.Time) string {
 	s := &a.Status
 	switch outcome := outcomeOf(s, commit, now); {
 	case a.Suspended(), !a.DeletionTimestamp.IsZero():
@@ -161,6 +162,8 @@ func stateOf(a *addons.Addon, commit string, now time.Time) string {
 		return waiting
 	case outcome != "":
 		return outcome
+	case rollout.AwaitsUninstall(a, g):
+		return waiting + waitsFor[string(addons.HoldFollow)]
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
 		return failed
 	}

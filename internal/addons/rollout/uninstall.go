@@ -17,7 +17,7 @@ const UninstallApprovedAnnotation = "fairlead.rendimiento.ai/uninstall-approved"
 // successors names the add-ons that were added with it, and that this cluster has not installed yet.
 func (j Judge) Uninstall(ctx context.Context, c Change, successors []string) (Verdict, error) {
 	v := j.decideUninstall(c.Addon, successors)
-	if v.Note == "" {
+	if v.Note == "" && v.Cause == "" {
 		return v, nil
 	}
 
@@ -39,22 +39,23 @@ func (j Judge) Uninstall(ctx context.Context, c Change, successors []string) (Ve
 
 // decideUninstall judges an uninstall by the report alone. It is a pure function.
 func (j Judge) decideUninstall(name string, successors []string) Verdict {
-	soaked := func(run Run) bool { return j.Report.soaked(run, j.Soak) }
-
 	for _, successor := range successors {
-		if theirs := j.Report.Find(successor); theirs != nil && !slices.ContainsFunc(theirs.Runs, soaked) {
-			return Verdict{Waits: fmt.Sprintf("%s, which was added with it, has not soaked in %s", successor, j.Cluster)}
+		if v := j.decideSuccessor(successor); v.Waits != "" {
+			return v
 		}
 	}
 
 	theirs := j.Report.Find(name)
 	record := j.Report.uninstallOf(name)
+	leaving := theirs != nil && (theirs.Leaving || theirs.Phase == addons.PhaseUninstalling)
 
 	switch {
-	case theirs != nil && !theirs.Leaving && theirs.Phase != addons.PhaseUninstalling:
-		return Verdict{Note: fmt.Sprintf("not tested in %s, which retains %s", j.Cluster, name)}
-	case theirs != nil, record != nil && record.FinishedAt == nil:
+	case leaving, record != nil && record.InProgress():
 		return Verdict{Waits: fmt.Sprintf("%s has not uninstalled %s yet", j.Cluster, name)}
+	case record != nil && (record.Reverted || theirs != nil):
+		return Verdict{Waits: fmt.Sprintf("waiting for approval: %s has restored %s after its uninstall", j.Cluster, name), Cause: addons.HoldStalled}
+	case theirs != nil:
+		return Verdict{Note: fmt.Sprintf("not tested in %s, which retains %s", j.Cluster, name)}
 	case record == nil:
 		return Verdict{Note: fmt.Sprintf("not tested in %s, which has recorded no uninstall of %s", j.Cluster, name)}
 	}
@@ -64,6 +65,40 @@ func (j Judge) decideUninstall(name string, successors []string) Verdict {
 	}
 
 	return Verdict{}
+}
+
+// decideSuccessor waits for the soak of an add-on that was added with an uninstall.
+func (j Judge) decideSuccessor(name string) (v Verdict) {
+	theirs := j.Report.Find(name)
+	if theirs == nil || slices.ContainsFunc(theirs.Runs, func(run Run) bool { return j.Report.soaked(run, j.Soak) }) {
+		return v
+	}
+
+	v.Waits = fmt.Sprintf("%s, which was added with it, has not soaked in %s", name, j.Cluster)
+
+	// The add-on may be unrelated, so a person must learn that it holds up the uninstall.
+	if theirs.hasFailed() || theirs.Phase == addons.PhaseOutOfSync || theirs.Phase == addons.PhaseSuspended {
+		v.Cause = addons.HoldStalled
+	}
+
+	return v
+}
+
+// AwaitsUninstall reports whether a held uninstall probably explains why an add-on of g cannot sync: the commit has deleted
+// its source too, or it is a successor whose objects still belong to the old add-on. g may be nil.
+func AwaitsUninstall(a *addons.Addon, g *addons.GitSync) bool {
+	if g == nil || len(g.Followed()) == 0 {
+		return false
+	}
+
+	if a.Status.Phase != addons.PhaseBlocked {
+		return a.Status.Phase == addons.PhaseError && g.Status.HeldUninstall(a.Name) != nil
+	}
+
+	arrivedWith := func(h addons.HeldUninstall) bool { return slices.Contains(h.With, a.Name) }
+	takingOver := !a.Status.Adopted && slices.ContainsFunc(g.Status.Uninstalled, addons.UninstallRecord.InProgress)
+
+	return takingOver || slices.ContainsFunc(g.Status.HeldUninstalls, arrivedWith)
 }
 
 // uninstallOf returns the record of an add-on's uninstall, or nil.

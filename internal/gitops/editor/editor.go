@@ -137,6 +137,11 @@ func (e *Editor) Remove(ctx context.Context, r gitops.Request, uninstall bool) (
 		if uninstall {
 			return edit{verb: verbUninstall, body: checkout.UninstallTrailer + ": " + r.Name + "\n"}, t.mustExist()
 		}
+
+		if t.text == nil && g.Status.HeldUninstall(t.name) != nil {
+			return edit{}, fmt.Errorf("%w: the uninstall of %s is committed, and waits; to retain its objects here, run kubectl delete radd %[2]s", gitops.ErrNotFound, t.name)
+		}
+
 		return edit{verb: "remove", body: "Its objects keep running.\n"}, t.mustExist()
 	})
 	if uninstall && g != nil {

@@ -13,6 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/rollout"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -44,6 +45,8 @@ func addonFindings(a *addons.Addon, repos credit.Repos, now time.Time) []Finding
 func syncFindings(a *addons.Addon, repos credit.Repos) []Finding {
 	s := &a.Status
 	switch {
+	case rollout.AwaitsUninstall(a, repos.Syncs[a.Labels[addons.LabelGitSync]]):
+		return nil
 	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
 		return []Finding{failedFinding(a, repos)}
 	case retriesUninstall(s):
@@ -264,7 +267,7 @@ func gitSyncFindings(g *addons.GitSync) []Finding {
 	approval := Finding{Type: ApprovalNeeded, Warning: true, Message: ready.Message, Since: ready.LastTransitionTime.Time}
 
 	for _, held := range g.Status.HeldUninstalls {
-		if held.Cause == addons.HoldUntested {
+		if held.Cause != "" {
 			approval = Finding{
 				Type: ApprovalNeeded, Active: true, Warning: true, Episode: held.Addon + "@" + held.Commit, Message: held.Message, Since: held.Since.Time,
 				Remedy: "restore its file, or approve with `fairlead addon uninstall " + held.Addon + "`",

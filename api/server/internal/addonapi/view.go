@@ -195,8 +195,7 @@ func viewOfAddon(a *addons.Addon) addonView {
 
 	// The Addon is not deleted while its uninstall waits for a soak or an approval. Its GitSync has the reason.
 	if a.Annotations[addons.AnnotationUninstallPlanned] == "true" && !v.Deleting {
-		v.Pending = "uninstall"
-		v.WaitingFor = cmp.Or(v.WaitingFor, "GitSync")
+		v.WaitingFor = cmp.Or(v.WaitingFor, "Uninstall")
 	}
 
 	if h := a.Status.Health; h != nil {
