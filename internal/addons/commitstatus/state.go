@@ -43,6 +43,7 @@ func update(l *credit.Ledger, g *addons.GitSync, managed []*addons.Addon, now ti
 	for _, a := range managed {
 		commit := credit.Of(a).ID
 		current[[2]string{a.Name, commit}] = true
+
 		latest[a.Name] = stateOf(a, g, commit, now)
 		for _, earlier := range unseenCommits(l, a, commit, latest[a.Name]) {
 			set(a.Name, earlier, waiting)
