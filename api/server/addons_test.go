@@ -166,6 +166,8 @@ func TestGetAddonReturnsEveryField(t *testing.T) {
 	w, _ := withAddons(t, addon("demo", fullStatus, func(a *addons.Addon) {
 		a.Annotations[addons.AnnotationRollbackTo] = "1"
 		a.Annotations[credit.SuspensionAnnotation] = credit.Commit{ID: "1234"}.String()
+		a.Annotations[addons.AnnotationPaused] = "true"
+		a.Annotations["rendimiento.ai/paused-by"] = "olga"
 		a.Spec.Suspend = true
 		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Risk: "a downgrade"}
 		a.Status.History = append(a.Status.History, a.Status.History[0])
