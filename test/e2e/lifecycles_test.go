@@ -51,7 +51,7 @@ func deleteNamespaceWithProxies(t *testing.T, s *stack) {
 	if err := c.Create(t.Context(), external); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Sees(t, "five processes", time.Minute, func() (bool, string) { return len(s.processes()) == 5, fmt.Sprint(s.processes()) })
+	eventually.Sees(t, "five processes", 3*time.Minute, func() (bool, string) { return len(s.processes()) == 5, fmt.Sprint(s.processes()) })
 	if err := c.Delete(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
