@@ -42,10 +42,6 @@ const tick, simulatedSoak = time.Minute, 6 * time.Minute
 // sequenceSteps is the length of a random sequence. With its last fix, it has fewer than five times as many values.
 const sequenceSteps = 12
 
-// heldNeedlessly is the one seed below 100 in which a soaked change waits for the next commit. Its value moves from
-// staging's overlay into the base with a commit that fails there, and another field is judged by its sources.
-const heldNeedlessly = 45
-
 // TestSimulatedSequences runs each layout once, two with a chart and two with a kustomization. TestSoakSimulatedSequences runs 100.
 func TestSimulatedSequences(t *testing.T) {
 	t.Parallel()
@@ -71,12 +67,7 @@ func simulateSequences(t *testing.T, from, to uint64) {
 			s.pass(0.5)
 			s.play(sequenceSteps)
 			s.pass(3)
-			s.check(s.unsafe())
-
-			if behind := s.behind(); seed != heldNeedlessly {
-				s.check(behind)
-			}
-
+			s.check(s.unsafe(), s.behind())
 			want := s.fix()
 			s.pass(3)
 			if got := tip(p.production.ran).tag; got != want.tag() {
