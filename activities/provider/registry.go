@@ -146,6 +146,9 @@ func (r *Registry) MaxUnavailable(name string, total int) int {
 // out of date.
 func (r *Registry) Certain() bool { return r.file.Err() == nil }
 
+// Err returns why the registry is not Certain, or nil.
+func (r *Registry) Err() error { return r.file.Err() }
+
 // Names lists the providers in alphabetical order.
 func (r *Registry) Names() []string {
 	r.mu.Lock()

@@ -67,6 +67,8 @@ type Token struct {
 	// LastUsed is zero if the token was not used since TokenList.Since.
 	LastUsed time.Time `json:"lastUsed,omitzero"`
 	Revoked  bool      `json:"revoked,omitempty"`
+	// Fixed is true if the chart defines the token, so that the API cannot change its settings.
+	Fixed bool `json:"fixed,omitempty"`
 	// Attempts lists who presented the token after it was revoked, latest first.
 	Attempts []TokenAttempts `json:"attempts,omitempty"`
 }
@@ -128,6 +130,8 @@ type ConfiguredSite struct {
 	Description string `json:"description,omitempty"`
 	// Own has the limits that the entry itself sets, and IncludeSubdomains.
 	Own SiteSettings `json:"own,omitzero"`
+	// Fixed is true if the chart defines the entry, so that the API cannot change it.
+	Fixed bool `json:"fixed,omitempty"`
 }
 
 // The types of provider that AddProvider accepts.
@@ -210,6 +214,13 @@ type Receiver struct {
 	Fixed bool `json:"fixed,omitempty"`
 	// Problem says why the receiver's Secret cannot be used.
 	Problem string `json:"problem,omitempty"`
+}
+
+// ReadOnlyConfiguration lists which of "providers", "receivers", "targets" and "tokens" the API cannot change.
+func (c *Client) ReadOnlyConfiguration(ctx context.Context) ([]string, error) {
+	list, err := exchange[struct{ ReadOnly []string }](ctx, c, "read the configuration", call{method: http.MethodGet, path: "/v1/configuration"})
+
+	return list.ReadOnly, err
 }
 
 // Tokens lists the tokens.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
@@ -66,6 +67,13 @@ func writingScopes(r *http.Request) string {
 // unauthorized responds with 401, or 429 after repeated failures from one address. Valid tokens
 // are never throttled.
 func (s *server) unauthorized(w http.ResponseWriter, r *http.Request) {
+	// The token may be valid. After a 401, a gateway would close its tunnels, and a client would give up its leases.
+	if s.Tokens.view().Incomplete {
+		httpapi.RespondRetry(w, r, http.StatusServiceUnavailable, "unavailable", "the token cannot be verified, because the API has not been able to read the stored tokens", time.Second)
+
+		return
+	}
+
 	if wait := s.authFailures.record(r.RemoteAddr); wait > 0 {
 		httpapi.RespondRetry(w, r, http.StatusTooManyRequests, "too_many_failures",
 			fmt.Sprintf("more than %d failed authentications per minute; check the token and retry later", failuresPerMinute), wait)

@@ -15,7 +15,7 @@ func (t *Tokens) accessOf(name string) (access, message string) {
 	switch {
 	case t.discovery != nil && name == t.discovery.Client:
 		return "accepted", "To revoke this token, change or unset " + DiscoveryTokenEnv + " and restart the API."
-	case current != nil && t.file.Err() != nil:
+	case current != nil && t.file.Err() != nil && t.view().Base.byName[name] != nil:
 		return "accepted", "The tokens file is invalid, so its previous version is in effect and no token is revoked. `fairlead status` shows the error."
 	case current != nil:
 		return "accepted", "To revoke this token, run `fairlead token revoke`, or remove it from the tokens file. A mounted Secret can take a minute to update."

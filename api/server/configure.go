@@ -22,6 +22,8 @@ const configureTimeout = 50 * time.Second
 var errNotManaged = entryfile.Conflict("not_managed", "this API does not manage that configuration")
 
 func (s *server) configurationRoutes(r chi.Router) {
+	r.Get("/v1/configuration", listing(s, "readOnly", s.listReadOnly))
+
 	r.Get("/v1/tokens", s.serveOnLeader(s.listTokens))
 	r.Post("/v1/tokens", s.changing(http.StatusCreated, withBody(s.createToken)))
 	r.Patch("/v1/tokens/{name}", s.changing(http.StatusOK, withBody(s.setToken)))

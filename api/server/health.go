@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/go-chi/chi/v5"
+	"k8s.io/apimachinery/pkg/types"
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/lease/desk"
@@ -17,6 +18,7 @@ import (
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/health"
 	"example.com/fairlead/internal/pkg/reload"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/temporalui"
 )
@@ -44,6 +46,10 @@ type Installation struct {
 	// OwnTokenFile holds the token of the other components, if they run in this process. Only then does the API change
 	// the tokens and targets files, which otherwise belong to the chart and may have a copy in each replica.
 	OwnTokenFile string
+	// Settings, if set, holds the tokens and site entries that the API adds to those of the chart's files.
+	Settings *settingstore.Store
+	// GeneratedTokens names the Secret in which the chart has generated a token for each scope, if it has.
+	GeneratedTokens types.NamespacedName
 	// Providers and Receivers manage the providers and the receivers of notifications. They may be nil.
 	Providers entryfile.Collection[api.ProviderSpec, api.Provider, api.Change]
 	Receivers entryfile.Collection[api.ReceiverSpec, api.Receiver, api.AddedReceiver]
@@ -124,12 +130,17 @@ func (s *server) components(ctx context.Context) (all []api.Component) {
 		all = s.Installation.Components(ctx)
 	}
 	all = append(all, s.leaseStoreState())
-	if s.Tokens != nil && s.Tokens.file.Path != "" {
-		all = append(all, fileState(health.TokensFile, &s.Tokens.file))
+	if s.hasTokensFile() {
+		all = append(all, fileState(health.TokensFile, &s.Tokens.file.File))
 	}
 	if s.Targets != nil {
-		all = append(all, fileState(health.TargetsFile, &s.Targets.file))
+		all = append(all, fileState(health.TargetsFile, &s.Targets.file.File))
 	}
+
+	if s.Installation.Settings != nil {
+		all = append(all, s.settingsState())
+	}
+
 	return all
 }
 

@@ -903,6 +903,13 @@ paths:
                     type: array
                     items: {type: object, required: [receiver, delivered], properties: {receiver: {type: string}, delivered: {type: boolean}, message: {type: string}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/configuration:
+    get:
+      operationId: getConfiguration
+      summary: List the collections that this API cannot change. Requires the read scope in all namespaces.
+      responses:
+        "200": {description: The list., content: {application/json: {schema: {type: object, required: [readOnly], properties: {readOnly: {type: array, items: {type: string, enum: [providers, receivers, targets, tokens]}}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/tokens:
     get:
       operationId: listTokens
@@ -1163,6 +1170,7 @@ components:
           properties:
             lastUsed: {type: string, format: date-time}
             revoked: {type: boolean}
+            fixed: {type: boolean, description: "The Helm chart defines the token."}
             attempts:
               description: Who presented the token after it was revoked, latest first.
               type: array
@@ -1173,6 +1181,7 @@ components:
       properties:
         target: {type: string}
         settings: {type: string, description: "For people."}
+        fixed: {type: boolean, description: "The Helm chart defines the entry."}
         description: {type: string, description: "What applies to the site, in sentences."}
         own: {$ref: "#/components/schemas/SiteChange", description: "The limits that the entry itself sets, and includeSubdomains."}
     SiteChange:

@@ -27,6 +27,8 @@ type revocation struct {
 	mu     sync.Mutex
 	engine *lease.Engine
 	tokens *tokenSet
+	// listed omits the stored tokens, whose changes the routes record.
+	listed *tokenSet
 	// people holds the namespaces that were last applied to each person's leases, by client name.
 	people map[string]team.Namespaces
 }
@@ -50,15 +52,21 @@ func (s *server) revoke(ctx context.Context, e *lease.Engine) {
 	done := &s.revocation
 	done.mu.Lock()
 	defer done.mu.Unlock()
-	set := s.Tokens.current()
-	if done.engine == e && done.tokens == set || s.Clock.Now().Before(set.settled) {
+
+	view := s.Tokens.view()
+	set := view.Value
+
+	applied := done.engine == e && done.tokens == set
+	if applied || view.Incomplete || s.Clock.Now().Before(view.Base.settled) {
 		return
 	}
 	if s.endLeases(ctx, e, func(client, proxy string) bool { return s.Tokens.mayHold(set, client, proxy) }) {
 		// A new leader cannot tell which changes the previous one has recorded.
 		if done.engine == e {
-			s.recordTokenChanges(done.tokens, set)
+			s.recordTokenChanges(done.listed, view.Base)
 		}
+
+		done.listed = view.Base
 		done.engine, done.tokens, done.people = e, set, map[string]team.Namespaces{}
 	}
 }

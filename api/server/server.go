@@ -124,6 +124,7 @@ func New(o Options) (*API, error) {
 	}
 	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics()}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
+	s.attachSettings()
 	s.addons = s.addonRoutes()
 	s.usage = &trafficapi.Usage{Fleet: s.fleet, TokenLimits: o.Tokens.byteLimits, Record: s.record, Clock: o.Clock, Log: o.Log}
 	s.pace = paceapi.New(o.Clock)

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/attention"
 	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/hostname"
 )
 
@@ -29,18 +30,23 @@ func (s *server) listTargets(context.Context) ([]api.ConfiguredSite, error) {
 	if s.Targets == nil {
 		return nil, nil
 	}
-	return s.Targets.file.Current().listing, nil
+
+	view := s.Targets.view()
+
+	sites := slices.Clone(view.Value.listing)
+	for i := range sites {
+		sites[i].Fixed = i < len(view.Fixed)
+	}
+
+	return sites, nil
 }
 
 // listingOf describes the entries of a valid targets file.
 func listingOf(data []byte) (sites []api.ConfiguredSite) {
-	var f struct{ Targets []yaml.Node }
-	_ = yaml.Unmarshal(data, &f)
-	for _, entry := range f.Targets {
-		if target := entryfile.Field(&entry, "target"); target != nil {
-			sites = append(sites, api.ConfiguredSite{Target: target.Value, Settings: entryfile.Line(settingsOf(&entry, "target")...)})
-		}
+	for _, entry := range targetNodes(data) {
+		sites = append(sites, api.ConfiguredSite{Target: entryfile.Field(&entry, "target").Value, Settings: entryfile.Line(settingsOf(&entry, "target")...)})
 	}
+
 	return sites
 }
 
@@ -88,7 +94,11 @@ func (s *server) setTarget(r *http.Request, c api.SiteChange) (api.Change, error
 	})
 }
 
-func (s *server) removeTarget(r *http.Request, _ string, dryRun bool) (api.Change, error) {
+func (s *server) removeTarget(r *http.Request, name string, dryRun bool) (api.Change, error) {
+	if target, _ := hostname.NormalizePattern(name); s.canSave() && settingstore.Has(s.Targets.view().Hidden, target) {
+		return removeHidden(s, r, &s.Targets.file, attention.KindSite, target, dryRun)
+	}
+
 	return s.editTarget(r, dryRun, func(e *targetEdit) error {
 		if e.index < 0 {
 			return e.unknown()
@@ -110,19 +120,16 @@ func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit)
 		e = targetEdit{list: l, target: target, index: indexOfTarget(l, target)}
 		return edit(&e)
 	}
-	file := entryfile.File{Path: "the targets file", List: "targets", Key: "target", Validate: func(data []byte) error {
-		_, err := parseTargets(data)
-		return err
-	}}
-	if s.Installation.OwnTokenFile == "" || s.Targets == nil {
-		return api.Change{}, s.targetValues(file, change)
+
+	if !s.canSave() || s.Targets == nil || settingstore.Has(s.Targets.view().Fixed, target) {
+		return api.Change{}, s.targetValues(target, change)
 	}
+
 	current := &s.Targets.file
-	file.Path = current.Path
-	err = file.Edit(dryRun, func(l *entryfile.List) error {
+	err = current.Edit(r.Context(), dryRun, func(l *entryfile.List) error {
 		// The reader has retained the entries of a file that was emptied, and they would now be lost.
 		if len(l.Text()) == 0 && len(current.Current().entries) > 0 {
-			return entryfile.Conflict("unusable_file", "%s was not changed: %v", file.Path, errEmptyTargets)
+			return entryfile.Conflict("unusable_file", "%s was not changed: %v", current.Path, errEmptyTargets)
 		}
 		return change(l)
 	})
@@ -136,7 +143,16 @@ func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit)
 }
 
 // targetValues returns the chart's values after a change. They have every entry, because Helm replaces a list whole.
-func (s *server) targetValues(file entryfile.File, change func(*entryfile.List) error) (err error) {
+func (s *server) targetValues(target string, change func(*entryfile.List) error) (err error) {
+	if v := s.Targets.view(); v.Value != v.Base && v.Value.tree[target] != nil && v.Base.tree[target] == nil {
+		return entryfile.ChartOwned("the entry of "+target+" is unchanged; "+settingstore.ReadOnlyRemedy, "")
+	}
+
+	file := entryfile.File{Path: "the targets file", List: "targets", Key: "target", Validate: func(data []byte) error {
+		_, err := parseTargets(data)
+		return err
+	}}
+
 	var text []byte
 	if s.Targets != nil {
 		if text, err = os.ReadFile(s.Targets.file.Path); err != nil {

@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/yamldoc"
 	"example.com/fairlead/internal/proxies/hostname"
 )
@@ -162,7 +163,7 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 // Targets holds the budgets, ban rules and gateway settings of a targets file, which is reloaded when it changes. A
 // budget limits the leases that are granted for a target host.
 type Targets struct {
-	file reload.File[*targetPolicies]
+	file settingstore.Overlay[*targetPolicies]
 }
 
 type targetPolicies struct {
@@ -172,6 +173,8 @@ type targetPolicies struct {
 	entries map[string]*apiclient.SiteEntry
 	listing []apiclient.ConfiguredSite
 	tree    targetTree
+	// written has the entries in the order of the file.
+	written []targetEntry
 	// spendParents lists the patterns whose requests spend the budget of a less specific one.
 	spendParents []string
 }
@@ -188,7 +191,11 @@ func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets,
 		}
 		return parseTargets(data)
 	}
-	t := &Targets{reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parse, Log: log, Clock: c}}
+	t := &Targets{settingstore.Overlay[*targetPolicies]{
+		File: reload.File[*targetPolicies]{Kind: "targets file", Path: path, Parse: parse, Log: log, Clock: c},
+		List: "targets", Key: "target", Entries: targetEntries,
+	}}
+
 	err := t.file.Open()
 	if errors.Is(err, errEmptyTargets) { // there is no earlier version, so no limit is lost
 		acceptEmpty = true
@@ -252,7 +259,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 
 	policies := &targetPolicies{
 		bans: map[string][]reservation.BanRule{}, rules: map[string]reservation.Rules{}, entries: map[string]*apiclient.SiteEntry{},
-		listing: listingOf(data), tree: tree,
+		listing: listingOf(data), tree: tree, written: f.Targets,
 	}
 
 	for i := range f.Targets {

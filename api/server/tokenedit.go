@@ -24,8 +24,8 @@ func (s *server) setToken(r *http.Request, settings api.TokenSettings) (change a
 		return change, cmp.Or(err, entryfile.Invalid("give at least one setting to change"))
 	}
 
-	if !s.ownsTokens() {
-		return change, s.tokenOwnedByChart(name, "is unchanged; change its entry in")
+	if !s.ownsToken(name) {
+		return change, s.tokenOwnedByChart(name, "is unchanged", "change")
 	}
 
 	err = s.editTokens(r, tokenChange{name, tokenChanged}, " "+entryfile.Line(given.Content...), false, func(l *entryfile.List) error {

@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/team"
 )
 
@@ -29,6 +30,11 @@ func (s *server) listTokens(w http.ResponseWriter, r *http.Request, _ *lease.Eng
 	if t := s.Tokens; t != nil {
 		list = api.TokenList{Tokens: httpapi.OrEmpty(t.uses.list(t.current())), Since: t.uses.since}
 	}
+
+	for i, token := range list.Tokens {
+		list.Tokens[i].Fixed = !token.Revoked && settingstore.Has(s.Tokens.view().Fixed, token.Name)
+	}
+
 	httpapi.Respond(w, http.StatusOK, list)
 	return nil
 }
@@ -43,11 +49,17 @@ func (s *server) createToken(r *http.Request, spec api.TokenSpec) (api.CreatedTo
 	if err != nil {
 		return api.CreatedToken{}, err
 	}
-	if !s.ownsTokens() {
+
+	if !s.canSave() || !s.hasTokensFile() {
 		owned := entryfile.ChartOwned("add this entry to auth.tokens, or to the tokens file", "auth:\n  tokens:\n    - "+entryfile.Block(node, 6)+"\n")
 		owned.Secret = secret
 		return api.CreatedToken{}, owned
 	}
+
+	if !s.ownsToken(e.Name) {
+		return api.CreatedToken{}, entryfile.Conflict("entry_exists", "the chart defines token %s: choose another name", e.Name)
+	}
+
 	err = s.editTokens(r, tokenChange{e.Name, tokenAdded}, "", false, func(l *entryfile.List) error {
 		if l.Index(func(name string) bool { return name == e.Name }) >= 0 {
 			return entryfile.Conflict("entry_exists", "token %s exists: change it with `fairlead token set`, revoke it first, or choose another name", e.Name)
@@ -60,9 +72,15 @@ func (s *server) createToken(r *http.Request, spec api.TokenSpec) (api.CreatedTo
 }
 
 func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Change, error) {
-	if !s.ownsTokens() {
-		return api.Change{}, s.tokenOwnedByChart(name, "still works; remove its entry from")
+	generated := s.mayRevokeGenerated(name)
+
+	switch {
+	case s.canSave() && settingstore.Has(s.Tokens.view().Hidden, name):
+		return s.revokeHidden(r, name, dryRun)
+	case !generated && !s.ownsToken(name):
+		return api.Change{}, s.tokenOwnedByChart(name, "still works", "remove")
 	}
+
 	change := api.Change{Message: entryfile.Removed(dryRun) + " token " + name + ", and with it its sessions, tunnels and leases"}
 	if e, err := s.Desk.Engine(); err == nil {
 		if leases, err := e.List(r.Context(), func(client string) bool { return client == name }); err == nil {
@@ -71,6 +89,12 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	}
 	if httpapi.CallerOf(r).Client == name {
 		change.Warnings = []string{"that is the token of this request"}
+	}
+
+	if generated {
+		change.Warnings = append(change.Warnings, "the chart's Secret retains the revoked token; "+s.regeneration(name))
+
+		return change, s.revokeGenerated(r, name, dryRun)
 	}
 
 	return change, s.editTokens(r, tokenChange{name, tokenRevoked}, "", dryRun, func(l *entryfile.List) error {
@@ -84,14 +108,12 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	})
 }
 
-func (s *server) tokenOwnedByChart(name, remedy string) error {
-	if s.Tokens == nil || s.Tokens.current().byName[name] == nil {
-		return errUnknownToken
-	}
-	return entryfile.ChartOwned("token "+name+" "+remedy+" auth.tokens, or the tokens file", "")
-}
-
 func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
+	// No component uses a stored token, and the chart's values can always add an operator.
+	if s.Installation.Settings != nil {
+		return nil
+	}
+
 	isOperator := slices.Contains(e.Scopes, team.ScopeOperator)
 	otherOperator := func(other tokenEntry) bool {
 		return other.Name != e.Name && slices.Contains(other.Scopes, team.ScopeOperator)
@@ -107,23 +129,15 @@ func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 	return nil
 }
 
-func (s *server) ownsTokens() bool {
-	return s.Installation.OwnTokenFile != "" && s.Tokens != nil && s.Tokens.file.Path != ""
-}
-
 // editTokens changes the tokens file, puts it into effect, and records the change in the caller's name. The timeline's
 // entry ends with details.
 func (s *server) editTokens(r *http.Request, change tokenChange, details string, dryRun bool, edit func(*entryfile.List) error) error {
 	t := s.Tokens
-	file := entryfile.File{Path: t.file.Path, List: "tokens", Key: "name", Validate: func(data []byte) error {
-		_, err := t.parse(data)
-		return err
-	}}
 	marked := false
-	err := file.Edit(dryRun, func(l *entryfile.List) error {
+	err := t.file.Edit(r.Context(), dryRun, func(l *entryfile.List) error {
 		err := edit(l)
 		// Another request may load the new file before this one does, and must not record it as an edit by hand.
-		marked = err == nil && !dryRun
+		marked = err == nil && !dryRun && t.file.Store == nil
 		if marked {
 			t.recorded.Store(change, true)
 		}
@@ -135,14 +149,22 @@ func (s *server) editTokens(r *http.Request, change tokenChange, details string,
 	if err != nil || dryRun {
 		return err
 	}
-	s.recordChange(r, api.ActionEdit, "Token", change.name, change.message+details)
-	t.file.Check()
-	// Without an engine there are no leases to end now, and the next engine ends them.
+
+	s.applyTokens(r, change.name, change.message+details)
+	t.recorded.Delete(tokenChange{change.name, tokenChanged})
+
+	return nil
+}
+
+// applyTokens records a change that has been saved, and puts it into effect.
+func (s *server) applyTokens(r *http.Request, name, message string) {
+	s.recordChange(r, api.ActionEdit, "Token", name, message)
+	s.Tokens.file.Check()
+
+	// Without an engine there are no leases to end here. The leader or the next engine ends them.
 	if e, err := s.Desk.Engine(); err == nil {
 		s.revoke(r.Context(), e)
 	}
-	t.recorded.Delete(tokenChange{change.name, tokenChanged})
-	return nil
 }
 
 func entryOf(spec api.TokenSpec, hash string) tokenEntry {

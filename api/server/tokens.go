@@ -25,6 +25,7 @@ import (
 	"example.com/fairlead/api/server/internal/trafficapi"
 	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/internal/pkg/reload"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/yamldoc"
 )
@@ -65,7 +66,7 @@ const DiscoveryTokenEnv = "DISCOVERY_TOKEN"
 
 // Tokens are the accepted bearer tokens. Their file is reloaded when it changes.
 type Tokens struct {
-	file reload.File[*tokenSet]
+	file settingstore.Overlay[*tokenSet]
 	// discovery is the entry for DiscoveryTokenEnv, or nil.
 	discovery *entry
 	// sessions verifies console sign-in sessions. It may be nil.
@@ -115,7 +116,11 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 		return nil, nil
 	}
 	t := &Tokens{uses: tokenUses{since: c.Now()}}
-	t.file = reload.File[*tokenSet]{Kind: "tokens file", Path: path, Parse: t.read, Log: log, Clock: c}
+	t.file = settingstore.Overlay[*tokenSet]{
+		File: reload.File[*tokenSet]{Kind: "tokens file", Path: path, Parse: t.read, Log: log, Clock: c},
+		List: "tokens", Key: "name", Entries: t.entries,
+	}
+
 	if discoveryToken != "" {
 		token := trimToken(discoveryToken)
 		if token == "" {
@@ -191,12 +196,15 @@ func (t *Tokens) byteLimits() []apiclient.ByteLimit {
 // noTokens stands for the tokens file if there is none.
 var noTokens = &tokenSet{}
 
-// current returns the latest valid version of the tokens file.
-func (t *Tokens) current() *tokenSet {
-	if t.file.Path == "" {
-		return noTokens
+// current returns the tokens that are in effect.
+func (t *Tokens) current() *tokenSet { return t.view().Value }
+
+func (t *Tokens) view() settingstore.View[*tokenSet] {
+	if t == nil || t.file.Path == "" {
+		return settingstore.View[*tokenSet]{Value: noTokens, Base: noTokens}
 	}
-	return t.file.Current()
+
+	return t.file.View()
 }
 
 // trimToken removes the byte order mark and whitespace that editors add.

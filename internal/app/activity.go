@@ -107,18 +107,17 @@ func (r *runner) subscribeRecorder(recorder *timeline.Recorder, kind client.Obje
 // addMonitor sets up the monitor that detects alerts and starts their notifications. Only the elected starter runs
 // it.
 func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) error {
-	if err := s.check(); err != nil || len(s.receivers) == 0 && r.stateDir == "" {
+	neverNotifies := len(s.receivers) == 0 && r.stateDir == "" && r.store == nil
+	if err := s.check(); err != nil || neverNotifies {
 		return err
 	}
 	m := &notify.Monitor{
-		Objects:   r.observedObjects(),
-		State:     client.ObjectKey{Namespace: r.addons.system, Name: r.manager.electionID() + "-alerts"},
-		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: r.consoleURL(), TemporalUI: r.temporalUI(),
+		Objects:       r.observedObjects(),
+		State:         client.ObjectKey{Namespace: r.addons.system, Name: r.manager.electionID() + "-alerts"},
+		ListReceivers: r.receiversWith(s.receivers).Names, ConsoleURL: r.consoleURL(), TemporalUI: r.temporalUI(),
 		Cluster: r.console.ClusterName, Start: signaller.Notify, Now: time.Now, Log: r.log,
 	}
-	if r.stateDir != "" {
-		m.ListReceivers = r.receivers().Names
-	}
+
 	return r.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
 		m.Run(ctx)
 		return nil
@@ -128,7 +127,7 @@ func (r *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 func (r *runner) sender() *notify.Sender {
 	return &notify.Sender{
 		Secrets: r.live, Namespace: r.addons.system, Temporal: r.temporal, Record: r.timelineStore().Append, Now: time.Now, Log: r.log,
-		Cluster:   r.console.ClusterName,
+		Cluster: r.console.ClusterName, Stored: r.receivers(),
 		Removable: func(name string) bool { return r.stateDir != "" && !slices.Contains(r.notify.receivers, name) },
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 	"golang.org/x/sync/errgroup"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/lease"
@@ -103,6 +104,7 @@ func (r *runner) addAPI(context.Context) error {
 		Installation: &server.Installation{
 			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
 			OwnTokenFile: r.ownTokenFile(), Providers: r.providerManager(), Receivers: r.receivers(),
+			Settings: r.store, GeneratedTokens: types.NamespacedName{Namespace: r.addons.system, Name: r.stored.generatedTokens},
 			Findings: shared(findingsMaxAge, r.findings()), Certificates: shared(certificatesMaxAge, r.certificates),
 			GatewayURL: r.gatewayURL, TemporalUI: r.temporalUI(),
 		},

@@ -22,6 +22,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/settingstore"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/temporal/conn"
 )
@@ -55,6 +56,7 @@ type settings struct {
 	sweeps  sweepSettings
 	addons  addonSettings
 	notify  notifySettings
+	stored  storeSettings
 	console ConsoleSettings
 	// checkedGateway is the address at which the API checks the gateways. It is a pointer, because Combined learns
 	// the address after it has copied its settings.
@@ -109,6 +111,8 @@ type runner struct {
 	metrics *prometheus.Registry
 	// registry holds the providers. It is loaded on first use.
 	registry *provider.Registry
+	// store is nil without --settings-secret.
+	store *settingstore.Store
 	// sources renders add-ons. It is nil unless this process runs the add-on worker.
 	sources atomic.Pointer[source.Sources]
 }
@@ -130,13 +134,19 @@ func run(ctx context.Context, s settings, add ...adder) error {
 	if r.live, err = client.New(s.rest, client.Options{Scheme: scheme}); err != nil {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
+
+	if err := r.openStore(); err != nil {
+		return err
+	}
+
 	if r.clusterID, err = r.connect(ctx); err != nil {
 		return err
 	}
 	if r.mgr, err = newManager(ctx, s, scheme, r.live); err != nil {
 		return err
 	}
-	for _, a := range add {
+
+	for _, a := range append([]adder{(*runner).followStore}, add...) {
 		if err := a(r, ctx); err != nil {
 			return err
 		}

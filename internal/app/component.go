@@ -58,6 +58,7 @@ func API(f *pflag.FlagSet) *Component {
 	s := &c.settings
 	s.duringOutage = (*runner).serveWithoutKubernetes
 	s.api.addFlags(f)
+	s.stored.addAPIFlags(f)
 	s.manager.addScopeFlags(f)
 	s.manager.addOnlyFlag(f)
 	s.addons.addSystemFlag(f)
@@ -89,5 +90,7 @@ func (c *Component) Run(ctx context.Context) error {
 func newComponent(f *pflag.FlagSet, connect dialler, add adder) *Component {
 	c := &Component{settings: defaultSettings(), connect: connect, add: add}
 	c.connections.addFlags(f)
+	c.settings.stored.addFlag(f)
+
 	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/addons/catalog"
 	"example.com/fairlead/internal/notify"
 	"example.com/fairlead/internal/pkg/health"
 	"example.com/fairlead/internal/proxies/hostname"
@@ -46,6 +47,12 @@ func (r *runner) heartbeat(component string) func(context.Context) error {
 	if component != health.Prober && !r.alone { // alone, the API checks the same connection
 		h.Temporal = r.checkTemporal
 	}
+
+	// `fairlead server` checks its files itself.
+	if component == health.Workers && r.registry != nil && r.stateDir == "" {
+		h.Providers = r.registry.Err
+	}
+
 	if component == health.Starter {
 		h.Annotations = map[string]string{annotationReceivers: strings.Join(r.notify.receivers, ","), annotationConsoleURL: r.consoleURL()}
 	}
@@ -71,21 +78,44 @@ func (r *runner) components() func(context.Context) []apiclient.Component {
 	for _, component := range []string{health.Workers, health.Starter, health.Prober} {
 		c.Leases[component] = r.heartbeatLeases(component)
 	}
-	if r.machineHealth == nil {
-		return c.Components
+
+	local := r.machineHealth
+	if local == nil {
+		local = r.catalogState
 	}
-	return func(ctx context.Context) []apiclient.Component {
-		return append(c.Components(ctx), r.machineHealth()...)
-	}
+
+	return func(ctx context.Context) []apiclient.Component { return append(c.Components(ctx), local()...) }
 }
 
-// readNotifySettings returns the starter's settings: its own if it runs in this process, or else those that it last
-// published.
-func (r *runner) readNotifySettings(ctx context.Context) (receivers []string, consoleURL string, err error) {
-	if r.stateDir != "" {
-		receivers, err = r.receivers().Names(ctx)
-		return receivers, r.consoleURL(), err
+func (r *runner) catalogState() []apiclient.Component {
+	if r.console.CatalogFile == "" {
+		return nil
 	}
+
+	if _, err := catalog.Load(r.console.CatalogFile); err != nil {
+		return []apiclient.Component{health.Down(health.CatalogFile, err.Error())}
+	}
+
+	return []apiclient.Component{{Name: health.CatalogFile, State: apiclient.ComponentUp}}
+}
+
+// readNotifySettings returns the names of all receivers, and the URL for links.
+func (r *runner) readNotifySettings(ctx context.Context) (receivers []string, consoleURL string, err error) {
+	receivers, consoleURL, err = r.starterSettings(ctx)
+	if err == nil {
+		receivers, err = r.receiversWith(receivers).Names(ctx)
+	}
+
+	return receivers, consoleURL, err
+}
+
+// starterSettings returns the starter's --notify and --console-url: its own if it runs in this process, or else those
+// that it last published.
+func (r *runner) starterSettings(ctx context.Context) (receivers []string, consoleURL string, err error) {
+	if r.stateDir != "" {
+		return r.notify.receivers, r.consoleURL(), nil
+	}
+
 	for _, key := range r.heartbeatLeases(health.Starter) {
 		var l coordination.Lease
 		if err := r.live.Get(ctx, key, &l); client.IgnoreNotFound(err) != nil {

@@ -17,7 +17,7 @@ var groups = []struct {
 	{"Monitor:", []string{"status", "traffic", "usage", "activity", "notify"}},
 	{"Back up:", []string{"backup", "restore"}},
 	{"Manage cluster add-ons:", []string{"addon", "freeze", "unfreeze"}},
-	{"Run one component, as the Helm chart does:", []string{"api", "gateway", "proxy", "starter", "worker"}},
+	{"Run one component, as the Helm chart does:", []string{"api", "check-config", "gateway", "proxy", "starter", "worker"}},
 }
 
 // groupCommands assigns the root's commands to their sections. cobra lists any others last.

@@ -72,6 +72,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		starterCommand(),
 		apiCommand(),
 		gatewayCommand(),
+		checkConfigCommand(),
 		connect.Command(),
 		poolcli.Command(),
 		leasecli.Command(),

@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"example.com/fairlead/api/client"
 )
 
 // form is a page that sends one request to the API. The table in forms.go defines them all.
@@ -73,6 +75,8 @@ type formPage struct {
 	Deletes, Done  bool
 	Refused        bool
 	ConnectCommand string
+	// ReadOnly means that the chart owns the setting, so that the form can only show the values to set.
+	ReadOnly bool
 }
 
 var routeField = regexp.MustCompile(`\{\w+\}`)
@@ -144,7 +148,31 @@ func (r *request) formPage() (*formPage, error) {
 			page.Choices[field.Name] = field.Options(r)
 		}
 	}
+
+	page.ReadOnly = !page.Deletes && r.isReadOnly(f)
+
 	return page, nil
+}
+
+// isReadOnly reports whether the API cannot change the form's collection, or the entry that the form names. If a
+// request fails, submitting the form reports the cause.
+func (r *request) isReadOnly(f form) bool {
+	var state struct {
+		ReadOnly []string
+		Tokens   []client.Token
+		Targets  []client.ConfiguredSite
+	}
+
+	collection := strings.Split(f.route, "/")[2]
+	_ = r.get("/v1/configuration", &state)
+
+	if collection == "targets" || f.route == "PATCH /v1/tokens/{name}" {
+		_ = r.get("/v1/"+collection, &state)
+	}
+
+	return slices.Contains(state.ReadOnly, collection) ||
+		slices.ContainsFunc(state.Tokens, func(t client.Token) bool { return t.Fixed && t.Name == r.Form.Get("name") }) ||
+		slices.ContainsFunc(state.Targets, func(s client.ConfiguredSite) bool { return s.Fixed && s.Target == r.Form.Get("target") })
 }
 
 // send calls the form's route with the user's input, and stores the response in p.Outcome.

@@ -16,6 +16,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 // receiverLabels mark a Secret as a receiver, so that one write adds or removes it with its URL.
@@ -30,6 +31,8 @@ type Receivers struct {
 	Named func(context.Context) ([]string, error)
 	// Editable makes labelled Secrets receivers too. The chart lets Fairlead read only the named ones.
 	Editable bool
+	// Store, if set, holds the receivers that Add creates with the chart. A named one takes precedence.
+	Store *settingstore.Store
 }
 
 // Names returns the sorted names of all receivers.
@@ -42,7 +45,8 @@ func (rs *Receivers) Names(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the receivers: %w", err)
 	}
-	names = slices.Clone(names)
+
+	names = slices.Concat(names, rs.storedNames())
 	for _, secret := range labelled.Items {
 		names = append(names, secret.Name)
 	}
@@ -57,7 +61,7 @@ func (rs *Receivers) List(ctx context.Context) (all []api.Receiver, err error) {
 		return nil, err
 	}
 	names, err := rs.Names(ctx)
-	reader := Sender{Secrets: rs.Live, Namespace: rs.Namespace}
+	reader := Sender{Secrets: rs.Live, Namespace: rs.Namespace, Stored: rs}
 	for _, name := range names {
 		item := api.Receiver{Name: name, Fixed: slices.Contains(named, name)}
 		if r, err := reader.receiver(ctx, name); err != nil {
@@ -71,7 +75,7 @@ func (rs *Receivers) List(ctx context.Context) (all []api.Receiver, err error) {
 	return all, err
 }
 
-// Add creates a receiver's Secret. Its errors never quote spec, in any field of which a user may have put the URL.
+// Add creates a receiver. Its errors never quote spec, in any field of which a user may have put the URL.
 func (rs *Receivers) Add(ctx context.Context, spec api.ReceiverSpec) (added api.AddedReceiver, err error) {
 	if len(validation.IsDNS1123Label(spec.Name)) > 0 {
 		return added, entryfile.Wrong("name", "the name must have up to 63 lowercase letters, digits and hyphens, such as ops-slack")
@@ -89,7 +93,7 @@ func (rs *Receivers) Add(ctx context.Context, spec api.ReceiverSpec) (added api.
 		return added, entryfile.Invalid("%s", strings.TrimPrefix(err.Error(), "its key "))
 	case r.format == formatSlack && spec.SigningKey != "":
 		return added, entryfile.Invalid("Slack messages are not signed: omit the signing key")
-	case !rs.Editable:
+	case !rs.Editable && !rs.Store.Writable():
 		return added, entryfile.ChartOwned("create the Secret "+spec.Name+" as in docs/operations/notifications.md, and add it to this list",
 			fmt.Sprintf("notifications:\n  secrets: [%q]\n", spec.Name))
 	case r.format == formatSlack:
@@ -97,18 +101,29 @@ func (rs *Receivers) Add(ctx context.Context, spec api.ReceiverSpec) (added api.
 	case spec.SigningKey == "":
 		added.SigningKey = key
 	}
-	err = rs.Live.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: rs.Namespace, Name: spec.Name, Labels: receiverLabels}, Data: data})
-	if apierrors.IsAlreadyExists(err) {
-		return added, entryfile.Conflict("entry_exists", "a receiver or another Secret is named %s: remove it, or choose another name", spec.Name)
-	}
+
 	added.Message = fmt.Sprintf("added receiver %s, in the %s format", spec.Name, r.format)
 	if warning := r.warning(); warning != "" {
 		added.Warnings = []string{warning}
 	}
-	return added, err
+
+	return added, rs.create(ctx, spec.Name, data)
 }
 
-// Remove deletes the Secret of a receiver that Add created.
+func (rs *Receivers) create(ctx context.Context, name string, data map[string][]byte) error {
+	if rs.Store != nil {
+		return rs.addStored(ctx, name, data)
+	}
+
+	err := rs.Live.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: rs.Namespace, Name: name, Labels: receiverLabels}, Data: data})
+	if apierrors.IsAlreadyExists(err) {
+		return entryfile.Conflict("entry_exists", "a receiver or another Secret is named %s: remove it, or choose another name", name)
+	}
+
+	return err
+}
+
+// Remove deletes a receiver that Add created.
 func (rs *Receivers) Remove(ctx context.Context, name string, dryRun bool) (change api.Change, err error) {
 	all, err := rs.List(ctx)
 	i := slices.IndexFunc(all, func(r api.Receiver) bool { return r.Name == name })
@@ -117,7 +132,9 @@ func (rs *Receivers) Remove(ctx context.Context, name string, dryRun bool) (chan
 		return change, err
 	case i < 0:
 		return change, entryfile.Unknown("no receiver has that name; `fairlead notify ls` lists them")
-	case !rs.Editable:
+	case !all[i].Fixed && rs.Store != nil && rs.Store.ReadOnly:
+		return change, entryfile.ChartOwned("receiver "+name+" is retained; "+settingstore.ReadOnlyRemedy, "")
+	case all[i].Fixed && !rs.Editable:
 		return change, entryfile.ChartOwned("remove "+name+" from notifications.secrets", "")
 	case all[i].Fixed:
 		return change, entryfile.Conflict("entry_in_use", "remove %s from --notify, or from the file receivers in the state directory, and restart", name)
@@ -129,5 +146,10 @@ func (rs *Receivers) Remove(ctx context.Context, name string, dryRun bool) (chan
 	if dryRun {
 		return change, nil
 	}
+
+	if rs.Store != nil {
+		return change, rs.removeStored(ctx, name)
+	}
+
 	return change, rs.Live.Delete(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: rs.Namespace, Name: name}})
 }

@@ -38,6 +38,8 @@ type Sender struct {
 	// corrected Secret.
 	Secrets   client.Reader
 	Namespace string
+	// Stored, if set, has the receivers of the settings store.
+	Stored *Receivers
 	// Cluster names the cluster in a test, and in the notifications of Direct.
 	Cluster string
 	// Removable, if set, reports whether a receiver without a Secret was removed, so that its deliveries end.
@@ -77,7 +79,9 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 		return err
 	}
 	r, err := s.receiver(ctx, d.Receiver)
-	if apierrors.IsNotFound(err) && s.Removable != nil && s.Removable(d.Receiver) {
+
+	secretRemoved := apierrors.IsNotFound(err) && s.Removable != nil && s.Removable(d.Receiver)
+	if secretRemoved || errors.Is(err, errRemoved) {
 		return nil
 	}
 	if err == nil {
@@ -128,6 +132,10 @@ func (s *Sender) awaitPrevious(ctx context.Context, d wire.Delivery) error {
 }
 
 func (s *Sender) receiver(ctx context.Context, name string) (receiver, error) {
+	if r, found, err := s.Stored.stored(ctx, name); found {
+		return r, err
+	}
+
 	var secret corev1.Secret
 	key := client.ObjectKey{Namespace: s.Namespace, Name: name}
 	if err := s.Secrets.Get(ctx, key, &secret); err != nil {

@@ -63,6 +63,16 @@ auth:
   # Further entries for the generated tokens file: [{name, sha256, scopes, namespaces, quota, byteLimit}].
   tokens: []
 
+settings:
+  # Let `fairlead token`, `sites` and `notify`, and the console, store entries in the Secret <release>-settings. Entries in
+  # these values take precedence. If this is false, they print the values to set, and the stored entries still apply.
+  writable: true
+
+upgradeCheck:
+  # Before an upgrade, validate providers, api.targets, api.catalog and auth.tokens in a Job. It uses the starter's
+  # podSpec, podLabels and resources.
+  enabled: true
+
 temporal:
   # host:port of the frontend. If empty, the chart runs the evaluation server below.
   address: ""

@@ -16,6 +16,7 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/addons/rollout"
 	"example.com/fairlead/internal/pkg/origin"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 const (
@@ -158,6 +159,10 @@ func (p *plan) compare() {
 func (p *plan) resolve(o, live *object, referenced bool) {
 	difference := "differs from the backup in " + strings.Join(abridge(changedFields(o, live), maxFields), ", ")
 	switch {
+	case o.GetLabels()[settingstore.Label] != "":
+		// The saved version may have a token that was revoked since.
+		p.retain = append(p.retain, o)
+		p.warn("%s, with the tokens, site entries and receivers of commands, %s, and is retained. To restore the saved ones, delete it, and restore again", idOf(o), difference)
 	case p.expendable(live):
 		p.replace = append(p.replace, o)
 	case o.GetName() == setstore.KeySecret:

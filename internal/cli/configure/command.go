@@ -118,3 +118,14 @@ func report(cmd *cobra.Command, change client.Change, err error) error {
 	}
 	return err
 }
+
+// warnIfReadOnly is for a command that is about to read a credential. An older API does not have the route.
+func warnIfReadOnly(ctx context.Context, api *client.Client, cmd *cobra.Command, collection string) {
+	if !isTerminal(cmd) {
+		return
+	}
+
+	if readOnly, _ := api.ReadOnlyConfiguration(ctx); slices.Contains(readOnly, collection) {
+		cmd.PrintErrln("warning: the Helm chart's values own the " + collection + ", so this command saves nothing; it prints the values to set")
+	}
+}

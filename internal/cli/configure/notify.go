@@ -47,6 +47,9 @@ For a webhook without --signing-key-file, it generates a signing key and prints 
 	f.StringSliceVar(&spec.Types, "types", nil, "`types` of notification to send (default: all)")
 	return calling(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) (err error) {
 		spec.Name = args[0]
+
+		warnIfReadOnly(ctx, api, cmd, "receivers")
+
 		if spec.URL, err = readCredential(cmd, urlFile, "the URL"); err != nil {
 			return err
 		}

@@ -75,6 +75,8 @@ The provider is added only if it passes its check. The server stores the credent
 			// A prompt reads one line, and the shell would get the rest of a pasted key.
 			return errors.New("pass the service account's JSON key as --credential-file FILE, or on standard input")
 		default:
+			warnIfReadOnly(ctx, api, cmd, "providers")
+
 			if spec.Credential, err = readCredential(cmd, file, cmp.Or(what, "the credential")); err != nil {
 				return err
 			}

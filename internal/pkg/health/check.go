@@ -27,6 +27,10 @@ const (
 	LeaseStore  = "lease-store"
 	TokensFile  = "tokens-file"
 	TargetsFile = "targets-file"
+
+	ProvidersFile  = "providers-file"
+	CatalogFile    = "catalog-file"
+	StoredSettings = "stored-settings"
 )
 
 // Starting is the message of a component whose first heartbeat is not yet due. Its state is unknown.
@@ -48,6 +52,10 @@ var effects = map[string]string{
 	LeaseStore:  "no lease can be granted",
 	TokensFile:  "the previous tokens stay in effect, so none is added or revoked",
 	TargetsFile: "the previous limits and ban rules stay in effect",
+
+	ProvidersFile:  "the previous providers stay in effect, and a worker that restarts will fail",
+	CatalogFile:    "the catalog of add-ons is unavailable",
+	StoredSettings: "commands cannot change tokens, sites or receivers",
 }
 
 // Checker checks all components but the lease store and the files, which the API knows itself.
@@ -120,7 +128,24 @@ func (c *Checker) check(ctx context.Context) []api.Component {
 	for i, name := range names {
 		components = append(components, c.stateOf(name, leases[i], errs[i], temporal.State == api.ComponentUp))
 	}
-	return append(components, gateways)
+
+	return append(append(components, gateways), providersFile(leases[0])...)
+}
+
+// providersFile returns the state of the providers file, if the workers' heartbeat has it.
+func providersFile(workers []coordination.Lease) []api.Component {
+	if len(workers) == 0 {
+		return nil
+	}
+
+	switch problem, reported := workers[0].Annotations[annotationProviders]; {
+	case !reported:
+		return nil
+	case problem != "":
+		return []api.Component{Down(ProvidersFile, problem)}
+	}
+
+	return []api.Component{{Name: ProvidersFile, State: api.ComponentUp}}
 }
 
 func (c *Checker) read(ctx context.Context, name string) ([]coordination.Lease, error) {

@@ -82,3 +82,23 @@ func TestStatesFollowTheHeartbeats(t *testing.T) {
 	now = now.Add(time.Minute)
 	want("Up Down Down NotConfigured Down", "Changes are stalled: the workers are down")
 }
+
+func TestTheWorkersHeartbeatReportsTheProvidersFile(t *testing.T) {
+	cluster := fake.NewClientBuilder().Build()
+	leases := map[string][]client.ObjectKey{health.Workers: {{Namespace: "system", Name: "w"}}}
+
+	for want, problem := range map[string]error{"Up": nil, "Down": errors.New(`unknown field "imag"`)} {
+		h := health.Heartbeat{Client: cluster, Leases: leases[health.Workers], Now: time.Now, Providers: func() error { return problem }}
+		if err := h.Beat(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		checker := &health.Checker{Client: cluster, Leases: leases, Now: time.Now, Temporal: func(context.Context) error { return nil }}
+		components := checker.Components(t.Context())
+
+		got := components[len(components)-1]
+		if got.Name != health.ProvidersFile || got.State != want || strings.Contains(got.Message, "imag") != (problem != nil) {
+			t.Errorf("got %+v, want providers-file %s", got, want)
+		}
+	}
+}

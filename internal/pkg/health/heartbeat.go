@@ -25,6 +25,8 @@ const (
 	seldomBeatExpiry   = 5 * time.Minute
 	// annotationProblem holds the error of a process that runs but cannot reach Temporal.
 	annotationProblem = "fairlead.rendimiento.ai/problem"
+	// annotationProviders holds the error of a worker's providers file, or "" if that is valid.
+	annotationProviders = "fairlead.rendimiento.ai/providers-error"
 )
 
 // Heartbeat reports that a process runs. All replicas of a component renew the same Leases.
@@ -37,6 +39,8 @@ type Heartbeat struct {
 	Annotations map[string]string
 	// Temporal, if set, checks the process's own connection to Temporal.
 	Temporal func(context.Context) error
+	// Providers, if set, returns why the providers file is not in effect.
+	Providers func() error
 	// Seldom is for a process that also runs the only API, which cannot outlive it. It saves writes to etcd.
 	Seldom bool
 	Now    func() time.Time
@@ -67,6 +71,14 @@ func (h *Heartbeat) Run(ctx context.Context) {
 func (h *Heartbeat) Beat(ctx context.Context) error {
 	annotations := map[string]string{}
 	maps.Copy(annotations, h.Annotations)
+
+	if h.Providers != nil {
+		annotations[annotationProviders] = ""
+		if err := h.Providers(); err != nil {
+			annotations[annotationProviders] = describe(err)
+		}
+	}
+
 	if h.Temporal != nil {
 		if err := within(ctx, h.Temporal); err != nil {
 			annotations[annotationProblem] = describe(err)

@@ -44,6 +44,7 @@ type File[T any] struct {
 
 	mu              sync.Mutex
 	value           T
+	content         string
 	err             error
 	checked         time.Time
 	loaded, pending version
@@ -102,6 +103,14 @@ func (f *File[T]) Current() T {
 	return f.value
 }
 
+// Content returns the text that was last loaded from Path without an error.
+func (f *File[T]) Content() []byte {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	return []byte(f.content)
+}
+
 // Check reloads the file now if it has changed.
 func (f *File[T]) Check() {
 	f.mu.Lock()
@@ -157,7 +166,10 @@ func (f *File[T]) load(found version, readErr error) {
 		f.err = fmt.Errorf("%s %s: %w", f.Kind, f.Path, err)
 		return
 	}
+
 	f.value = value
+	f.content = found.content
+
 	if err := errors.Join(f.store.save(f.Path, found.content), f.store.save(f.related, found.related)); err != nil {
 		f.Log.Warn("cannot store the valid version of the "+f.Kind, "error", err)
 	}

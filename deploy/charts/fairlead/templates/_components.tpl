@@ -1,6 +1,6 @@
 {{/*
 What differs between the Deployments. Each component has args, ports, env (a map) and
-volumes (a map of volume sources, each mounted at /mnt/<name>).
+volumes (a map of volume sources, each mounted at /mnt/<name>). It may have pod annotations.
 */}}
 
 {{- define "fairlead.starter" -}}
@@ -48,6 +48,13 @@ args:
   {{- with .Values.defaultProbeURL }}
   - {{ print "--default-probe-url=" . | quote }}
   {{- end }}
+{{- /* The upgrade check cannot read a provider's kubeconfig. A new path rolls the workers, so that `--wait` tests it. */}}
+annotations:
+  {{- $kubeconfigs := list }}
+  {{- range .Values.providers }}{{ $kubeconfigs = append $kubeconfigs (.kubernetes | default dict).kubeconfig }}{{ end }}
+  {{- with compact $kubeconfigs }}
+  fairlead.rendimiento.ai/kubeconfigs: {{ sortAlpha . | uniq | join "," | quote }}
+  {{- end }}
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes:
@@ -68,6 +75,12 @@ args:
   {{- include "fairlead.scopeArgs" . | nindent 2 }}
   - --system-namespace={{ .Release.Namespace }}
   - --tokens=/mnt/tokens/tokens.yaml
+  {{- if not .Values.auth.existingSecret }}
+  - --generated-tokens-secret={{ include "fairlead.tokenSecret" . }}
+  {{- end }}
+  {{- if not (include "fairlead.writable" .) }}
+  - --settings-read-only
+  {{- end }}
   - --import-namespace={{ first (.Values.namespaces | default (list .Release.Namespace)) }}
   {{- if .Values.addons.enabled }}
   - --worker-url=http://{{ include "fairlead.name" . }}-worker.{{ .Release.Namespace }}.svc:9102
@@ -75,9 +88,7 @@ args:
   {{- if and .Values.gateway.enabled (gt (int .Values.gateway.replicas) 0) }}
   - --check-gateway={{ include "fairlead.name" . }}-gateway.{{ .Release.Namespace }}.svc:8091
   {{- end }}
-  {{- if .Values.api.targets }}
   - --targets=/mnt/config/targets.yaml
-  {{- end }}
   {{- if .Values.api.catalog }}
   - --catalog=/mnt/config/catalog.yaml
   {{- end }}
@@ -185,6 +196,7 @@ volumes: {
 
 {{- define "fairlead.scopeArgs" -}}
 - --only=proxies{{ if .Values.addons.enabled }},addons{{ end }}
+- --settings-secret={{ include "fairlead.name" . }}-settings
 {{- with .Values.namespaces }}
 - --namespace={{ join "," . }}
 {{- end }}
@@ -232,8 +244,8 @@ The values are absent after `helm upgrade --reuse-values` from an older chart.
 {{- $t := .Values.temporal -}}
 TEMPORAL_ADDRESS: {value: {{ $t.address | default (printf "%s-temporal.%s.svc:7233" (include "fairlead.name" .) .Release.Namespace) | quote }}}
 TEMPORAL_NAMESPACE: {value: {{ quote $t.namespace }}}
-{{- with $t.apiKeySecret }}
-TEMPORAL_API_KEY: {valueFrom: {secretKeyRef: {name: {{ quote . }}, key: api-key}}}
+{{- if $t.apiKeySecret }}
+TEMPORAL_API_KEY_FILE: {value: /mnt/temporal-key/api-key}
 {{- end }}
 {{- if $t.tls.enabled }}
 TEMPORAL_TLS: {value: "true"}
@@ -252,6 +264,9 @@ TEMPORAL_TLS_CLIENT_KEY_PATH: {value: /mnt/temporal-client/tls.key}
 
 {{- define "fairlead.controllerVolumes" -}}
 config: {configMap: {name: {{ include "fairlead.name" . }}-config}}
+{{- with .Values.temporal.apiKeySecret }}
+temporal-key: {{ include "fairlead.secretKey" (list . "api-key") }}
+{{- end }}
 {{- with .Values.temporal.tls.caSecret }}
 temporal-ca: {{ include "fairlead.secretKey" (list . "ca.crt") }}
 {{- end }}

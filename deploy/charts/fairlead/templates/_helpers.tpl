@@ -29,6 +29,11 @@ starter worker api {{- if .Values.gateway.enabled }} gateway{{ end }}
 {{ .Values.auth.existingSecret | default (printf "%s-tokens" (include "fairlead.name" .)) }}
 {{- end }}
 
+{{/* Empty if commands may not store settings. The value is absent after `helm upgrade --reuse-values` from an older chart. */}}
+{{- define "fairlead.writable" -}}
+{{ if dig "settings" "writable" true .Values.AsMap }}true{{ end }}
+{{- end }}
+
 {{- define "fairlead.apiHost" -}}
 {{ include "fairlead.name" . }}-api.{{ .Release.Namespace }}.svc
 {{- end }}

@@ -39,7 +39,7 @@ spec:
     metadata:
       labels: {{- merge (include "fairlead.labels" $id | fromYaml) ($values.podLabels | default dict) | toYaml | nindent 8 }}
       {{- /* The emptyDir would otherwise keep the cluster autoscaler from removing the node. */}}
-      annotations: {{ mergeOverwrite (dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "true") ($values.podAnnotations | default dict) | toJson }}
+      annotations: {{ mergeOverwrite (dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "true") ($c.annotations | default dict) ($values.podAnnotations | default dict) | toJson }}
     spec:
       {{- $pod := include "fairlead.podSpec" (list $ $values.podSpec) | fromYaml }}
       {{- if $sops }}

@@ -61,6 +61,14 @@ subjects:
 {{- include "fairlead.grant" (dict "root" $ "component" "api" "scope" "notifications" "rules" $rules "namespace" $.Release.Namespace) }}
 {{- end }}
 
+{{- /* The API creates this Secret by server-side apply, for which resourceNames also limits the verb create. */}}
+{{- range $component := list "starter" "worker" "api" }}
+{{- $verbs := list "get" "watch" }}
+{{- if and (eq $component "api") (include "fairlead.writable" $) }}{{ $verbs = concat $verbs (list "create" "patch" "update") }}{{ end }}
+{{- $rule := dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" (list (print (include "fairlead.name" $) "-settings")) "verbs" $verbs }}
+{{- include "fairlead.grant" (dict "root" $ "component" $component "scope" "settings" "rules" (list $rule) "namespace" $.Release.Namespace) }}
+{{- end }}
+
 {{- range $component, $scopes := .Files.Get "files/rbac.yaml" | fromYaml }}
 {{- range $scope, $rules := $scopes }}
 {{- range index $namespaces $scope }}

@@ -1,0 +1,82 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/entryfile"
+	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/pkg/team"
+)
+
+// This file handles the tokens that the chart defines.
+
+// ownsToken reports whether the API may add or change the token of this name.
+func (s *server) ownsToken(name string) bool {
+	return s.canSave() && s.hasTokensFile() && !settingstore.Has(s.Tokens.view().Fixed, name)
+}
+
+// isGenerated reports whether the chart has generated the token. It names those after their scopes.
+func (s *server) isGenerated(name string) bool {
+	return s.Installation.GeneratedTokens.Name != "" && slices.Contains(scopes, team.Scope(name)) && settingstore.Has(s.Tokens.view().Fixed, name)
+}
+
+// mayRevokeGenerated excludes the read token, which the worker uses, and the operator token, which may be the only one.
+func (s *server) mayRevokeGenerated(name string) bool {
+	return name == string(team.ScopeCrawler) && s.Installation.Settings.Writable() && s.isGenerated(name)
+}
+
+// revokeGenerated stores the token's hash, so that `helm rollback` cannot bring the token back.
+func (s *server) revokeGenerated(r *http.Request, name string, dryRun bool) error {
+	fixed := s.Tokens.view().Fixed
+
+	i := slices.IndexFunc(fixed, func(e settingstore.Entry) bool { return e.Keys[0] == name })
+	if i < 0 {
+		return errUnknownToken
+	}
+
+	if err := s.Tokens.file.Suppress(r.Context(), dryRun, fixed[i].Keys[1]); err != nil || dryRun {
+		return err
+	}
+
+	s.applyTokens(r, name, tokenRevoked)
+
+	return nil
+}
+
+// revokeHidden fails even after the removal, because a script must not conclude that the token has stopped working.
+func (s *server) revokeHidden(r *http.Request, name string, dryRun bool) (api.Change, error) {
+	change, err := removeHidden(s, r, &s.Tokens.file, "Token", name, dryRun)
+	if err != nil || dryRun {
+		return change, err
+	}
+
+	return change, entryfile.Conflict("entry_in_use", "%s, but the chart's token of the same name or hash still works", change.Message)
+}
+
+// tokenOwnedByChart explains why a token cannot be changed. state and verb describe the change that was refused.
+func (s *server) tokenOwnedByChart(name, state, verb string) error {
+	if s.Tokens.current().byName[name] == nil {
+		return errUnknownToken
+	}
+
+	remedy := verb + " its entry in auth.tokens, or in the tokens file"
+
+	switch {
+	case s.isGenerated(name):
+		remedy = "the chart generates it. For a token with other settings, run `fairlead token create NAME`; " + s.regeneration(name)
+	case s.Installation.Settings != nil && !settingstore.Has(s.Tokens.view().Fixed, name):
+		remedy = settingstore.ReadOnlyRemedy
+	}
+
+	return entryfile.ChartOwned("token "+name+" "+state+"; "+remedy, "")
+}
+
+func (s *server) regeneration(name string) string {
+	secret := s.Installation.GeneratedTokens
+
+	return fmt.Sprintf("to generate a new %s token, run `kubectl -n %s patch secret %s -p '{\"data\":{%[1]q:null}}'`, and repeat your `helm upgrade`",
+		name, secret.Namespace, secret.Name)
+}

@@ -1,0 +1,69 @@
+{{- /*
+Validates the files that an upgrade would write, before Helm changes anything. Running pods retain the last valid version
+of a file, so `--wait` alone would succeed, and the pods would fail at their next start.
+The value is absent after `helm upgrade --reuse-values` from an older chart.
+*/}}
+{{- if dig "upgradeCheck" "enabled" true .Values.AsMap }}
+{{- $name := include "fairlead.name" . }}
+{{- $id := list . "check" }}
+{{- $files := include "fairlead.configFiles" . | fromYaml }}
+{{- with .Values.auth.tokens }}{{ $_ := set $files "tokens.yaml" (dict "tokens" . | toYaml) }}{{ end }}
+{{- /* The API runs with an invalid catalog, so one that is already installed does not block an upgrade. */}}
+{{- if eq (get $files "catalog.yaml") (lookup "v1" "ConfigMap" .Release.Namespace (print $name "-config") | dig "data" "catalog.yaml" "") }}
+{{- $_ := unset $files "catalog.yaml" }}
+{{- end }}
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "fairlead.metadata" $id | nindent 2 }}
+    app.kubernetes.io/managed-by: Helm
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+stringData: {{ toJson $files }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  {{- include "fairlead.metadata" $id | nindent 2 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 0
+  ttlSecondsAfterFinished: 86400
+  podFailurePolicy:
+    rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
+  template:
+    metadata:
+      {{- /* A service mesh's sidecar would keep the Job from completing. */}}
+      labels: {{ merge (include "fairlead.labels" $id | fromYaml) (dict "sidecar.istio.io/inject" "false" "kuma.io/sidecar-injection" "disabled") (.Values.starter.podLabels | default dict) | toJson }}
+      annotations: {linkerd.io/inject: disabled, consul.hashicorp.com/connect-inject: "false"}
+    spec:
+      {{- /* The pod runs where a starter may, but is not one of the replicas to spread, and has none of its volumes. */}}
+      {{- $pod := omit (include "fairlead.podSpec" (list . .Values.starter.podSpec) | fromYaml) "initContainers" "topologySpreadConstraints" }}
+      {{- with $pod.affinity }}{{ $_ := set $pod "affinity" (pick . "nodeAffinity") }}{{ end }}
+      {{- $_ := set $pod "restartPolicy" "Never" }}
+      {{- $_ := set $pod "automountServiceAccountToken" false }}
+      {{- /* The account may carry the pull secret. Argo CD also runs the hook before it has created the account. */}}
+      {{- if lookup "v1" "ServiceAccount" .Release.Namespace (print $name "-starter") }}
+      {{- $_ := set $pod "serviceAccountName" (print $name "-starter") }}
+      {{- end }}
+      {{- toYaml $pod | nindent 6 }}
+      containers:
+        - name: check
+          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            - check-config
+            {{- range $file, $_ := $files }}
+            - --{{ trimSuffix ".yaml" $file }}=/mnt/config/{{ $file }}
+            {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {{ toJson .Values.starter.resources }}
+          securityContext: {{- include "fairlead.containerSecurity" . | nindent 12 }}
+          volumeMounts: [{name: config, mountPath: /mnt/config}]
+      volumes: [{name: config, secret: {secretName: {{ $name }}-check}}]
+{{- end }}
