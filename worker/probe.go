@@ -60,6 +60,9 @@ type ProbeOptions struct {
 	Providers *provider.Registry
 	// Meter, if set, counts the bytes of probes, and has metered pools probed sparingly.
 	Meter *probeusage.Meter
+	// Observed, if set together with Kubernetes and Providers, has a proxy withdrawn as soon as its pod is
+	// terminating. It signals the Proxy's workflow to check the instance.
+	Observed func(context.Context, wire.ProxyRef) error
 }
 
 // Probe probes every Proxy and reports changes until ctx is canceled. Only one replica may run it at a time.
@@ -73,6 +76,12 @@ func Probe(ctx context.Context, o ProbeOptions) {
 	})
 	var wg sync.WaitGroup
 	defer wg.Wait()
+
+	p.terminations = &terminations{ProbeOptions: o, running: &wg, results: map[wire.ProxyRef]probestate.Result{}}
+	if o.Observed != nil && o.Kubernetes != nil && o.Providers != nil {
+		wg.Go(func() { p.terminations.run(ctx) })
+	}
+
 	if o.Kubernetes != nil {
 		p.events = events.NewRecorder(o.Kubernetes, o.Log)
 		defer closeEvents(p.events)
@@ -91,8 +100,9 @@ func Probe(ctx context.Context, o ProbeOptions) {
 type prober struct {
 	ProbeOptions
 
-	engine *probe.Engine
-	events *events.Recorder
+	engine       *probe.Engine
+	terminations *terminations
+	events       *events.Recorder
 	// listed passes the latest list of Proxies to syncOverrides.
 	listed                      chan []probedProxy
 	signalWarning, patchWarning rate.Sometimes
@@ -245,6 +255,8 @@ func (p *prober) syncOverrides(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case listed := <-p.listed:
+			p.terminations.prune(ctx)
+
 			if err := errors.Join(p.writeVerdicts(ctx, listed), p.writeOverrides(ctx, listed)); err != nil && ctx.Err() == nil {
 				p.patchWarning.Do(func() { p.Log.Warn("cannot pass probe results to the API; retrying", "error", err) })
 			}
@@ -270,18 +282,28 @@ func (p *prober) writeOverrides(ctx context.Context, listed []probedProxy) error
 func (p *prober) override(item probedProxy) (want *probestate.Result, changed bool) {
 	_, annotated := item.proxy.Annotations[probestate.AnnotationResult]
 	inEffect := item.target.Published.Overridden
-	t, ok := p.engine.Latest(*item.target)
+	r, ok := p.latest(item)
 	if !ok {
 		// This replica has not probed the Proxy yet. The previously elected replica may have left an
 		// annotation. Keep that annotation if it still overrides the status, and remove it otherwise.
 		return nil, annotated && !inEffect
 	}
-	r := probestate.Result{
-		Incarnation: t.Incarnation, Host: item.target.Proxy.Host, Port: item.target.Proxy.Port,
-		Healthy: t.Healthy, Reason: verdictReason(t.Verdict), Message: t.Message,
-	}
 	if !r.Contradicts(item.proxy) {
 		return nil, annotated
 	}
 	return &r, !inEffect
+}
+
+// latest returns this replica's verdict on a proxy, if it has one.
+func (p *prober) latest(item probedProxy) (probestate.Result, bool) {
+	if r, terminating := p.terminations.resultOf(item.proxy); terminating {
+		return r, true
+	}
+
+	t, ok := p.engine.Latest(*item.target)
+
+	return probestate.Result{
+		Incarnation: t.Incarnation, Host: item.target.Proxy.Host, Port: item.target.Proxy.Port,
+		Healthy: t.Healthy, Reason: verdictReason(t.Verdict), Message: t.Message,
+	}, ok
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net/http"
 	"os"
 	"sync"
 	"time"
@@ -20,7 +21,9 @@ import (
 	"example.com/fairlead/activities/probe"
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/health"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/proxies/probeusage"
+	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
 
@@ -34,18 +37,18 @@ const (
 )
 
 // addProber runs the prober in the one worker that holds its Lease.
-func (r *runner) addProber(workflows worker.Teller) error {
+func (r *runner) addProber(workflows *starter.Signaller) error {
 	vectors, err := probe.NewVectors(r.metrics)
 	if err != nil {
 		return err
 	}
 	options := worker.ProbeOptions{
-		Cache: r.mgr.GetClient(), Kubernetes: r.live, Tell: workflows,
+		Cache: r.mgr.GetClient(), Kubernetes: r.live, Tell: workflows, Observed: workflows.Observed,
 		DefaultURL: r.defaultProbeURL, Metrics: vectors, Log: r.log, Providers: r.registry,
 	}
 	options.Meter = &probeusage.Meter{Kubernetes: r.live, Totals: r.probeTotals(), Log: r.log}
 	if r.leaseAPI.URL != "" {
-		api, err := apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1})
+		api, err := r.leaseClient()
 		if err != nil {
 			return fmt.Errorf("add the prober: %w", err)
 		}
@@ -74,6 +77,13 @@ func (r *runner) addProber(workflows worker.Teller) error {
 		return fmt.Errorf("add the prober: %w", err)
 	}
 	return nil
+}
+
+// leaseClient returns a client with which the worker calls the API. It does not retry.
+func (r *runner) leaseClient() (*apiclient.Client, error) {
+	transport := reload.APITransport(&http.Transport{TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute})
+
+	return apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1, HTTPClient: &http.Client{Transport: transport}})
 }
 
 // probeTotals names the ConfigMap through which the prober passes its bytes to the API.

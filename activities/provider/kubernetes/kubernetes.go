@@ -17,11 +17,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/api/kube"
 	"example.com/fairlead/internal/proxies/squid"
 )
 
-// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;create;patch;delete
+// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;create;patch;delete
 
 // Type is the type of this provider in the providers file.
@@ -91,14 +90,16 @@ func Builder(own *rest.Config, clusterID string) provider.Builder {
 			return nil, fmt.Errorf("settings %q: %w", Type, err)
 		}
 		o := Options{Settings: block.Settings, Pods: &block.PodSettings, Name: name, ClusterID: clusterID}
-		config := own
 		if o.Kubeconfig != "" {
-			var err error
-			if config, err = kube.Load(o.Kubeconfig); err != nil {
+			foreign, err := openForeign(o.Kubeconfig)
+			if err != nil {
 				return nil, fmt.Errorf("kubernetes.kubeconfig: %w", err)
 			}
+
+			return newIn(foreign, o)
 		}
-		c, err := client.New(config, client.Options{Mapper: staticMapper()})
+
+		c, err := client.NewWithWatch(own, client.Options{Mapper: staticMapper()})
 		if err != nil {
 			return nil, fmt.Errorf("create a Kubernetes client: %w", err)
 		}
@@ -109,6 +110,10 @@ func Builder(own *rest.Config, clusterID string) provider.Builder {
 
 // New validates o and returns a Provider. It makes no requests.
 func New(o Options) (*Provider, error) {
+	return newIn(&cluster{client: o.Client, foreign: o.Kubeconfig != ""}, o)
+}
+
+func newIn(c *cluster, o Options) (*Provider, error) {
 	o.Image = cmp.Or(o.Image, defaultImage)
 	o.Pods = cmp.Or(o.Pods, &PodSettings{})
 	if err := (squid.Access{DenyDestinations: o.Pods.DenyDestinations}).Validate(); err != nil {
@@ -121,8 +126,8 @@ func New(o Options) (*Provider, error) {
 		return nil, fmt.Errorf("kubernetes.namespace %q: %s", o.Namespace, strings.Join(problems, "; "))
 	}
 	return &Provider{
-		name: provider.LabelValue(o.Name), settings: o.Settings, pods: o.Pods, clusterID: o.ClusterID, client: o.Client,
-		cluster: &cluster{client: o.Client, foreign: o.Kubeconfig != ""},
+		name: provider.LabelValue(o.Name), settings: o.Settings, pods: o.Pods, clusterID: o.ClusterID, client: c.client,
+		cluster: c,
 	}, nil
 }
 

@@ -40,7 +40,7 @@ func (p *Provider) List(ctx context.Context) (provider.Listing, error) {
 		return l, err
 	}
 	options := &client.ListOptions{Namespace: p.settings.Namespace, Limit: pageSize}
-	client.MatchingLabels{labelManaged: "true", labelClusterID: p.clusterID, labelProvider: p.name}.ApplyToList(options)
+	p.selector().ApplyToList(options)
 	for {
 		var page corev1.PodList
 		if err := p.client.List(ctx, &page, options); err != nil {

@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/reload"
 )
 
 // identityTimeout limits the request for a cluster's UID, so that an unresponsive cluster cannot block a Proxy's
@@ -31,6 +32,8 @@ const clusterSeparator = "@"
 type cluster struct {
 	client  client.Client
 	foreign bool
+	// transport, if set, reloads the kubeconfig, and resets uid if that has changed.
+	transport reload.CurrentTransport
 
 	uid atomic.Pointer[string]
 }
@@ -40,6 +43,11 @@ func (c *cluster) suffix(ctx context.Context) (string, error) {
 	if !c.foreign {
 		return "", nil
 	}
+
+	if c.transport != nil {
+		c.transport()
+	}
+
 	if uid := c.uid.Load(); uid != nil {
 		return clusterSeparator + *uid, nil
 	}

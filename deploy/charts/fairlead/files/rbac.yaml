@@ -28,8 +28,8 @@ worker:
     - {apiGroups: [""], resources: [namespaces], verbs: [get]}
     - {apiGroups: [crawl.example.com], resources: [providerhealth], verbs: [get, list, create, patch, delete]}
     - {apiGroups: [crawl.example.com], resources: [providerhealth/status], verbs: [update]}
-    # Orphan detection needs a complete view of instances and their owners.
-    - {apiGroups: [""], resources: [pods], verbs: [list]}
+    # Orphan detection needs a complete view of instances and their owners. The watch withdraws evicted proxies.
+    - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
     - {apiGroups: [crawl.example.com], resources: [proxies], verbs: [list]}
   proxies:
     - {apiGroups: [crawl.example.com], resources: [proxies], verbs: [get, list, watch, create, update, patch, delete]}
