@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/activities/internal/poll"
 	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -57,8 +58,14 @@ type Activities struct {
 
 // New returns activities that query the API at o.URL.
 func New(o Options) *Activities {
+	transport := http.DefaultTransport
+	if standard, ok := transport.(*http.Transport); ok {
+		transport = reload.APITransport(standard)
+	}
+
 	return &Activities{options: o, client: &http.Client{
-		Timeout: callTimeout,
+		Transport: transport,
+		Timeout:   callTimeout,
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}

@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server/internal/httpapi"
+	"example.com/fairlead/internal/pkg/reload"
 )
 
 const (
@@ -51,14 +52,14 @@ func (s *server) newForwarder() forwarder {
 	peers := &tls.Config{MinVersion: tls.VersionTLS12}
 	proxy := &httputil.ReverseProxy{
 		Rewrite: rewrite,
-		Transport: &http.Transport{
+		Transport: reload.APITransport(&http.Transport{
 			DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 			TLSClientConfig:     peers,
 			TLSHandshakeTimeout: dialTimeout,
 			MaxIdleConnsPerHost: forwardConns,
 			IdleConnTimeout:     forwardIdle,
 			DisableCompression:  true,
-		},
+		}),
 		ModifyResponse: func(r *http.Response) error {
 			r.Header.Del(httpapi.RequestIDHeader) // this replica has already set it
 			if e, ok := r.Request.Context().Value(forwardingKey{}).(forwarding); ok {

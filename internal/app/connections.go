@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -36,7 +37,7 @@ type connections struct {
 
 func (c *connections) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, ~/.kube/config or the in-cluster configuration)")
-	f.StringVar(&c.temporalAddress, flagTemporalAddress, "", "`host:port` of the Temporal frontend (default: $TEMPORAL_ADDRESS or 127.0.0.1:7233); secure it with $TEMPORAL_TLS* or $TEMPORAL_API_KEY")
+	f.StringVar(&c.temporalAddress, flagTemporalAddress, "", "`host:port` of the Temporal frontend (default: $TEMPORAL_ADDRESS or 127.0.0.1:7233); secure it with $TEMPORAL_TLS*, $TEMPORAL_API_KEY or $TEMPORAL_API_KEY_FILE")
 	f.StringVar(&c.temporalNamespace, "temporal-namespace", "", "Temporal `namespace` (default: $TEMPORAL_NAMESPACE or \"default\")")
 }
 
@@ -127,12 +128,6 @@ func temporalFromEnv() (temporalclient.Options, error) {
 	if err != nil {
 		return options, err
 	}
-	if config, files := options.ConnectionOptions.TLS, profile.TLS; config != nil && files != nil && files.ClientCertPath != "" {
-		// Read the files on every handshake, so that a renewed certificate needs no restart.
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			certificate, err := tls.LoadX509KeyPair(files.ClientCertPath, files.ClientKeyPath)
-			return &certificate, err
-		}
-	}
-	return options, nil
+
+	return options, errors.Join(reloadTemporalKey(&options), reloadTemporalTLS(&options.ConnectionOptions, profile.TLS))
 }

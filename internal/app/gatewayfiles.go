@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/pflag"
@@ -54,10 +53,10 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 		flag, path string
 		load       func()
 	}{
-		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = readOnce("gateway CA", s.caCert, s.caKey, authority.Load) }},
-		{"gateway-target-ca", s.targetCA, func() { o.TargetRoots, err = readOnce("target CA", s.targetCA, "", systemRootsWith) }},
+		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = authority.Open(s.caCert, s.caKey, slog.Default(), clock.RealClock{}) }},
+		{"gateway-target-ca", s.targetCA, func() { o.CurrentTargetRoots, err = s.openTargetCA() }},
 		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reload.TLS(s.tlsCert, s.tlsKey, slog.Default(), clock.RealClock{}) }},
-		{"gateway-clients", s.clients, func() { o.Networks, err = readOnce("clients file", s.clients, "", s.loadClients) }},
+		{"gateway-clients", s.clients, func() { o.CurrentNetworks, err = s.openClients() }},
 	} {
 		if file.path == "" {
 			continue
@@ -69,32 +68,22 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 	return nil
 }
 
-// readOnce reads a file that takes effect only at a start. It uses package reload so that `fairlead server` reports
-// the file as soon as it is invalid, and can still start.
-func readOnce[T any](kind, path, related string, load func(path, related string) (T, error)) (T, error) {
-	f, err := reload.OpenFiles(kind, path, related, load, slog.New(slog.DiscardHandler), clock.RealClock{})
-	return f.Current(), err
+func (s *gatewayFiles) openTargetCA() (func() *x509.CertPool, error) {
+	f := &reload.File[*x509.CertPool]{Kind: "target CA", Path: s.targetCA, Parse: reload.SystemRootsWith, Log: slog.Default(), Clock: clock.RealClock{}}
+
+	return f.Current, f.Open()
 }
 
-// loadClients admits no network from an earlier version of the file, because the invalid edit may have removed one.
+func (s *gatewayFiles) openClients() (func() gateway.Networks, error) {
+	f, err := reload.OpenFiles("clients file", s.clients, "", s.loadClients, slog.Default(), clock.RealClock{})
+
+	return reload.Reparsing(f), err
+}
+
+// loadClients starts with no network of the stored version, because the invalid edit may have removed one.
 func (s *gatewayFiles) loadClients(path, _ string) (gateway.Networks, error) {
 	if path != s.clients {
 		return nil, nil
 	}
 	return gateway.LoadNetworks(path)
-}
-
-func systemRootsWith(file, _ string) (*x509.CertPool, error) {
-	certificates, err := os.ReadFile(filepath.Clean(file))
-	if err != nil {
-		return nil, err
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(certificates) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", file)
-	}
-	return roots, nil
 }

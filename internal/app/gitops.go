@@ -69,9 +69,9 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		// A typo in the catalog must not stop leasing.
 		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
 	}
-	var ca [][]byte
+	var ca func() [][]byte
 	if authority := r.gatewayOptions.Authority; authority != nil {
-		ca = authority.Chain()
+		ca = authority.Chain
 	}
 	return console.New(console.Options{
 		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,

@@ -38,7 +38,7 @@ type leaseSettings struct {
 func (s *leaseSettings) addFlags(f *pflag.FlagSet) {
 	s.fileGiven = func() bool { return f.Changed(flagLeases) }
 	f.StringVar(&s.file, flagLeases, "fairlead-leases.db", "`file` that stores leases, sessions and cooldowns for a single replica")
-	f.StringVar(&s.postgresFile, flagLeasesPostgres, "", "`file` containing a PostgreSQL connection string; replaces --leases and allows multiple replicas")
+	f.StringVar(&s.postgresFile, flagLeasesPostgres, "", "`file` containing a PostgreSQL connection string, read for each connection; replaces --leases and allows multiple replicas")
 	f.StringVar(&s.advertiseURL, flagAdvertiseURL, "", "`URL` at which the other replicas reach this one; required with --"+flagLeasesPostgres)
 	f.DurationVar(&s.leaderLease, "leases-leader-lease", postgres.DefaultLeaderLease, "`duration` after which another replica replaces a silent leader; raise it for a slow or distant database")
 }
@@ -107,7 +107,10 @@ func (s *leaseSettings) openStore(log *slog.Logger) (lease.Place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the connection string (--%s): %w", flagLeasesPostgres, err)
 	}
-	store, err := postgres.New(postgres.Options{DSN: strings.TrimSpace(string(dsn)), URL: strings.TrimSuffix(s.advertiseURL, "/"), LeaderLease: s.leaderLease})
+	store, err := postgres.New(postgres.Options{
+		DSN: strings.TrimSpace(string(dsn)), DSNFile: s.postgresFile,
+		URL: strings.TrimSuffix(s.advertiseURL, "/"), LeaderLease: s.leaderLease,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("--%s %s: %w", flagLeasesPostgres, s.postgresFile, err)
 	}

@@ -17,7 +17,6 @@ import (
 
 	"example.com/fairlead/activities/pool"
 	"example.com/fairlead/activities/provider"
-	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/starter"
@@ -40,7 +39,7 @@ func (r *runner) managePools(work *worker.Options) error {
 
 	o.LinkKeyFile = r.linkKeyFile()
 	if r.leaseAPI.URL != "" {
-		if o.API, err = apiclient.New(apiclient.Options{URL: r.leaseAPI.URL, TokenFile: r.leaseAPI.TokenFile, Patience: -1}); err != nil {
+		if o.API, err = r.leaseClient(); err != nil {
 			return cmp.Or(r.leaseAPI.Check(), err) // prefer the error from Check, which names the flag
 		}
 	}

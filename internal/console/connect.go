@@ -57,7 +57,11 @@ func downloadCA(r *request) error {
 }
 
 func (c *console) gatewayCA() (ca []byte) {
-	for _, certificate := range c.GatewayCA {
+	if c.GatewayCA == nil {
+		return nil
+	}
+
+	for _, certificate := range c.GatewayCA() {
 		ca = append(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate})...)
 	}
 	return ca

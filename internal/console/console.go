@@ -42,9 +42,9 @@ type Options struct {
 	ClusterName string
 	// TemporalUI links workflows. Its zero value hides the links.
 	TemporalUI temporalui.UI
-	// Local is true if this process also runs the gateway. GatewayCA is then the chain of its CA, in DER.
+	// Local is true if this process also runs the gateway. GatewayCA then returns the chain of its CA, in DER.
 	Local     bool
-	GatewayCA [][]byte
+	GatewayCA func() [][]byte
 	// NoProxies hides the pages of an installation that manages only add-ons.
 	NoProxies bool
 	// LastRun returns the workflow and run that an object's Workflow button opens. It is required with TemporalUI.

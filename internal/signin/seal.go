@@ -32,8 +32,8 @@ type envelope[T any] struct {
 // newSealer derives the encryption key from the session key, the issuer and the client ID. Changing the issuer or
 // client thus invalidates existing sessions. That is intended: a session holds the user's group names, which could
 // mean something else to the new issuer or client.
-func newSealer(c Config) (sealer, error) {
-	key, err := hkdf.Key(sha256.New, c.SessionKey, nil, c.Issuer+" "+c.ClientID, sha256.Size)
+func newSealer(c *Config, sessionKey []byte) (sealer, error) {
+	key, err := hkdf.Key(sha256.New, sessionKey, nil, c.Issuer+" "+c.ClientID, sha256.Size)
 	if err != nil {
 		return sealer{}, err
 	}

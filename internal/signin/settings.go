@@ -2,13 +2,11 @@ package signin
 
 import (
 	"bytes"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -18,6 +16,7 @@ import (
 
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/reload"
 )
 
 const (
@@ -49,18 +48,23 @@ func (s *Settings) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.caFile, "oidc-ca-file", "", "`file` of PEM certificates to trust for the provider, besides the system roots")
 }
 
-// Open validates the settings and returns a Client, or nil if single sign-on is not configured.
+// Open validates the settings and returns a Client, or nil if single sign-on is not configured. It does not
+// contact the provider, so that a provider outage cannot keep the API from starting.
 func (s *Settings) Open(states *States, now func() time.Time) (*Client, error) {
 	unset := Settings{config: Config{GroupsClaim: defaultGroupsClaim, SessionTTL: defaultSessionTTL}}
 	if reflect.DeepEqual(*s, unset) || reflect.ValueOf(*s).IsZero() {
 		return nil, nil
 	}
-	c := s.config
-	c.States, c.Now = states, now
-	if err := errors.Join(s.check(), s.readGroups(&c), s.readSecrets(&c), s.readCA(&c)); err != nil {
+
+	c := &Client{config: s.config, secret: func() string { return "" }}
+	c.config.States = states
+	c.config.Now = now
+
+	if err := errors.Join(s.check(), s.readGroups(&c.config), s.openSessionKey(c), s.openClientSecret(c), s.openCA(&c.config)); err != nil {
 		return nil, err
 	}
-	return New(c)
+
+	return c, nil
 }
 
 func (s *Settings) check() error {
@@ -111,47 +115,59 @@ func (s *Settings) readGroups(c *Config) error {
 	return nil
 }
 
-func (s *Settings) readSecrets(c *Config) (err error) {
-	if c.SessionKey, err = readTrimmed(s.sessionKeyFile); err != nil {
-		return fmt.Errorf("--oidc-session-key-file: %w", err)
+func (s *Settings) openSessionKey(c *Client) (err error) {
+	tooShort := fmt.Errorf("--oidc-session-key-file must name a file of at least %d bytes; create it with `openssl rand -hex 32`", minSessionKey)
+	if s.sessionKeyFile == "" {
+		return tooShort
 	}
-	if len(c.SessionKey) < minSessionKey {
-		return fmt.Errorf("--oidc-session-key-file must name a file of at least %d bytes; create it with `openssl rand -hex 32`", minSessionKey)
-	}
-	secret, err := readTrimmed(s.clientSecretFile)
-	if c.ClientSecret = string(secret); err != nil {
-		return fmt.Errorf("--oidc-client-secret-file: %w", err)
-	}
-	return nil
+
+	c.sealer, err = reload.Credential("--oidc-session-key-file", s.sessionKeyFile, func(key []byte) (sealer, error) {
+		if len(trim(key)) < minSessionKey {
+			return sealer{}, tooShort
+		}
+
+		return newSealer(&c.config, trim(key))
+	})
+
+	return err
 }
 
-func (s *Settings) readCA(c *Config) error {
-	if c.HTTP = (&http.Client{Timeout: providerTimeout}); s.caFile == "" {
+func (s *Settings) openClientSecret(c *Client) (err error) {
+	if s.clientSecretFile == "" {
 		return nil
 	}
-	bundle, err := readTrimmed(s.caFile)
-	if err != nil {
-		return fmt.Errorf("--oidc-ca-file: %w", err)
-	}
-	roots, err := x509.SystemCertPool()
-	if err != nil {
-		roots = x509.NewCertPool()
-	}
-	if !roots.AppendCertsFromPEM(bundle) {
-		return errors.New("--oidc-ca-file contains no PEM certificate")
-	}
-	c.HTTP.Transport = &http.Transport{
-		Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
-	}
-	return nil
+
+	// A file that is empty from the start means a public client. One that becomes empty is being written.
+	var secret string
+
+	c.secret, err = reload.Credential("--oidc-client-secret-file", s.clientSecretFile, func(content []byte) (string, error) {
+		if secret != "" && len(trim(content)) == 0 {
+			return "", errors.New("it is empty")
+		}
+
+		secret = string(trim(content))
+
+		return secret, nil
+	})
+
+	return err
 }
 
-// readTrimmed returns the content of a file without a byte order mark or surrounding whitespace. It returns nil
-// if path is empty.
-func readTrimmed(path string) ([]byte, error) {
-	if path == "" {
-		return nil, nil
+func (s *Settings) openCA(c *Config) error {
+	c.HTTP = &http.Client{Timeout: providerTimeout}
+	if s.caFile == "" {
+		return nil
 	}
-	content, err := os.ReadFile(path) // #nosec G304 -- named by a flag
-	return bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff"))), err
+
+	roots, err := reload.Credential("--oidc-ca-file", s.caFile, func(bundle []byte) (*x509.CertPool, error) {
+		return reload.SystemRootsWith(trim(bundle))
+	})
+	c.HTTP.Transport = reload.Transport(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}, roots)
+
+	return err
+}
+
+// trim removes a byte order mark and surrounding whitespace.
+func trim(content []byte) []byte {
+	return bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff")))
 }

@@ -39,9 +39,7 @@ var (
 // Config describes the client that is registered at the provider.
 type Config struct {
 	Issuer, ClientID string
-	// ClientSecret is empty for a public client.
-	ClientSecret string // #nosec G117 -- never serialized
-	RedirectURL  string
+	RedirectURL      string
 	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
 	// provider supports it.
 	Scopes []string
@@ -50,9 +48,7 @@ type Config struct {
 	// the provider marks as unverified is skipped.
 	NameClaim, GroupsClaim string
 	// Groups maps a group to what its members may do.
-	Groups map[string][]Grant
-	// SessionKey is random, secret and the same on all replicas.
-	SessionKey []byte
+	Groups     map[string][]Grant
 	SessionTTL time.Duration
 	States     *States
 	HTTP       *http.Client
@@ -67,8 +63,11 @@ type Grant struct {
 
 // Client runs the flow. It is safe for concurrent use.
 type Client struct {
-	config   Config
-	sealer   sealer
+	config Config
+	// sealer uses the current session key, which is the same on all replicas.
+	sealer func() sealer
+	// secret returns the current client secret, which is empty for a public client.
+	secret   func() string
 	provider atomic.Pointer[oidc.Provider]
 }
 
@@ -100,13 +99,6 @@ type pendingAttempt struct {
 	GuessedGroups bool
 }
 
-// New returns a Client. It does not contact the provider, so that a provider outage cannot keep the API from
-// starting.
-func New(c Config) (*Client, error) {
-	s, err := newSealer(c)
-	return &Client{config: c, sealer: s}, err
-}
-
 // RedirectURL returns the console URL to which the provider sends the browser after a sign-in.
 func (c *Client) RedirectURL() string { return c.config.RedirectURL }
 
@@ -128,13 +120,13 @@ func (c *Client) start(ctx context.Context, next string, guessGroups bool) (Atte
 	if p.GuessedGroups {
 		config.Scopes = append(config.Scopes, "groups")
 	}
-	sealed, err := seal(c.sealer, purposeAttempt, p, AttemptTTL)
+	sealed, err := seal(c.sealer(), purposeAttempt, p, AttemptTTL)
 	return Attempt{config.AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
 }
 
 // Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
 func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (Result, error) {
-	p, ok := unseal[pendingAttempt](c.sealer, purposeAttempt, sealed)
+	p, ok := unseal[pendingAttempt](c.sealer(), purposeAttempt, sealed)
 	if !ok || p.State != query.Get("state") {
 		return Result{}, ErrStale
 	}
@@ -160,14 +152,14 @@ func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (R
 	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
 		return Result{}, err
 	}
-	token, err := seal(c.sealer, purposeSession, who, c.config.SessionTTL)
+	token, err := seal(c.sealer(), purposeSession, who, c.config.SessionTTL)
 	return Result{Name: who.Name, Token: token, TTL: c.config.SessionTTL, Next: p.Next}, err
 }
 
 // Session returns the person that a token belongs to, and their scopes under the current Config.Groups. ok is
 // false if the token is invalid or has expired, or if none of the person's groups has a scope.
 func (c *Client) Session(token string) (name string, scopes []server.Scope, ok bool) {
-	who, _ := unseal[person](c.sealer, purposeSession, token)
+	who, _ := unseal[person](c.sealer(), purposeSession, token)
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
 			scopes = append(scopes, grant.Scope)
@@ -183,7 +175,7 @@ var _ extension.SessionLimits = (*Client)(nil)
 // scopes. Scopes are kept apart, so that a group that reads everywhere does not widen another that crawls in one
 // namespace.
 func (c *Client) Limits(token string) (subject string, limits team.Limits, ok bool) {
-	who, ok := unseal[person](c.sealer, purposeSession, token)
+	who, ok := unseal[person](c.sealer(), purposeSession, token)
 	limits = team.Limits{}
 	for _, group := range who.Groups {
 		for _, grant := range c.config.Groups[group] {
@@ -226,11 +218,11 @@ func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
 		scopes = []string{"profile", "email"}
 	}
 	endpoint := provider.Endpoint()
-	if c.config.ClientSecret == "" {
+	if c.secret() == "" {
 		endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
 	return &oauth2.Config{
-		ClientID: c.config.ClientID, ClientSecret: c.config.ClientSecret, Endpoint: endpoint, RedirectURL: c.config.RedirectURL,
+		ClientID: c.config.ClientID, ClientSecret: c.secret(), Endpoint: endpoint, RedirectURL: c.config.RedirectURL,
 		Scopes: append([]string{oidc.ScopeOpenID}, slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == oidc.ScopeOpenID })...),
 	}
 }

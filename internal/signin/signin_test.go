@@ -36,6 +36,7 @@ func TestSignIn(t *testing.T) {
 		"groups are limited to namespaces":      w.groupsAreLimited,
 		"a refused groups scope is dropped":     w.retriesWithoutGroupsScope,
 		"a state is used once":                  w.replays,
+		"secrets are reloaded":                  w.reloadsSecrets,
 		"a session ends":                        w.sessionExpiry,
 		"approvals and commits name the person": w.attributesChanges,
 		"tokens work without the provider":      w.tokensKeepWorking,

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -84,7 +86,7 @@ func sessionSettings(o Options) map[string]string {
 func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) + "ms" }
 
 func (p *Place) connect(ctx context.Context) (*pgx.Conn, error) {
-	conn, err := pgx.ConnectConfig(ctx, p.config)
+	conn, err := p.dial(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w: check that the server runs, and the connection string", databaseLabel, connectCause(err))
 	}
@@ -95,6 +97,45 @@ func (p *Place) connect(ctx context.Context) (*pgx.Conn, error) {
 		return nil, fmt.Errorf("configure the session in %s: %w", databaseLabel, err)
 	}
 	return conn, nil
+}
+
+// dial connects with the current connection string. If a new one fails, dial tries the previous one, because a Secret
+// may be updated before the database is.
+func (p *Place) dial(ctx context.Context) (conn *pgx.Conn, err error) {
+	previous := p.config.Load()
+
+	config, err := p.reread()
+	if err == nil {
+		conn, err = pgx.ConnectConfig(ctx, config)
+	}
+
+	switch {
+	case err == nil:
+		p.config.Store(config)
+
+		return conn, nil
+	case config != nil && config.ConnString() == previous.ConnString():
+		return nil, err
+	}
+
+	slog.WarnContext(ctx, "cannot use the new connection string of "+databaseLabel+"; trying the previous one", "error", connectCause(err))
+
+	return pgx.ConnectConfig(ctx, previous)
+}
+
+// reread reads the connection string and the files that it names, such as sslrootcert and passfile.
+func (p *Place) reread() (*pgx.ConnConfig, error) {
+	o := p.options
+	if o.DSNFile != "" {
+		dsn, err := os.ReadFile(o.DSNFile)
+		if err != nil {
+			return nil, err
+		}
+
+		o.DSN = string(dsn)
+	}
+
+	return parse(o, p.holder)
 }
 
 // connectCause strips pgx's connection string prefix from err and merges the duplicate errors of attempts with

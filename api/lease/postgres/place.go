@@ -8,6 +8,7 @@ import (
 	"fmt"
 	mathrand "math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -34,6 +35,8 @@ const (
 type Options struct {
 	// DSN is the connection string, with its password; see pgx.ParseConfig.
 	DSN string
+	// DSNFile, if set, holds later versions of DSN. It is read for each new connection.
+	DSNFile string
 	// URL is where the other replicas reach this one while it is the leader.
 	URL string
 	// Clock times the leader lease. Only its monotonic reading is used.
@@ -67,7 +70,8 @@ func (o Options) frozenAfter() time.Duration { return 2 * o.LeaderLease }
 // Place implements lease.Place: it stores the journal in PostgreSQL and elects the leader, which is the only
 // replica that writes the journal.
 type Place struct {
-	config  *pgx.ConnConfig
+	// config is the configuration of the last successful connection, or else the initial one.
+	config  atomic.Pointer[pgx.ConnConfig]
 	options Options
 	// holder identifies this process in the leader row. It is random.
 	holder string
@@ -97,8 +101,8 @@ func New(o Options) (*Place, error) {
 		o.Jitter = mathrand.Float64 // #nosec G404 -- jitter needs no secure source
 	}
 	p := &Place{options: o, holder: rand.Text()}
-	var err error
-	p.config, err = parse(o, p.holder)
+	config, err := parse(o, p.holder)
+	p.config.Store(config)
 	return p, err
 }
 

@@ -200,7 +200,7 @@ func (o *restoreOptions) restoreFiles(cmd *cobra.Command, p *filePlan) error {
 		return err
 	}
 
-	printLine(cmd, "Restored %s. Restart the server when this command ends, so that the CA and the receivers take effect.", names(p.write))
+	printLine(cmd, "Restored %s. Restart the server when this command ends, so that the receivers take effect.", names(p.write))
 	// An unusable API does not stop the restore of the objects. The steps that need it report it.
 	_ = wait.PollUntilContextTimeout(cmd.Context(), reload.Interval/4, 5*reload.Interval, true, func(context.Context) (bool, error) {
 		return nil == o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) error {

@@ -36,7 +36,7 @@ type Certificate struct {
 var (
 	GatewayCA = Certificate{
 		Name: "gateway-ca", What: "the gateway's CA", Effect: "clients reject intercepted HTTPS",
-		Remedy: "replace the files of --gateway-ca-cert and --gateway-ca-key, make the clients trust the new CA, and restart the gateways",
+		Remedy: "replace the files of --gateway-ca-cert and --gateway-ca-key, and make the clients trust the new CA",
 	}
 	GatewayTLS = Certificate{
 		Name: "gateway-tls", What: "the gateway's TLS certificate", Effect: "clients cannot connect to the gateway",

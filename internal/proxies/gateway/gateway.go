@@ -72,6 +72,9 @@ type Options struct {
 	TargetRoots *x509.CertPool
 	// Networks holds the logins, by source address, for clients that send no credentials.
 	Networks Networks
+	// CurrentTargetRoots and CurrentNetworks, if set, take the place of those two fields, for files that can change.
+	CurrentTargetRoots func() *x509.CertPool
+	CurrentNetworks    func() Networks
 	// Statistics sends traffic counts to the API.
 	Statistics bool
 	// AccessLog, if set, gets a line for each tunnel and for each attempt to send a request through a proxy.
@@ -122,7 +125,7 @@ func New(o Options) (*Gateway, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots, Dial: o.Dial})
+	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots, CurrentTargetRoots: o.CurrentTargetRoots, Dial: o.Dial})
 	o.HedgeAfter = min(cmp.Or(o.HedgeAfter, defaultHedgeAfter), o.IdleTimeout/3)
 	g := &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, goroutines: warm.NewPool(), peers: map[*peer]struct{}{}}
 	g.pacing.own = pacer

@@ -32,6 +32,9 @@ var (
 
 // login is a client's token with the options in its user name.
 type login struct {
+	// fromNetwork is true for a login of the clients file.
+	fromNetwork bool
+
 	token, session string
 	intercept      bool
 	selection      *slots.Selection
@@ -65,7 +68,7 @@ func (p *peer) authenticate() (err error) {
 // client's network.
 func (p *peer) loginOf(user, token string) (*login, error) {
 	if token == "" {
-		if l := p.options.Networks.find(p.tcp.RemoteAddr()); l != nil {
+		if l := p.networkLogin(); l != nil {
 			return l, nil
 		}
 	}

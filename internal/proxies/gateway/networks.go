@@ -92,7 +92,32 @@ func (e networkEntry) network(dir string) (network, error) {
 	} else if err != nil {
 		return network{}, errors.New("the token is empty or has several lines")
 	}
+
+	l.fromNetwork = true
+
 	return network{prefix.Masked(), l}, nil
+}
+
+// networkLogin returns the current login of the client's network, or nil.
+func (p *peer) networkLogin() *login {
+	if p.options.CurrentNetworks != nil {
+		return p.options.CurrentNetworks().find(p.tcp.RemoteAddr())
+	}
+
+	return p.options.Networks.find(p.tcp.RemoteAddr())
+}
+
+// refreshNetworkLogin applies a changed clients file to an open connection. It returns false if the client's network
+// has been removed.
+func (p *peer) refreshNetworkLogin() bool {
+	if p.login == nil || !p.login.fromNetwork {
+		return true
+	}
+
+	current := p.networkLogin()
+	p.login = cmp.Or(current, p.login)
+
+	return current != nil
 }
 
 // find returns the login of the smallest network that contains a TCP address, or nil.

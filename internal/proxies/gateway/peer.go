@@ -119,6 +119,8 @@ func (p *peer) handle(ctx context.Context) bool {
 	p.restoreLogin()
 
 	switch {
+	case !p.refreshNetworkLogin():
+		return false // the client's next connection gets a 407
 	case p.asksFor(PathCA):
 		return p.serveCA(ctx)
 	case p.asksFor(PathRun):

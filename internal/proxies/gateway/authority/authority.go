@@ -33,7 +33,14 @@ const (
 
 // Authority issues and caches certificates signed by a CA. It is safe for concurrent use.
 type Authority struct {
+	current func() *issuer
+}
+
+// issuer is one version of the CA, with the certificates that it has signed.
+type issuer struct {
 	ca tls.Certificate
+	// presented follows each leaf in a handshake.
+	presented [][]byte
 	// key is shared by all leaves, since generating one per host adds cost and no protection.
 	key *ecdsa.PrivateKey
 
@@ -48,6 +55,12 @@ type leaf struct {
 
 // Load reads a CA from PEM files. In certFile, the CA's certificate may be followed by those of its issuers.
 func Load(certFile, keyFile string) (*Authority, error) {
+	only, err := loadIssuer(certFile, keyFile)
+
+	return &Authority{func() *issuer { return only }}, err
+}
+
+func loadIssuer(certFile, keyFile string) (*issuer, error) {
 	ca, err := tls.LoadX509KeyPair(certFile, keyFile)
 	switch {
 	case err != nil:
@@ -58,7 +71,7 @@ func Load(certFile, keyFile string) (*Authority, error) {
 		return nil, fmt.Errorf("%s expired on %s", certFile, ca.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	return &Authority{ca: ca, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
+	return &issuer{ca: ca, presented: ca.Certificate, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
 }
 
 // Ensure creates a self-signed CA that does not expire, unless certFile exists.
@@ -82,6 +95,10 @@ func Ensure(certFile, keyFile string) error {
 
 // Certificate returns a certificate for a host name or IP address.
 func (a *Authority) Certificate(host string) (*tls.Certificate, error) {
+	return a.current().certificate(host)
+}
+
+func (a *issuer) certificate(host string) (*tls.Certificate, error) {
 	a.mu.Lock()
 	cached, ok := a.leaves.Get(host)
 	a.mu.Unlock()
@@ -104,7 +121,7 @@ func (a *Authority) Certificate(host string) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("issue a certificate for %s: %w", host, err)
 	}
-	certificate := &tls.Certificate{Certificate: append([][]byte{der}, a.ca.Certificate...), PrivateKey: a.key}
+	certificate := &tls.Certificate{Certificate: append([][]byte{der}, a.presented...), PrivateKey: a.key}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.leaves.Set(host, leaf{certificate, now})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/expiry"
+	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/traffic"
 )
@@ -105,7 +106,7 @@ func newAPI(o Options) (*api, error) {
 	}
 	transport := o.Transport
 	if transport == nil {
-		transport = &http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second}
+		transport = reload.APITransport(&http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second})
 	}
 	return &api{base: strings.TrimRight(base, "/"), sendsTraffic: o.Traffic != nil, certificates: o.Certificates, grace: fmt.Sprint(seconds(o.Grace)), client: &http.Client{
 		Transport: transport,

@@ -58,7 +58,13 @@ func (p *Pool) buildChain(name string, certificates []*x509.Certificate) ([]*x50
 	for _, c := range certificates[1:] {
 		intermediates.AddCert(c)
 	}
-	chains, err := certificates[0].Verify(x509.VerifyOptions{DNSName: name, Roots: p.options.TargetRoots, Intermediates: intermediates})
+
+	roots := p.options.TargetRoots
+	if p.options.CurrentTargetRoots != nil {
+		roots = p.options.CurrentTargetRoots()
+	}
+
+	chains, err := certificates[0].Verify(x509.VerifyOptions{DNSName: name, Roots: roots, Intermediates: intermediates})
 	if err != nil {
 		return nil, err
 	}

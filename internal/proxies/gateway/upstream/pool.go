@@ -33,6 +33,8 @@ type Options struct {
 	IdleTimeout time.Duration
 	// TargetRoots verifies targets. Nil uses the system's roots.
 	TargetRoots *x509.CertPool
+	// CurrentTargetRoots, if set, takes the place of TargetRoots. It is called for each handshake.
+	CurrentTargetRoots func() *x509.CertPool
 	// Dial, if set, replaces the network. It must return an http1.Socket.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
