@@ -282,6 +282,7 @@ func (p *prober) writeOverrides(ctx context.Context, listed []probedProxy) error
 func (p *prober) override(item probedProxy) (want *probestate.Result, changed bool) {
 	_, annotated := item.proxy.Annotations[probestate.AnnotationResult]
 	inEffect := item.target.Published.Overridden
+
 	r, ok := p.latest(item)
 	if !ok {
 		// This replica has not probed the Proxy yet. The previously elected replica may have left an

@@ -20,8 +20,10 @@ import (
 
 const (
 	reasonTerminating = "Terminating"
-	// rewatchAfter is the pause before a watch is restarted. forbiddenPause is added if a permission is missing.
-	rewatchAfter, forbiddenPause = time.Second, time.Minute
+	// rewatchAfter is the pause before a watch is restarted.
+	rewatchAfter = time.Second
+	// forbiddenPause is added if a permission is missing.
+	forbiddenPause = time.Minute
 )
 
 // terminations withdraws the proxies whose instance someone else is deleting, as in a node drain. Such an instance

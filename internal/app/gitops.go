@@ -69,6 +69,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		// A typo in the catalog must not stop leasing.
 		r.log.Error("the catalog is unavailable until --catalog is fixed", "error", err)
 	}
+
 	var ca func() [][]byte
 	if authority := r.gatewayOptions.Authority; authority != nil {
 		ca = authority.Chain

@@ -107,6 +107,7 @@ func (s *leaseSettings) openStore(log *slog.Logger) (lease.Place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the connection string (--%s): %w", flagLeasesPostgres, err)
 	}
+
 	store, err := postgres.New(postgres.Options{
 		DSN: strings.TrimSpace(string(dsn)), DSNFile: s.postgresFile,
 		URL: strings.TrimSuffix(s.advertiseURL, "/"), LeaderLease: s.leaderLease,

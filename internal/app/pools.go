@@ -39,7 +39,8 @@ func (r *runner) managePools(work *worker.Options) error {
 
 	o.LinkKeyFile = r.linkKeyFile()
 	if r.leaseAPI.URL != "" {
-		if o.API, err = r.leaseClient(); err != nil {
+		o.API, err = r.leaseClient()
+		if err != nil {
 			return cmp.Or(r.leaseAPI.Check(), err) // prefer the error from Check, which names the flag
 		}
 	}

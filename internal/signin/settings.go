@@ -2,7 +2,6 @@ package signin
 
 import (
 	"bytes"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -116,17 +115,17 @@ func (s *Settings) readGroups(c *Config) error {
 }
 
 func (s *Settings) openSessionKey(c *Client) (err error) {
-	tooShort := fmt.Errorf("--oidc-session-key-file must name a file of at least %d bytes; create it with `openssl rand -hex 32`", minSessionKey)
+	tooShort := fmt.Errorf("the key needs at least %d bytes; create it with `openssl rand -hex 32`", minSessionKey)
 	if s.sessionKeyFile == "" {
-		return tooShort
+		return fmt.Errorf("--oidc-session-key-file: %w", tooShort)
 	}
 
-	c.sealer, err = reload.Credential("--oidc-session-key-file", s.sessionKeyFile, func(key []byte) (sealer, error) {
-		if len(trim(key)) < minSessionKey {
+	c.sealer, err = openFile("--oidc-session-key-file", s.sessionKeyFile, func(key []byte) (sealer, error) {
+		if len(key) < minSessionKey {
 			return sealer{}, tooShort
 		}
 
-		return newSealer(&c.config, trim(key))
+		return newSealer(&c.config, key)
 	})
 
 	return err
@@ -140,12 +139,12 @@ func (s *Settings) openClientSecret(c *Client) (err error) {
 	// A file that is empty from the start means a public client. One that becomes empty is being written.
 	var secret string
 
-	c.secret, err = reload.Credential("--oidc-client-secret-file", s.clientSecretFile, func(content []byte) (string, error) {
-		if secret != "" && len(trim(content)) == 0 {
+	c.secret, err = openFile("--oidc-client-secret-file", s.clientSecretFile, func(content []byte) (string, error) {
+		if secret != "" && len(content) == 0 {
 			return "", errors.New("it is empty")
 		}
 
-		secret = string(trim(content))
+		secret = string(content)
 
 		return secret, nil
 	})
@@ -155,19 +154,26 @@ func (s *Settings) openClientSecret(c *Client) (err error) {
 
 func (s *Settings) openCA(c *Config) error {
 	c.HTTP = &http.Client{Timeout: providerTimeout}
+
 	if s.caFile == "" {
 		return nil
 	}
 
-	roots, err := reload.Credential("--oidc-ca-file", s.caFile, func(bundle []byte) (*x509.CertPool, error) {
-		return reload.SystemRootsWith(trim(bundle))
-	})
+	roots, err := openFile("--oidc-ca-file", s.caFile, reload.SystemRootsWith)
 	c.HTTP.Transport = reload.Transport(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}, roots)
 
 	return err
 }
 
-// trim removes a byte order mark and surrounding whitespace.
-func trim(content []byte) []byte {
-	return bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff")))
+// openFile opens the file of a flag. It passes each version to parse, without a byte order mark or surrounding
+// whitespace.
+func openFile[T any](flag, path string, parse func([]byte) (T, error)) (func() T, error) {
+	current, err := reload.Credential("sign-in file", path, func(content []byte) (T, error) {
+		return parse(bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff"))))
+	})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", flag, err)
+	}
+
+	return current, nil
 }

@@ -33,11 +33,9 @@ const (
 
 // Authority issues and caches certificates signed by a CA. It is safe for concurrent use.
 type Authority struct {
-	current func() *issuer
-}
+	// reloaded, if set, returns the version that is in effect. The other fields are then unused.
+	reloaded func() *Authority
 
-// issuer is one version of the CA, with the certificates that it has signed.
-type issuer struct {
 	ca tls.Certificate
 	// presented follows each leaf in a handshake.
 	presented [][]byte
@@ -55,12 +53,6 @@ type leaf struct {
 
 // Load reads a CA from PEM files. In certFile, the CA's certificate may be followed by those of its issuers.
 func Load(certFile, keyFile string) (*Authority, error) {
-	only, err := loadIssuer(certFile, keyFile)
-
-	return &Authority{func() *issuer { return only }}, err
-}
-
-func loadIssuer(certFile, keyFile string) (*issuer, error) {
 	ca, err := tls.LoadX509KeyPair(certFile, keyFile)
 	switch {
 	case err != nil:
@@ -71,7 +63,8 @@ func loadIssuer(certFile, keyFile string) (*issuer, error) {
 		return nil, fmt.Errorf("%s expired on %s", certFile, ca.Leaf.NotAfter.Format(time.DateOnly))
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	return &issuer{ca: ca, presented: ca.Certificate, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
+
+	return &Authority{ca: ca, presented: ca.Certificate, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
 }
 
 // Ensure creates a self-signed CA that does not expire, unless certFile exists.
@@ -95,10 +88,10 @@ func Ensure(certFile, keyFile string) error {
 
 // Certificate returns a certificate for a host name or IP address.
 func (a *Authority) Certificate(host string) (*tls.Certificate, error) {
-	return a.current().certificate(host)
-}
+	if a.reloaded != nil {
+		return a.reloaded().Certificate(host)
+	}
 
-func (a *issuer) certificate(host string) (*tls.Certificate, error) {
 	a.mu.Lock()
 	cached, ok := a.leaves.Get(host)
 	a.mu.Unlock()

@@ -14,10 +14,10 @@ import (
 
 // Open is like Load, but reloads the files when they change.
 func Open(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*Authority, error) {
-	var previous *issuer
+	var previous *Authority
 
-	files, err := reload.OpenFiles("gateway CA", certFile, keyFile, func(certFile, keyFile string) (*issuer, error) {
-		next, err := loadIssuer(certFile, keyFile)
+	files, err := reload.OpenFiles("gateway CA", certFile, keyFile, func(certFile, keyFile string) (*Authority, error) {
+		next, err := Load(certFile, keyFile)
 		if err != nil {
 			return nil, err
 		}
@@ -28,14 +28,14 @@ func Open(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*Au
 		return next, nil
 	}, log, c)
 
-	return &Authority{files.Current}, err
+	return &Authority{reloaded: files.Current}, err
 }
 
 // crossSign has the previous CA, which may be nil, certify a new root. A running crawler, which read its CA bundle
 // at its start, then accepts the new certificates too.
 //
 // An intermediate CA retains its own chain, because OpenSSL tries only one of the paths that a server presents.
-func (a *issuer) crossSign(previous *issuer) {
+func (a *Authority) crossSign(previous *Authority) {
 	isRoot := bytes.Equal(a.ca.Leaf.RawIssuer, a.ca.Leaf.RawSubject)
 	if previous == nil || !isRoot || previous.ca.Leaf.MaxPathLenZero || time.Now().After(previous.ca.Leaf.NotAfter) {
 		return
