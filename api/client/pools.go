@@ -12,6 +12,8 @@ import (
 type Pool struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
+	// UID is that of the Kubernetes object.
+	UID string `json:"uid,omitempty"`
 	// Provider is set if the pool runs its own proxies. List is set if the pool gets them from a proxy list.
 	Provider   string    `json:"provider,omitempty"`
 	List       *PoolList `json:"list,omitempty"`
@@ -117,6 +119,17 @@ func (c *Client) Pools(ctx context.Context) ([]Pool, error) {
 		return nil, fmt.Errorf("list pools: %w", err)
 	}
 	return list.Pools, nil
+}
+
+// ImportNamespace returns the namespace in which the API creates pools by default, or "" if the caller may not read it.
+func (c *Client) ImportNamespace(ctx context.Context) (string, error) {
+	var list struct {
+		ImportNamespace string `json:"importNamespace"`
+	}
+
+	err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/pools"}, &list)
+
+	return list.ImportNamespace, err
 }
 
 // ScalePool sets the replicas of a pool. It requires the operator scope.

@@ -1080,7 +1080,8 @@ paths:
               schema:
                 type: object
                 properties:
-                  url: {type: string, description: "The proxy URL without a login, for the host in the request. Absent if the gateway is a separate process."}
+                  url: {type: string, description: "The proxy URL without a login, for the host in the request. For a separate gateway, the API's --gateway-url, if any."}
+                  opaque: {type: boolean, description: The gateway is known to have no CA for interception.}
                   reachesLoopback: {type: boolean, description: "One of the caller's proxies, in the given pools, fetches from the loopback interface of the server's machine."}
                   reachesPrivate: {type: boolean, description: "All the caller's proxies in those pools have private addresses."}
         default: {$ref: "#/components/responses/Problem"}
@@ -1468,6 +1469,7 @@ components:
       type: object
       required: [namespace, name, desired, ready, updated, draining]
       properties:
+        uid: {type: string, description: The UID of the ProxyPool.}
         namespace: {type: string}
         name: {type: string}
         provider: {type: string}

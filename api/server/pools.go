@@ -13,6 +13,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/poolapi"
 	"example.com/fairlead/internal/pkg/team"
@@ -36,6 +37,12 @@ type Pools struct {
 	// LinkKeyFile holds the key with which an import approves a download link for the workers. It is created if it is
 	// missing. If it is "", only the workers' list of hosts allows a download.
 	LinkKeyFile string
+}
+
+// Direct returns a client for one command, whose pool methods run in this process with the permissions of p.Client.
+// p may have at most one namespace. Without an API, imported links are not approved.
+func (p *Pools) Direct(ctx context.Context) (*api.Client, error) {
+	return poolapi.Routes{Client: p.Client, Namespaces: p.Namespaces, ImportNamespace: p.ImportNamespace, CheckProvider: p.CheckProvider}.Direct(ctx)
 }
 
 // poolRoutes gives the pool routes their dependencies.

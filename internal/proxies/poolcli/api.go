@@ -18,7 +18,7 @@ import (
 const apiRetry = 2 * time.Second
 
 func listCommand() *cobra.Command {
-	c, output := &cli.Connection{Patience: apiRetry}, cli.Text
+	c, output := newAccess(), cli.Text
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},
@@ -26,7 +26,7 @@ func listCommand() *cobra.Command {
 		Example: `  fairlead pool ls
   fairlead pool ls -o json`,
 		Args: cobra.NoArgs,
-		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
 			if err := output.Check(cli.Text, cli.JSON); err != nil {
 				return err
 			}
@@ -46,7 +46,7 @@ func listCommand() *cobra.Command {
 			return err
 		}),
 	}
-	c.AddFlags(cmd.Flags())
+	c.addFlags(cmd)
 	output.AddFlag(cmd.Flags(), cli.Text, cli.JSON)
 	return cmd
 }
@@ -92,7 +92,7 @@ func poolRow(p client.Pool) []string {
 }
 
 func scaleCommand() *cobra.Command {
-	c := &cli.Connection{Patience: apiRetry}
+	c := newAccess()
 	cmd := &cobra.Command{
 		Use:   "scale [NAMESPACE/]NAME REPLICAS",
 		Short: "Set the number of proxies in a pool",
@@ -100,7 +100,7 @@ func scaleCommand() *cobra.Command {
 that are removed drain first. A pool with a list or with autoscaling cannot be scaled.`,
 		Example: `  fairlead pool scale demo 5`,
 		Args:    cli.Needs(2, "missing pool name", "missing number of replicas"),
-		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			replicas, err := strconv.ParseInt(args[1], 10, 32)
 			if err != nil {
 				return fmt.Errorf("invalid number of replicas %q", args[1])
@@ -119,6 +119,6 @@ that are removed drain first. A pool with a list or with autoscaling cannot be s
 			return err
 		}),
 	}
-	c.AddFlags(cmd.Flags())
+	c.addFlags(cmd)
 	return cmd
 }

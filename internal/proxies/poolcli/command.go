@@ -12,14 +12,11 @@ import (
 
 	"github.com/spf13/cobra"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/cli"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/localserver"
 	"example.com/fairlead/internal/pkg/prompt"
 	"example.com/fairlead/internal/proxies/poolimport"
 	"example.com/fairlead/internal/proxies/probeplan"
@@ -38,7 +35,7 @@ type importer struct {
 
 	// ask prompts for confirmation. It is nil if the import goes ahead without.
 	ask     func() error
-	cluster client.Client
+	cluster *cluster
 	out     io.Writer
 	warn    func(...any)
 }
@@ -52,7 +49,7 @@ func Command() *cobra.Command {
 
 func importCommand() *cobra.Command {
 	i := importer{Import: poolimport.Import{RotatingRemedy: "pass --rotating"}}
-	connection := &cli.Connection{Patience: apiRetry}
+	connection := newAccess()
 	var rotating bool
 	cmd := &cobra.Command{
 		Use:   "import NAME FILE|LINK",
@@ -96,7 +93,7 @@ command imports through the HTTP API.`,
 			if i.link == "" && !i.usesAPI(cmd) {
 				return i.importThroughKubernetes(cmd.Context(), list)
 			}
-			return connection.Runs(func(ctx context.Context, api *apiclient.Client, _ *cobra.Command, _ []string) error {
+			return connection.runs(func(ctx context.Context, api *apiclient.Client, _ *cobra.Command, _ []string) error {
 				return i.importThroughAPI(ctx, api, data)
 			})(cmd, args)
 		},
@@ -104,7 +101,7 @@ command imports through the HTTP API.`,
 	f := cmd.Flags()
 	connection.AddFlags(f)
 	f.StringVar(&i.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, that of a running fairlead server, or ~/.kube/config)")
-	f.StringVarP(&i.Namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's)")
+	f.StringVarP(&i.Namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's; the chart's if only it has the pool, or the API may write only there)")
 	f.StringVar(&i.Scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5")
 	f.StringVar(&i.Format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
 	f.StringVar(&i.Login, "login", "", "`user:password` for the entries that have no login; none removes it")
@@ -159,7 +156,7 @@ func (i *importer) read(source string, stdin io.Reader) (data []byte, list *prox
 }
 
 func (i *importer) importThroughKubernetes(ctx context.Context, list *proxylist.List) error {
-	err := i.connect()
+	err := i.connect(ctx)
 	if err != nil && !i.dryRun {
 		return fmt.Errorf("connect to Kubernetes (--kubeconfig), or pass --api-url: %w", err)
 	}
@@ -285,30 +282,18 @@ func (i *importer) describe(list *proxylist.List) {
 	i.printf("proxies: %d, duplicates: %d, invalid lines: %d", len(list.Entries), list.Duplicates, list.Invalid)
 }
 
-func (i *importer) connect() error {
-	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = localserver.Kubeconfig(i.kubeconfig)
-	overrides := &clientcmd.ConfigOverrides{Timeout: "30s"}
+// connect opens the cluster, and chooses the namespace unless the user has.
+func (i *importer) connect(ctx context.Context) (err error) {
+	timeout := "30s"
 	if i.dryRun {
-		overrides.Timeout = "5s"
+		timeout = "5s"
 	}
-	overrides.Context.Namespace = i.Namespace
-	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
-	config, err := loader.ClientConfig()
-	if err != nil {
-		return err
+
+	i.cluster, err = openCluster(i.kubeconfig, timeout)
+	if err == nil && i.Namespace == "" {
+		i.Namespace, err = i.cluster.namespaceOf(ctx, i.Name)
 	}
-	if i.Namespace, _, err = loader.Namespace(); err != nil {
-		return err
-	}
-	scheme, err := kube.Scheme()
-	if err != nil {
-		return err
-	}
-	// Disable client-side rate limiting. When --timeout is about to expire, the limiter returns an error of its
-	// own, which i.wait would not recognize as a timeout.
-	config.QPS = -1
-	i.cluster, err = client.New(config, client.Options{Scheme: scheme})
+
 	return err
 }
 

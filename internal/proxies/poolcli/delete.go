@@ -20,7 +20,7 @@ type deleter struct {
 }
 
 func deleteCommand() *cobra.Command {
-	c := &cli.Connection{Patience: apiRetry}
+	c := newAccess()
 	d := &deleter{}
 	cmd := &cobra.Command{
 		Use:     "delete [NAMESPACE/]NAME",
@@ -30,10 +30,10 @@ func deleteCommand() *cobra.Command {
 		Example: `  fairlead pool delete vendor --dry-run
   fairlead pool delete vendor --yes`,
 		Args: cli.Needs(1, "missing pool name"),
-		RunE: c.Runs(d.run),
+		RunE: c.runs(d.run),
 	}
 	f := cmd.Flags()
-	c.AddFlags(f)
+	c.addFlags(cmd)
 	f.BoolVarP(&d.yes, "yes", "y", false, "skip the confirmation prompt")
 	f.BoolVar(&d.dryRun, "dry-run", false, "only print what would be deleted")
 	f.DurationVar(&d.timeout, "timeout", 10*time.Minute, "`time` to wait until the pool is gone; 0 does not wait")

@@ -3,12 +3,14 @@ package poolcli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/fairlead/api/cli"
@@ -29,17 +31,24 @@ func (i *importer) usesAPI(cmd *cobra.Command) bool {
 	if cmd.Flags().Changed("api-url") || cmd.Flags().Changed("token-file") {
 		return true
 	}
-	return os.Getenv(cli.EnvURL) != "" && i.kubeconfig == "" && !i.dryRun && i.connect() != nil
+
+	if os.Getenv(cli.EnvURL) == "" || i.kubeconfig != "" || i.dryRun {
+		return false
+	}
+
+	// A pod has a service account, usually without access to pools.
+	c, err := openCluster("", "30s")
+
+	return err != nil || apierrors.IsForbidden(c.getPool(cmd.Context(), cmp.Or(i.Namespace, c.namespace), i.Name))
 }
 
 // importThroughAPI previews the import, and then stores it, with the route that the console uses.
 func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, data []byte) error {
-	i.Namespace = cmp.Or(i.Namespace, metav1.NamespaceDefault)
 	request := client.PoolImport{
 		File: data, Scheme: i.Scheme, Format: i.Format, Attributes: i.Attributes, MaxLeases: i.MaxLeases, Rotating: i.Rotating, ProbeURL: i.ProbeURL, DryRun: true,
 		Link: i.link, RefreshInterval: i.refresh, Add: i.add, Login: i.Login,
 	}
-	preview, err := api.ImportPool(ctx, i.Namespace, i.Name, request)
+	preview, err := i.preview(ctx, api, request)
 	if err != nil {
 		return err
 	}
@@ -81,6 +90,32 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 	unchanged := i.link == "" && preview.Added+preview.Removed == 0
 
 	return i.finish(ctx, preview.Created, i.readinessAfter(api, before.List, unchanged), store)
+}
+
+// preview also chooses the namespace, unless the user has: default if the pool is there or the API may create it there,
+// and otherwise the API's own.
+func (i *importer) preview(ctx context.Context, api *client.Client, request client.PoolImport) (client.PoolImportResult, error) {
+	chosen := i.Namespace != ""
+	i.Namespace = cmp.Or(i.Namespace, metav1.NamespaceDefault)
+
+	result, refused := api.ImportPool(ctx, i.Namespace, i.Name, request)
+	refusal, ok := errors.AsType[*client.Error](refused)
+
+	wrongNamespace := ok && (refusal.Field == "namespace" || isNotPermitted(refusal))
+	if chosen || !wrongNamespace {
+		return result, refused
+	}
+
+	pool, err := i.find(ctx, api)
+	if err != nil || pool.Name != "" {
+		return result, cmp.Or(err, refused)
+	}
+
+	if i.Namespace, err = api.ImportNamespace(ctx); err != nil {
+		return result, err
+	}
+
+	return api.ImportPool(ctx, i.Namespace, i.Name, request)
 }
 
 // readinessAfter reads the readiness from the API, once the pool has read its list again. before is from before the import.

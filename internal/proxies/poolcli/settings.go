@@ -19,7 +19,7 @@ import (
 const none = "none"
 
 func createCommand() *cobra.Command {
-	c := &cli.Connection{Patience: apiRetry}
+	c := newAccess()
 	var pool client.NewPool
 	cmd := &cobra.Command{
 		Use:   "create [NAMESPACE/]NAME --provider PROVIDER",
@@ -29,7 +29,7 @@ fairlead pool ls shows their progress. For a vendor's proxies, use fairlead pool
 		Example: `  fairlead pool create hetzner --provider hetzner --replicas 3 --replace-after-bans 1
   fairlead pool create burst --provider aws --max 20 --idle-after 10m`,
 		Args: cli.Needs(1, "missing pool name"),
-		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			pool.Name = args[0]
 			if namespace, name, ok := strings.Cut(args[0], "/"); ok {
 				pool.Namespace = namespace
@@ -39,16 +39,22 @@ fairlead pool ls shows their progress. For a vendor's proxies, use fairlead pool
 			if err != nil {
 				return err
 			}
+
+			// An import with a kubeconfig writes to default, and the chart's API to its own namespace.
+			if _, _, err := cli.ResolvePool(ctx, api, created.Name); err != nil {
+				cmd.PrintErrln("Warning:", err)
+			}
+
 			return printSettings(cmd, created, "is created", howToCrawl(created.Namespace, created.Name)+"\n")
 		}),
 	}
-	c.AddFlags(cmd.Flags())
+	c.addFlags(cmd)
 	addSettingFlags(cmd.Flags(), &pool.PoolSettings)
 	return cmd
 }
 
 func setCommand() *cobra.Command {
-	c := &cli.Connection{Patience: apiRetry}
+	c := newAccess()
 	var settings client.PoolSettings
 	cmd := &cobra.Command{
 		Use:   "set [NAMESPACE/]NAME",
@@ -59,7 +65,7 @@ setting. A pool that git, Helm or another tool manages must be changed there.`,
   fairlead pool set vendor --price-per-gb 3.50 --currency USD --monthly-limit 1TB
   fairlead pool set vendor --exclude 198.51.100.12`,
 		Args: cli.Needs(1, "missing pool name"),
-		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			namespace, name, err := cli.ResolvePool(ctx, api, args[0])
 			if err != nil {
 				return err
@@ -72,7 +78,7 @@ setting. A pool that git, Helm or another tool manages must be changed there.`,
 		}),
 	}
 	f := cmd.Flags()
-	c.AddFlags(f)
+	c.addFlags(cmd)
 	addSettingFlags(f, &settings)
 	f.StringSliceVar(&settings.Exclude, "exclude", nil, "remove this `member` of a list, also from later imports: its name, exit address, host or host:port; repeatable")
 	f.StringSliceVar(&settings.Include, "include", nil, "undo --exclude for this `member`; repeatable")

@@ -130,3 +130,19 @@ func (m *Manager) checkUnused(ctx context.Context, name string) (warnings []stri
 	}
 	return warnings, nil
 }
+
+// CheckReported returns an error unless a worker has reported a provider of this name.
+func CheckReported(ctx context.Context, c client.Reader, name string) error {
+	var reports crawl.ProviderHealthList
+	if err := c.List(ctx, &reports); err != nil {
+		return fmt.Errorf("list the providers: %w", err)
+	}
+	var known []string
+	for _, report := range reports.Items {
+		known = append(known, report.Name)
+	}
+	if slices.Contains(known, provider.ObjectName(name)) {
+		return nil
+	}
+	return fmt.Errorf("%w %q: the workers report %s", provider.ErrUnknownProvider, name, cmp.Or(strings.Join(known, ", "), "none"))
+}

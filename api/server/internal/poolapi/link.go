@@ -23,7 +23,7 @@ func (s Routes) importLink(r *http.Request, i *poolimport.Import, pool *crawl.Pr
 
 	warnings := []string{team.SharedPoolName(i.Namespace, i.Name, s.Fleet.Pools(nil)), poolimport.OwnerWarning(pool)}
 	if s.LinkKeyFile == "" {
-		warnings = append(warnings, "the worker's --pool-list-hosts must allow "+host)
+		warnings = append(warnings, "the worker's --pool-list-hosts must allow "+host+" (with the chart, in worker.extraArgs)")
 	}
 
 	result = apiclient.PoolImportResult{Entries: []apiclient.PoolEntry{}, Warning: joinWarnings(warnings)}

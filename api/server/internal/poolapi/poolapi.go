@@ -140,7 +140,7 @@ func poolError(err error) error {
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
 		return httpapi.NewError(http.StatusConflict, "conflict", "the pool or its list changed at the same time; retry")
 	case apierrors.IsForbidden(err):
-		return httpapi.NewError(http.StatusUnprocessableEntity, "not_permitted", err.Error()+"; choose a namespace that the API may write to, or use your own kubeconfig")
+		return httpapi.NewError(http.StatusUnprocessableEntity, "not_permitted", err.Error()+"; choose another namespace, or give the `fairlead pool` command a --kubeconfig that may write to this one")
 	}
 	return err
 }
@@ -179,7 +179,7 @@ func (s Routes) listPools(r *http.Request) (poolList, error) {
 
 func poolViewOf(p *crawl.ProxyPool) apiclient.Pool {
 	v := apiclient.Pool{
-		Namespace: p.Namespace, Name: p.Name, Provider: p.Spec.Template.Spec.Provider, Autoscaled: p.Spec.Autoscale != nil,
+		Namespace: p.Namespace, Name: p.Name, UID: string(p.UID), Provider: p.Spec.Template.Spec.Provider, Autoscaled: p.Spec.Autoscale != nil,
 		Desired: p.Size(), Ready: p.Status.ReadyReplicas, Updated: p.Status.UpdatedReplicas, Draining: p.Status.DrainingReplicas,
 		Settings: settingsOf(&p.Spec),
 	}

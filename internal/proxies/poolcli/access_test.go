@@ -1,0 +1,55 @@
+package poolcli
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"syscall"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/cli"
+	"example.com/fairlead/api/client"
+)
+
+func TestAConfiguredAPIThatIsDownIsNotReplacedByTheKubeconfig(t *testing.T) {
+	t.Setenv(cli.EnvURL, "")
+	t.Setenv(cli.EnvTokenFile, "")
+
+	for flag, want := range map[string]bool{"--": true, "--api-url=http://localhost": false, "--token-file=token": false} {
+		a := newAccess()
+		cmd := &cobra.Command{}
+		a.addFlags(cmd)
+
+		if err := cmd.ParseFlags([]string{flag}); err != nil {
+			t.Fatal(err)
+		}
+
+		if got := a.hasNoAPI(cmd, a.Explain(syscall.ECONNREFUSED)); got != want {
+			t.Errorf("%s: hasNoAPI = %t, want %t", flag, got, want)
+		}
+	}
+}
+
+func TestAPoolOfTheSameNameDoesNotIdentifyACluster(t *testing.T) {
+	clusterWith := func(uid string) *client.Client {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = fmt.Fprintf(w, `{"pools": [{"namespace": "default", "name": "vendor", "uid": %q}]}`, uid)
+		}))
+		t.Cleanup(s.Close)
+
+		api, err := client.New(client.Options{URL: s.URL})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		return api
+	}
+
+	for uid, want := range map[string]bool{"one": true, "other": false, "": false} {
+		if got := shareAPool(t.Context(), clusterWith(uid), clusterWith("one")); got != want {
+			t.Errorf("UID %q: shareAPool = %t, want %t", uid, got, want)
+		}
+	}
+}
