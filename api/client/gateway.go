@@ -8,8 +8,10 @@ import (
 
 // Gateway says where crawlers send their requests.
 type Gateway struct {
-	// URL is the proxy URL, without a login. It is empty if the gateway is a separate process, as in a cluster.
+	// URL is the proxy URL, without a login. It may name a Kubernetes Service, and is empty if the API does not know it.
 	URL string `json:"url,omitempty"`
+	// Opaque is true if the gateway is known to have no CA for interception.
+	Opaque bool `json:"opaque,omitempty"`
 	// ReachesLoopback is true if one of the proxies fetches from the loopback interface of the server's machine.
 	ReachesLoopback bool `json:"reachesLoopback,omitempty"`
 	// ReachesPrivate is true if all the proxies are on a private network, and so may be meant for the sites there.

@@ -39,6 +39,8 @@ type Installation struct {
 	Findings func(context.Context) attention.Observation
 	// Certificates returns the certificates that this process can read. It may be nil.
 	Certificates func(context.Context) []expiry.Certificate
+	// SeparateGateway describes a gateway in another process, if it has a URL.
+	SeparateGateway api.Gateway
 	// GatewayURL returns the proxy URL for a client that has reached the API at host, or "". It may be nil.
 	GatewayURL func(host string) string
 	// ProbeUsage returns the bytes of health probes in the last days, by day and pool. It may be nil.

@@ -56,6 +56,12 @@ func (s *server) locateGateway(w http.ResponseWriter, r *http.Request, _ *lease.
 	if s.Installation.GatewayURL != nil {
 		gateway.URL = s.Installation.GatewayURL((&url.URL{Host: r.Host}).Hostname())
 	}
+
+	// This also clears ReachesPrivate: proxy pods have private addresses, but are not meant for the cluster's Services.
+	if s.Installation.SeparateGateway.URL != "" {
+		gateway = s.Installation.SeparateGateway
+	}
+
 	httpapi.Respond(w, http.StatusOK, gateway)
 	return nil
 }

@@ -61,6 +61,8 @@ type settings struct {
 	// checkedGateway is the address at which the API checks the gateways. It is a pointer, because Combined learns
 	// the address after it has copied its settings.
 	checkedGateway *string
+	// separateGateway is what an API without a gateway in its process reports to clients.
+	separateGateway apiclient.Gateway
 	// gatewayOptions are those of the gateway in this process. They are empty if it has none.
 	gatewayOptions *gateway.Options
 	// machineHealth, if set, reports the state of the servers and resources that Combined runs on.

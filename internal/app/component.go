@@ -66,13 +66,16 @@ func API(f *pflag.FlagSet) *Component {
 	s.addons.addWorkerFlag(f)
 	s.console.AddFlags(f)
 	f.StringVar(s.checkedGateway, "check-gateway", "", "`host:port` of the gateways, which the API connects to in order to report their health (default: not checked)")
+	f.StringVar(&s.separateGateway.URL, "gateway-url", "", "`URL` of the gateways, for fairlead connect and the console")
+	f.BoolVar(&s.separateGateway.Opaque, "gateway-opaque", false, "report to clients that the gateways at --gateway-url have no CA for interception")
 	return c
 }
 
 // Run connects to Kubernetes and Temporal and runs the component until ctx is canceled.
 func (c *Component) Run(ctx context.Context) error {
 	s := c.settings
-	if err := errors.Join(s.manager.check(), checkHTTPURL(flagWorkerURL, s.addons.workerURL), checkHTTPURL("temporal-ui-url", s.console.TemporalUI)); err != nil {
+	if err := errors.Join(s.manager.check(), checkHTTPURL(flagWorkerURL, s.addons.workerURL), checkHTTPURL("temporal-ui-url", s.console.TemporalUI),
+		checkHTTPURL("gateway-url", s.separateGateway.URL)); err != nil {
 		return err
 	}
 	var err error

@@ -156,14 +156,18 @@ gateway:
   resources:
     requests: {cpu: 50m, memory: 64Mi}
   service: {} # fields merged into the Service spec
+  # Where `fairlead connect` finds the gateway, such as https://proxy.example.com:8091. Default: its Service.
+  url: ""
   intercept:
     # A kubernetes.io/tls Secret with the CA that signs certificates for clients with the
-    # option intercept. Those clients must trust its tls.crt.
+    # option intercept. Those clients must trust its tls.crt. If empty, the chart generates one and
+    # retains it, unless auth.existingSecret is set.
     caSecret: ""
     # A Secret whose ca.crt verifies intercepted targets, besides the public roots.
     targetCASecret: ""
   tls:
-    # A kubernetes.io/tls Secret. Clients must then connect to the gateway with TLS.
+    # A kubernetes.io/tls Secret. Clients must then connect to the gateway with TLS. It must be valid
+    # for the host of url, or else for <gateway Service>.<namespace>.svc.
     secret: ""
   clients:
     # A Secret whose clients.yaml maps source CIDRs to a token and options, for clients that

@@ -87,7 +87,7 @@ it is stopped. See docs/proxies/crawlers.md.`,
 	f.BoolVar(&o.requirePassword, "require-password", false, "ask browsers and Java for the proxy's login too, so that the options in their user name apply")
 	f.StringVar(&o.gateway, "gateway", "", "`URL` of the gateway, such as https://proxy.example.com:8091 (default: ask the API)")
 	f.StringVar(&o.caFile, "ca-file", "", "PEM `file` of certificates that verify the API and the gateway, besides the system's roots")
-	f.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "send the token to another machine without TLS, which exposes it to the network")
+	f.BoolVar(&o.allowPlaintext, "allow-plaintext", false, "send the token to another machine without TLS, which exposes it to the network; not needed from a pod to a Service")
 	f.BoolVar(&o.daemons, flagDaemons, false, "")
 	f.Lookup(flagDaemons).Hidden = true
 
@@ -146,7 +146,9 @@ func (o *options) checkArguments(cmd *cobra.Command, _ []string) error {
 	}
 
 	if o.gateway != "" && o.TokenFile == "" {
-		return errors.New("--gateway requires --token-file, so that a local server's token is not sent to another gateway")
+		_, err := o.checkURL("the gateway", o.gateway)
+
+		return errors.Join(errors.New("--gateway requires --token-file, so that a local server's token is not sent to another gateway"), err)
 	}
 	return nil
 }

@@ -17,10 +17,8 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/hostname"
 )
 
 const (
@@ -29,6 +27,8 @@ const (
 	checkTimeout     = 90 * time.Second
 	maxResponseBytes = 1 << 20
 )
+
+var errRefused = errors.New("refused the login")
 
 // remote is a gateway and the login for it.
 type remote struct {
@@ -41,69 +41,6 @@ type remote struct {
 	reachesPrivate, asked bool
 	// run is the value of gateway.HeaderRun.
 	run string
-}
-
-// findGateway returns the gateway of --gateway, or else asks the API. The first needs no access to the API.
-func (o *options) findGateway(ctx context.Context) (*remote, error) {
-	config, err := o.tlsConfig()
-	if err != nil {
-		return nil, err
-	}
-	token, err := readToken(o.TokenFile)
-	if err != nil {
-		return nil, err
-	}
-	found := client.Gateway{URL: o.gateway}
-	if found.URL == "" {
-		if found, err = o.askAPI(ctx, config, token); err != nil {
-			return nil, err
-		}
-	}
-	u, err := o.checkURL("the gateway", found.URL)
-	if err != nil {
-		return nil, err
-	}
-
-	return &remote{
-		url: u, tls: config, user: o.user(), token: token, asked: o.gateway == "",
-		reachesLoopback: found.ReachesLoopback && hostname.IsLoopback(u.Hostname()), reachesPrivate: found.ReachesPrivate,
-	}, nil
-}
-
-func (o *options) askAPI(ctx context.Context, config *tls.Config, token string) (client.Gateway, error) {
-	apiURL, err := o.checkURL("the API", o.URL)
-	if err != nil {
-		return client.Gateway{}, err
-	}
-	api, err := client.New(client.Options{URL: o.URL, Token: token, HTTPClient: httpClient(config), Patience: -1})
-	if err != nil {
-		return client.Gateway{}, err
-	}
-	found, err := api.Gateway(ctx, o.pool)
-	if err != nil {
-		return client.Gateway{}, fmt.Errorf("ask the API for the gateway: %w", explainTLS(err))
-	}
-	u, err := url.Parse(found.URL)
-	switch {
-	case err != nil || found.URL == "":
-		return client.Gateway{}, errors.New("the API does not know the gateway's address; pass --gateway")
-	case hostname.IsLoopback(u.Hostname()) && !hostname.IsLoopback(apiURL.Hostname()):
-		// On this machine, that address belongs to another program.
-		return client.Gateway{}, fmt.Errorf("the gateway listens only at %s on its own machine; start the server with --gateway-address, or pass --gateway", u.Host)
-	}
-	return found, nil
-}
-
-// checkURL parses the URL of a server that will get the token. Its errors omit the login of a pasted proxy URL.
-func (o *options) checkURL(server, text string) (*url.URL, error) {
-	u, err := url.Parse(text)
-	switch {
-	case err != nil || u.Hostname() == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https":
-		return nil, fmt.Errorf("the URL of %s must be https://HOST[:PORT] or http://HOST[:PORT], without a login", server)
-	case u.Scheme == "http" && !o.allowPlaintext && !hostname.IsLoopback(u.Hostname()):
-		return nil, fmt.Errorf("%s at %s has no TLS, so the token would travel unencrypted; enable TLS, or pass --allow-plaintext on a trusted network", server, u)
-	}
-	return u, nil
 }
 
 func (o *options) tlsConfig() (*tls.Config, error) {
@@ -128,7 +65,8 @@ func (o *options) tlsConfig() (*tls.Config, error) {
 // readToken reads the file once, so that it may be a pipe.
 func readToken(file string) (string, error) {
 	if file == "" {
-		return "", errors.New("no token; pass --token-file, or use sudo on the machine of `fairlead server`")
+		return "", errors.New("no token; pass --token-file or set $FAIRLEAD_TOKEN_FILE. With the chart, `helm get notes` has the commands for the token " +
+			"and both port forwards; on the machine of `fairlead server`, use sudo")
 	}
 	data, err := os.ReadFile(filepath.Clean(file))
 	if err != nil {
@@ -181,8 +119,10 @@ func (g *remote) get(ctx context.Context, path, contentType, more string) ([]byt
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read %s of the gateway at %s: %w", path, g.url, err)
+	case response.Header.Get("Fairlead-Error") != "" && strings.Contains(string(body), "interception is not enabled"):
+		return nil, errNoCA // released gateways give this refusal no code of its own
 	case response.Header.Get("Fairlead-Error") != "":
-		return nil, fmt.Errorf("%s refused the login: %s", g.url, strings.TrimSpace(string(body)))
+		return nil, fmt.Errorf("%s %w: %s", g.url, errRefused, strings.TrimSpace(string(body)))
 	case response.StatusCode != http.StatusOK || response.Header.Get("Content-Type") != contentType:
 		return nil, fmt.Errorf("%s is not a Fairlead gateway: it responds to %s with %s", g.url, path, response.Status)
 	}

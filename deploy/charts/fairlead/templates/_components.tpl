@@ -87,6 +87,10 @@ args:
   {{- end }}
   {{- if and .Values.gateway.enabled (gt (int .Values.gateway.replicas) 0) }}
   - --check-gateway={{ include "fairlead.name" . }}-gateway.{{ .Release.Namespace }}.svc:8091
+  - {{ print "--gateway-url=" (include "fairlead.gatewayURL" .) | quote }}
+  {{- if not (include "fairlead.gatewayCASource" .) }}
+  - --gateway-opaque
+  {{- end }}
   {{- end }}
   - --targets=/mnt/config/targets.yaml
   {{- if .Values.api.catalog }}
@@ -165,6 +169,7 @@ volumes:
 {{- define "fairlead.gateway" -}}
 {{- /* These values are absent after `helm upgrade --reuse-values` from an older chart. */}}
 {{- $ca := dig "intercept" "caSecret" "" .Values.gateway }}
+{{- $generatedCA := eq (include "fairlead.gatewayCASource" .) "chart" }}
 {{- $targetCA := dig "intercept" "targetCASecret" "" .Values.gateway }}
 {{- $tls := dig "tls" "secret" "" .Values.gateway }}
 {{- $clients := dig "clients" "secret" "" .Values.gateway }}
@@ -173,6 +178,9 @@ args:
   {{- if $ca }}
   - --gateway-ca-cert=/mnt/gateway-ca/tls.crt
   - --gateway-ca-key=/mnt/gateway-ca/tls.key
+  {{- else if $generatedCA }}
+  - --gateway-ca-cert=/mnt/generated-ca/tls.crt
+  - --gateway-ca-key=/mnt/generated-ca/tls.key
   {{- end }}
   {{- if $targetCA }}
   - --gateway-target-ca=/mnt/target-ca/ca.crt
@@ -188,10 +196,18 @@ ports: {gateway: 8091, metrics: 9102, health: 9103}
 env: {}
 volumes: {
   {{- with $ca }}gateway-ca: {secret: {secretName: {{ quote . }}}}, {{ end }}
+  {{- if $generatedCA }}generated-ca: {secret: {secretName: {{ include "fairlead.name" . }}-generated-ca}}, {{ end }}
   {{- with $targetCA }}target-ca: {{ include "fairlead.secretKey" (list . "ca.crt") }}, {{ end }}
   {{- with $tls }}gateway-tls: {secret: {secretName: {{ quote . }}}}, {{ end }}
   {{- with $clients }}gateway-clients: {secret: {secretName: {{ quote . }}}}{{ end -}}
 }
+{{- end }}
+
+{{- define "fairlead.gatewayURL" -}}
+{{- $tls := or (dig "tls" "secret" "" .Values.gateway) (contains "--gateway-tls-cert" (toJson .Values.gateway.extraArgs)) }}
+{{- with .Values.gateway.url }}{{ . }}
+{{- else }}http{{ if $tls }}s{{ end }}://{{ include "fairlead.name" . }}-gateway.{{ .Release.Namespace }}.svc:8091
+{{- end }}
 {{- end }}
 
 {{- define "fairlead.scopeArgs" -}}
