@@ -173,5 +173,5 @@ func (a *Activities) allow(req *http.Request, via []*http.Request, approved bool
 		}
 	}
 
-	return fetch.Permanent("host %s is not allowed; add it to the worker's --pool-list-hosts, or on fairlead server give its link to `fairlead pool import`", req.URL.Host)
+	return fetch.Permanent("host %s is not allowed; add it to the worker's --pool-list-hosts (the chart's worker.extraArgs), or on fairlead server give its link to `fairlead pool import`", req.URL.Host)
 }

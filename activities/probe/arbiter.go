@@ -127,7 +127,7 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 	if up {
 		return failed(TargetDown, "%s; the probe URL has recovered since", at.Message)
 	}
-	r := failed(TargetDown, "the probe URL also fails without the proxy; restore it, or change healthCheck or --default-probe-url. Through the proxy: %s. Directly: %s", at.Message, direct.Message)
+	r := failed(TargetDown, "the probe URL also fails without the proxy; restore it, or change healthCheck or --default-probe-url (the chart's defaultProbeURL). Through the proxy: %s. Directly: %s", at.Message, direct.Message)
 	// Announce the outage only if this proxy was already failing before this probe (`since` is set). The delay
 	// gives other proxies time to reach the URL, in case only the worker cannot.
 	if s.markDown(start, a.clock.Now(), !since.IsZero()) {

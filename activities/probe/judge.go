@@ -36,7 +36,7 @@ func (resp response) judge(c Check) Result {
 	case resp.fromProxy:
 		return resp.judgeProxyResponse()
 	case resp.status != c.ExpectedStatus && isBlockingStatus(resp.status):
-		return failed(Blocked, "%s answered %d, expected %d; choose a probe URL (--probe-url, --default-probe-url) that accepts this proxy, or expect that status", where, resp.status, c.ExpectedStatus)
+		return failed(Blocked, "%s answered %d, expected %d; choose a probe URL (--probe-url, --default-probe-url, the chart's defaultProbeURL) that accepts this proxy, or expect that status", where, resp.status, c.ExpectedStatus)
 	case resp.status != c.ExpectedStatus:
 		return failed(Dead, "%s answered %d, expected %d", where, resp.status, c.ExpectedStatus)
 	case !bytes.Contains(resp.body, []byte(c.BodyContains)):
@@ -49,11 +49,11 @@ func (resp response) judge(c Check) Result {
 // That says nothing about the proxy's health, and a replacement would not help.
 func (resp response) judgeExitRefusal() (r Result, refused bool) {
 	if version := exitrefusal.Version(resp.header.Get(exitrefusal.HeaderUnroutable)); version != "" {
-		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; choose a probe URL (--probe-url, --default-probe-url) that has one", origin(resp.url), version), true
+		return failed(Misconfigured, "%s has no %s address, which the proxy's exit needs; choose a probe URL (--probe-url, --default-probe-url, the chart's defaultProbeURL) that has one", origin(resp.url), version), true
 	}
 	if resp.header.Get(exitrefusal.HeaderDenied) != "" {
 		return failed(Misconfigured, "the proxy denies %s, whose address is private or its machine's own; choose a public --default-probe-url, "+
-			"or allow the address with `fairlead provider set NAME --allow-destinations` and replace the proxy", origin(resp.url)), true
+			"or allow the address with `fairlead provider set NAME --allow-destinations` (with the chart: defaultProbeURL, denyDestinations) and replace the proxy", origin(resp.url)), true
 	}
 	return Result{}, false
 }

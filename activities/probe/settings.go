@@ -237,7 +237,7 @@ func checkOf(h *crawl.HealthCheck, defaultURL string, ca []byte) (Check, error) 
 	}
 	c.Quorum = orInt(h.Quorum, len(c.URLs)/2+1)
 	if c.URLs[0] == "" {
-		return c, errors.New("no probe URL: set healthCheck.url, or --default-probe-url for all proxies")
+		return c, errors.New("no probe URL: set healthCheck.url, or --default-probe-url (the chart's defaultProbeURL) for all proxies")
 	}
 	var err error
 	if c.Exit, err = exitOf(h.Exit); err != nil {

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"syscall"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // Explain adds a remedy to connection and authentication errors, and returns others unchanged.
@@ -15,9 +17,10 @@ func (c *Connection) Explain(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("nothing listens at %s; start `fairlead dev` or `fairlead api`, or set --%s; on the machine of `fairlead server`, start it and use sudo: %w", c.URL, flagURL, err)
+		return fmt.Errorf("nothing listens at %s; %s: %w", c.URL, c.howToReach(), err)
 	case errors.Is(err, client.ErrUnauthorized) && c.TokenFile == "":
-		return fmt.Errorf("%s requires a token; set --%s (`fairlead dev` writes one to %s); on the machine of `fairlead server`, use sudo: %w", c.URL, flagTokenFile, DefaultTokenFile, err)
+		return fmt.Errorf("%s requires a token; set --%s (`fairlead dev` writes one to %s); with the chart, see `helm get notes`; "+
+			"on the machine of `fairlead server`, use sudo: %w", c.URL, flagTokenFile, DefaultTokenFile, err)
 	case errors.Is(err, client.ErrUnauthorized):
 		return fmt.Errorf("%s rejected the token in %s; check --%s: %w", c.URL, c.TokenFile, flagTokenFile, err)
 	case errors.Is(err, client.ErrForbidden):
@@ -26,4 +29,23 @@ func (c *Connection) Explain(err error) error {
 		return fmt.Errorf("%w; check --%s", err, flagTokenFile)
 	}
 	return err
+}
+
+// howToReach returns the remedy for a refused connection. Only the settings hint at the kind of installation.
+func (c *Connection) howToReach() string {
+	const (
+		pods     = "check that the API is ready with `kubectl get pods -A -l app.kubernetes.io/name=fairlead`"
+		forwards = "with the chart, start both port forwards in `helm get notes`, and " + pods
+	)
+
+	switch u, err := url.Parse(c.URL); {
+	case err == nil && !hostname.IsLoopback(u.Hostname()):
+		return "check --" + flagURL + ", and that Fairlead runs there; with the chart, " + pods
+	case c.TokenFile == DefaultTokenFile:
+		return "start `fairlead dev` or `fairlead api`, or set --" + flagURL
+	case c.TokenFile != "":
+		return forwards + "; otherwise start Fairlead, or set --" + flagURL
+	}
+
+	return "set --" + flagURL + "; " + forwards + "; on the machine of `fairlead server`, start it and use sudo; for a trial, start `fairlead dev`"
 }

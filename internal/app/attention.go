@@ -107,7 +107,7 @@ func (r *runner) addNextAttempts(ctx context.Context, seen attention.Observation
 func (r *runner) certificates(ctx context.Context) []expiry.Certificate {
 	all := expiry.Certificate{
 		Name: "api-tls", What: "the API's TLS certificate", Effect: "commands, gateways and browsers cannot connect",
-		Remedy: "replace the certificate and key files; no restart is needed",
+		Remedy: "replace the certificate and key files, or the Secret in the chart's api.tls.secret; no restart is needed",
 	}.OfPEM(readIfSet(r.api.tls.certFile))
 	all = append(all, r.gatewayOptions.Certificates()...)
 	if r.manager.managesAddons() {
@@ -122,7 +122,7 @@ func (r *runner) certificates(ctx context.Context) []expiry.Certificate {
 		Remedy: "renew the kubeconfig, and restart the components that use it",
 	}.OfPEM(slices.Concat(r.rest.CertData, readIfSet(r.rest.CertFile))), expiry.Certificate{
 		Name: "temporal-client", What: "the client certificate for Temporal", Effect: "commits, syncs, scaling and replacements wait",
-		Remedy: "replace the certificate in $TEMPORAL_TLS_CLIENT_CERT_PATH or $TEMPORAL_TLS_CLIENT_CERT_DATA, and its key",
+		Remedy: "replace the certificate in $TEMPORAL_TLS_CLIENT_CERT_PATH or $TEMPORAL_TLS_CLIENT_CERT_DATA, and its key, or the Secret in the chart's temporal.tls.clientSecret",
 	}.OfPEM(append(readIfSet(os.Getenv("TEMPORAL_TLS_CLIENT_CERT_PATH")), os.Getenv("TEMPORAL_TLS_CLIENT_CERT_DATA")...)))
 }
 

@@ -68,7 +68,7 @@ func restoreCooldowns(ctx context.Context, api *client.Client, pending []proxyCo
 		case len(waiting) < len(pending):
 			deadline = time.Now().Add(addressWait)
 		case time.Now().After(deadline):
-			return 0, fmt.Errorf("the API has no address for %s, including %s/%s, after %s (see `kubectl get proxies`)", proxyCount(len(waiting)), waiting[0].Namespace, waiting[0].Name, addressWait)
+			return 0, fmt.Errorf("the API has no address for %s, including %s/%s, after %s (see `kubectl get proxies -A`)", proxyCount(len(waiting)), waiting[0].Namespace, waiting[0].Name, addressWait)
 		default:
 			time.Sleep(addressPoll)
 		}

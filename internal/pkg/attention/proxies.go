@@ -146,7 +146,8 @@ func providerFindings(h *crawl.ProviderHealth) []Finding {
 	}
 	f := Finding{
 		Type: ProviderDown, Active: h.Status.Ready == metav1.ConditionFalse, Message: h.Status.Summary + " targets are ready",
-		Warning: true, Retry: "at the next provider check", Remedy: "restore the target, or correct it with `fairlead provider set` or `fairlead provider add --replace-credential`",
+		Warning: true, Retry: "at the next provider check", Remedy: "restore the target, or correct it with `fairlead provider set` or `fairlead provider add --replace-credential`; " +
+			"with the chart, in the value providers or its Secret",
 	}
 	for _, t := range h.Status.Targets {
 		if !t.Ready {

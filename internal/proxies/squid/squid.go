@@ -102,7 +102,7 @@ func UserData(req provider.Request, access Access, public bool) ([]byte, error) 
 		return req.UserData, nil
 	}
 	if public && req.Credentials == nil && access.admitsAnyone() {
-		return nil, fmt.Errorf("refusing to create an open proxy on a public address; give the provider allowed clients other than a /0 (`fairlead provider set NAME --allowed-clients`), or the proxy a login: %w", provider.ErrPermanent)
+		return nil, fmt.Errorf("refusing to create an open proxy on a public address; give the provider allowed clients other than a /0 (`fairlead provider set NAME --allowed-clients`, or the chart's providers), or the proxy a login: %w", provider.ErrPermanent)
 	}
 	var data struct{ Conf, Users, UsersFile string }
 	var err error

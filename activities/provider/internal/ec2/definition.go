@@ -69,7 +69,7 @@ func (b *backend) clients(ctx context.Context) ([]netip.Prefix, error) {
 func (b *backend) userData(req provider.Request, clients []netip.Prefix) ([]byte, error) {
 	// squid.UserData does not check custom user data, but the security group would be Fairlead's doing.
 	if req.Credentials == nil && slices.ContainsFunc(clients, func(p netip.Prefix) bool { return p.Bits() == 0 }) {
-		return nil, fmt.Errorf("refusing to create an open proxy; remove the /0 with `fairlead provider set NAME --allowed-clients`, or give the proxy a login: %w", provider.ErrPermanent)
+		return nil, fmt.Errorf("refusing to create an open proxy; remove the /0 with `fairlead provider set NAME --allowed-clients` or in the chart's providers, or give the proxy a login: %w", provider.ErrPermanent)
 	}
 	access := squid.Access{DenyDestinations: b.settings.Denied()}
 	for _, prefix := range clients {

@@ -59,7 +59,7 @@ func (b *backend) check(ctx context.Context) ([]provider.TargetStatus, error) {
 	}
 	statuses := []provider.TargetStatus{{Name: "project", Ready: true, Reason: "Ready", Details: details}}
 	if soldOut {
-		statuses = append(statuses, provider.TargetStatus{Name: "locations", Reason: "SoldOut", Message: "no location has a small server type; add one with `fairlead provider set NAME --locations`, or choose a server type"})
+		statuses = append(statuses, provider.TargetStatus{Name: "locations", Reason: "SoldOut", Message: "no location has a small server type; add one with `fairlead provider set NAME --locations` or in the chart's providers, or choose a server type"})
 	}
 	if _, err := b.firewalls.Get(ctx, time.Now().Add(-cacheAge)); err != nil {
 		return nil, err

@@ -159,7 +159,7 @@ func (a *Routes) guard(next httpapi.Handler) httpapi.Handler {
 			return err
 		}
 		if a.store.cache == nil {
-			return httpapi.NewError(http.StatusServiceUnavailable, CodeNoAddons, "add-ons are disabled on this API server; see --only")
+			return httpapi.NewError(http.StatusServiceUnavailable, CodeNoAddons, "add-ons are disabled on this API server; see --only, or the chart's addons.enabled")
 		}
 		err := next(w, r)
 		switch {

@@ -32,14 +32,14 @@ var remedies = map[string]string{
 	"byte_limit":                "raise the limit or wait for its next period; for a pool's limit, a fallback pool also helps; `fairlead usage` shows what used the bytes",
 	"credentials_unavailable":   "repair the proxy's Secret; the API's log has the error",
 	"api_unavailable":           "check the API and its lease store with `fairlead status`",
-	"client_gone":               "the crawler disconnected while it waited for a lease: add capacity, or make its timeout longer than --gateway-wait",
+	"client_gone":               "the crawler disconnected while it waited for a lease: add capacity, or make its timeout longer than --gateway-wait (the chart's gateway.extraArgs)",
 	"unauthorized":              "use a valid API token as the proxy password; browsers also get one 407 before they send theirs",
 	"forbidden":                 "use a token with the crawler scope",
 	"invalid_options":           "correct the crawler's user name; the response's body says how",
 	"invalid_request":           "correct the crawler's proxy settings or request; the response's body says how",
 	"upstream_failed":           "check the site and the proxies; `fairlead sites HOST` shows which proxies fail",
-	"bad_certificate":           "pass the site's CA as --gateway-target-ca, or run `fairlead sites set HOST --insecure-skip-verify`",
-	"timeout":                   "check whether the site responds, or raise --gateway-idle-timeout",
+	"bad_certificate":           "pass the site's CA as --gateway-target-ca (the chart's gateway.intercept.targetCASecret), or run `fairlead sites set HOST --insecure-skip-verify`",
+	"timeout":                   "check whether the site responds, or raise --gateway-idle-timeout (the chart's gateway.extraArgs)",
 }
 
 func addRemedies(refusals []apiclient.Refusal) {
