@@ -92,19 +92,20 @@ func (a *access) direct(ctx context.Context, args []string) (*client.Client, str
 		return nil, "", err
 	}
 
-	pools := server.Pools{Client: c, ImportNamespace: c.namespace, CheckProvider: func(ctx context.Context, name string) error {
+	namespace, _, qualified := strings.Cut(cmp.Or(args...), "/")
+	if !qualified {
+		if namespace, err = c.namespaceOf(ctx, cmp.Or(args...)); err != nil {
+			return nil, "", err
+		}
+	}
+
+	pools := server.Pools{Client: c, ImportNamespace: namespace, CheckProvider: func(ctx context.Context, name string) error {
 		return providerfile.CheckReported(ctx, c, name)
 	}}
 
-	if namespace, _, qualified := strings.Cut(cmp.Or(args...), "/"); qualified {
-		pools.ImportNamespace = namespace
-	} else if pools.ImportNamespace, err = c.namespaceOf(ctx, cmp.Or(args...)); err != nil {
-		return nil, "", err
-	}
-
 	api, err := pools.Direct(ctx)
 	if apierrors.IsForbidden(err) { // the user may have a role in one namespace
-		pools.Namespaces = []string{pools.ImportNamespace}
+		pools.Namespaces = []string{namespace}
 		api, err = pools.Direct(ctx)
 	}
 

@@ -18,7 +18,8 @@ import (
 const apiRetry = 2 * time.Second
 
 func listCommand() *cobra.Command {
-	c, output := newAccess(), cli.Text
+	c := newAccess()
+	output := cli.Text
 	cmd := &cobra.Command{
 		Use:     "ls",
 		Aliases: []string{"list"},

@@ -93,6 +93,7 @@ command imports through the HTTP API.`,
 			if i.link == "" && !i.usesAPI(cmd) {
 				return i.importThroughKubernetes(cmd.Context(), list)
 			}
+
 			return connection.runs(func(ctx context.Context, api *apiclient.Client, _ *cobra.Command, _ []string) error {
 				return i.importThroughAPI(ctx, api, data)
 			})(cmd, args)

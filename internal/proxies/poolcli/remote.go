@@ -48,6 +48,7 @@ func (i *importer) importThroughAPI(ctx context.Context, api *client.Client, dat
 		File: data, Scheme: i.Scheme, Format: i.Format, Attributes: i.Attributes, MaxLeases: i.MaxLeases, Rotating: i.Rotating, ProbeURL: i.ProbeURL, DryRun: true,
 		Link: i.link, RefreshInterval: i.refresh, Add: i.add, Login: i.Login,
 	}
+
 	preview, err := i.preview(ctx, api, request)
 	if err != nil {
 		return err
@@ -111,7 +112,8 @@ func (i *importer) preview(ctx context.Context, api *client.Client, request clie
 		return result, cmp.Or(err, refused)
 	}
 
-	if i.Namespace, err = api.ImportNamespace(ctx); err != nil {
+	i.Namespace, err = api.ImportNamespace(ctx)
+	if err != nil {
 		return result, err
 	}
 

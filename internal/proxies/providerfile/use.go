@@ -137,12 +137,15 @@ func CheckReported(ctx context.Context, c client.Reader, name string) error {
 	if err := c.List(ctx, &reports); err != nil {
 		return fmt.Errorf("list the providers: %w", err)
 	}
+
 	var known []string
 	for _, report := range reports.Items {
 		known = append(known, report.Name)
 	}
+
 	if slices.Contains(known, provider.ObjectName(name)) {
 		return nil
 	}
+
 	return fmt.Errorf("%w %q: the workers report %s", provider.ErrUnknownProvider, name, cmp.Or(strings.Join(known, ", "), "none"))
 }
