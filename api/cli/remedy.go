@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/url"
 	"syscall"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // Explain adds a remedy to connection and authentication errors, and returns others unchanged.
@@ -39,7 +39,7 @@ func (c *Connection) howToReach() string {
 	)
 
 	switch u, err := url.Parse(c.URL); {
-	case err == nil && !hostname.IsLoopback(u.Hostname()):
+	case err == nil && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
 		return "check --" + flagURL + ", and that Fairlead runs there; with the chart, " + pods
 	case c.TokenFile == DefaultTokenFile:
 		return "start `fairlead dev` or `fairlead api`, or set --" + flagURL
