@@ -3,10 +3,7 @@ package app
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,9 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/pool"
-	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/proxies/providerfile"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -83,18 +80,8 @@ func (r *runner) checkProvider(ctx context.Context, name string) error {
 		_, err := r.registry.Get(name)
 		return err
 	}
-	var reports crawl.ProviderHealthList
-	if err := r.live.List(ctx, &reports); err != nil {
-		return fmt.Errorf("list the providers: %w", err)
-	}
-	var known []string
-	for _, report := range reports.Items {
-		known = append(known, report.Name)
-	}
-	if slices.Contains(known, provider.ObjectName(name)) {
-		return nil
-	}
-	return fmt.Errorf("%w %q: the workers report %s", provider.ErrUnknownProvider, name, cmp.Or(strings.Join(known, ", "), "none"))
+
+	return providerfile.CheckReported(ctx, r.live, name)
 }
 
 // servePools returns a runnable that feeds the cached ProxyPools to the API and runs the pool autoscaler and

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/proxies/hostname"
 )
 
 // poolName matches a NAMESPACE/NAME that is safe in a shell command.
@@ -20,15 +21,33 @@ func connectPage(r *request) error {
 		return err
 	}
 	data := struct {
+		client.Gateway
+
 		Remote, PoolFlag, ProxyURL string
+		Service, Namespace         string
 		HasCA, TLS                 bool
-	}{Remote: r.remoteConnect(), HasCA: len(r.console.gatewayCA()) > 0, TLS: strings.HasPrefix(gateway.URL, "https:")}
+	}{Gateway: gateway, Remote: r.remoteConnect(), HasCA: len(r.console.gatewayCA()) > 0, TLS: strings.HasPrefix(gateway.URL, "https:")}
 	options := "any"
 	if pool := r.Form.Get("pool"); poolName.MatchString(pool) {
 		data.PoolFlag = " --pool " + pool
 		options = url.QueryEscape("pool=" + pool)
 	}
-	data.ProxyURL = strings.Replace(cmp.Or(gateway.URL, "http://GATEWAY:8091"), "://", "://"+options+",intercept:TOKEN@", 1)
+
+	if !gateway.Opaque {
+		options += ",intercept"
+	}
+
+	if u, err := url.Parse(gateway.URL); err == nil {
+		data.Service, data.Namespace = hostname.Service(u.Hostname())
+	}
+
+	// Behind an ingress, the command does not assume a port forward.
+	if data.Service != "" && !hostname.IsLoopback((&url.URL{Host: r.Host}).Hostname()) {
+		data.Remote += " --gateway " + strings.Split(gateway.URL, ":")[0] + "://127.0.0.1:8091"
+	}
+
+	data.ProxyURL = strings.Replace(cmp.Or(gateway.URL, "http://GATEWAY:8091"), "://", "://"+options+":TOKEN@", 1)
+
 	return r.show("connect", "Connect a crawler", data, nil)
 }
 
@@ -39,8 +58,8 @@ func (r *request) remoteConnect() string {
 		scheme = "https://"
 	}
 	command := "fairlead connect --api-url " + scheme + r.Host + " --token-file crawler.token"
-	if !r.console.Local { // the API does not know a separate gateway's address
-		command += " --gateway GATEWAY_URL"
+	if scheme == "http://" && !hostname.IsLoopback((&url.URL{Host: r.Host}).Hostname()) {
+		command += " --allow-plaintext"
 	}
 	return command
 }

@@ -36,11 +36,11 @@ type Certificate struct {
 var (
 	GatewayCA = Certificate{
 		Name: "gateway-ca", What: "the gateway's CA", Effect: "clients reject intercepted HTTPS",
-		Remedy: "replace the files of --gateway-ca-cert and --gateway-ca-key, and make the clients trust the new CA",
+		Remedy: "replace the files of --gateway-ca-cert and --gateway-ca-key (the chart's gateway.intercept.caSecret), and make the clients trust the new CA",
 	}
 	GatewayTLS = Certificate{
 		Name: "gateway-tls", What: "the gateway's TLS certificate", Effect: "clients cannot connect to the gateway",
-		Remedy: "replace the files of --gateway-tls-cert and --gateway-tls-key; no restart is needed",
+		Remedy: "replace the files of --gateway-tls-cert and --gateway-tls-key (the chart's gateway.tls.secret); no restart is needed",
 	}
 )
 

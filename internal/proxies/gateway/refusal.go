@@ -28,7 +28,7 @@ var (
 	errIdle = &slots.Refusal{Status: http.StatusGatewayTimeout, Code: "timeout", Message: "no data was transferred within the idle timeout"}
 	errNoCA = &slots.Refusal{
 		Status: http.StatusBadRequest, Code: "invalid_options",
-		Message: "interception is not enabled: start the gateway with --gateway-ca-cert and --gateway-ca-key",
+		Message: "interception is not enabled: start the gateway with --gateway-ca-cert and --gateway-ca-key, or set the chart's gateway.intercept.caSecret",
 	}
 )
 
