@@ -25,6 +25,8 @@ type access struct {
 	cli.Connection
 
 	kubeconfig string
+	// removes, if set, reports whether the command can delete proxies without a prompt.
+	removes func() bool
 }
 
 func newAccess() *access { return &access{Connection: cli.Connection{Patience: apiRetry}} }
@@ -53,6 +55,11 @@ func (a *access) runs(action cli.Action) func(*cobra.Command, []string) error {
 
 		if !isNotPermitted(err) && !a.hasNoAPI(cmd, err) {
 			return err
+		}
+
+		// The user may have meant a server on this machine that is stopped, or have forgotten sudo.
+		if !isNotPermitted(err) && a.removes != nil && a.removes() {
+			return fmt.Errorf("%w; to change a cluster's pool without its API, pass --kubeconfig", err)
 		}
 
 		// The kubeconfig's current context may be another cluster, with a pool of the same name.

@@ -1,9 +1,12 @@
 package poolcli
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -51,5 +54,27 @@ func TestAPoolOfTheSameNameDoesNotIdentifyACluster(t *testing.T) {
 		if got := shareAPool(t.Context(), clusterWith(uid), clusterWith("one")); got != want {
 			t.Errorf("UID %q: shareAPool = %t, want %t", uid, got, want)
 		}
+	}
+}
+
+func TestWithoutAnAPIOnlyAnExplicitKubeconfigRemovesProxies(t *testing.T) {
+	t.Setenv(cli.EnvURL, "")
+	t.Setenv(cli.EnvTokenFile, "")
+	t.Setenv("KUBECONFIG", os.DevNull)
+
+	a := newAccess()
+	a.removes = func() bool { return true }
+
+	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
+	a.addFlags(cmd)
+
+	err := a.runs(func(context.Context, *client.Client, *cobra.Command, []string) error {
+		a.TokenFile = "" // the developer's machine may run a server
+
+		return syscall.ECONNREFUSED
+	})(cmd, nil)
+	if err == nil || !strings.Contains(err.Error(), "pass --kubeconfig") {
+		t.Errorf("error = %v, want a request for --kubeconfig", err)
 	}
 }
