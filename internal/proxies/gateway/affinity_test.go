@@ -42,11 +42,13 @@ func TestSessionCredentialsStayOnOneAddress(t *testing.T) {
 }
 
 func TestSessionCredentialsAreNotHedged(t *testing.T) {
-	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 5 * time.Second })
-	w.add("a", serveRaw(t, always("")), 10)
-	w.stub("b", 10)
-	got, _ := w.do("session=cart:crawler-token", http.MethodGet, shop, "Cookie: x\r\n\r\n")
-	equal(t, "response", got, "504 timeout")
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "", func(o *Options) { o.IdleTimeout = 5 * time.Second })
+		w.add("a", w.serveRaw(always("")), 10)
+		w.stub("b", 10)
+		got, _ := w.do("session=cart:crawler-token", http.MethodGet, shop, "Cookie: x\r\n\r\n")
+		equal(t, "response", got, "504 timeout")
+	})
 }
 
 func TestSessionCredentialsSurviveOneRefusedTunnel(t *testing.T) {

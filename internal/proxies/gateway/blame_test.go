@@ -47,25 +47,29 @@ func TestUnresolvableProxyIsNotBlamed(t *testing.T) {
 func TestHungProxyIsSkipped(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodConnect} {
 		t.Run(method, func(t *testing.T) {
-			w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 12 * time.Second })
-			w.add("a", serveRaw(t, always("")), 10)
-			w.stub("b", 10)
-			target := map[string]string{http.MethodGet: shop, http.MethodConnect: "shop.example:443"}[method]
-			for _, moved := range []string{"unhealthy", ""} {
-				_, header := w.do("session=cart:crawler-token", method, target, "\r\n")
-				equal(t, "proxy and move", []string{header.Get(headerProxy), header.Get(headerMoved), header.Get(headerError)}, []string{"ns/b", moved, ""})
-			}
-			w.awaitLeases(0)
+			inBubble(t, func(t *testing.T) {
+				w := newVirtualEnv(t, "", func(o *Options) { o.IdleTimeout = 12 * time.Second })
+				w.add("a", w.serveRaw(always("")), 10)
+				w.stub("b", 10)
+				target := map[string]string{http.MethodGet: shop, http.MethodConnect: "shop.example:443"}[method]
+				for _, moved := range []string{"unhealthy", ""} {
+					_, header := w.do("session=cart:crawler-token", method, target, "\r\n")
+					equal(t, "proxy and move", []string{header.Get(headerProxy), header.Get(headerMoved), header.Get(headerError)}, []string{"ns/b", moved, ""})
+				}
+				w.awaitLeases(0)
+			})
 		})
 	}
 }
 
 func TestSlowResponseSurvivesItsHedge(t *testing.T) {
-	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 15 * time.Second })
-	hedged := make(chan struct{})
-	w.add("a", serveRaw(t, func(rawRequest) string { <-hedged; return page(200, "a") }), 10)
-	w.add("b", serveRaw(t, func(rawRequest) string { close(hedged); return "" }), 10)
-	equal(t, "moved", w.expect("session=cart:crawler-token", shop, "a").Get(headerMoved), "")
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "", func(o *Options) { o.IdleTimeout = 15 * time.Second })
+		hedged := make(chan struct{})
+		w.add("a", w.serveRaw(func(rawRequest) string { <-hedged; return page(200, "a") }), 10)
+		w.add("b", w.serveRaw(func(rawRequest) string { close(hedged); return "" }), 10)
+		equal(t, "moved", w.expect("session=cart:crawler-token", shop, "a").Get(headerMoved), "")
+	})
 }
 
 func TestVendorHeadersAndReasonsPass(t *testing.T) {

@@ -125,6 +125,7 @@ func newTestEnvOn(t *testing.T, network *memoryNetwork, targetsFile string, edit
 
 	if network != nil {
 		o.APITransport = network.transport(t)
+		o.Dial = network.dial
 	}
 
 	for _, edit := range edits {
@@ -143,7 +144,11 @@ func (w *testEnv) start(o Options) {
 	go func() { check(g.Serve(ctx, l)); close(stopped) }()
 	var ticking sync.WaitGroup
 	if fake, ok := o.Clock.(*clocktesting.FakeClock); ok {
-		waiting := func() bool { return gaugeOf(o.Metrics.(prometheus.Gatherer), "fairlead_gateway_waiting_requests") > 0 }
+		// Gathering all metrics at each tick would be costly.
+		polled := prometheus.NewRegistry()
+		polled.MustRegister(g.metrics.waiting)
+
+		waiting := func() bool { return gaugeOf(polled, "fairlead_gateway_waiting_requests") > 0 }
 		ticking.Go(func() { advanceWhileWaiting(ctx, fake, waiting) })
 	}
 	w.stop = func() {
@@ -201,7 +206,7 @@ func (w *testEnv) serve(h http.HandlerFunc) string {
 
 // stub registers a proxy that responds to everything with its name, and accepts CONNECT.
 func (w *testEnv) stub(name string, maxLeases int32) *crawl.Proxy {
-	return w.add(name, serve(w.t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }).URL, maxLeases)
+	return w.add(name, w.serve(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }), maxLeases)
 }
 
 // write sends a request on a new connection. rest holds further headers, a blank line and the body.

@@ -119,13 +119,15 @@ func TestTunnelEndsWithItsLease(t *testing.T) {
 }
 
 func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: shop.example, perProxyPerMinute: 0.1}]")
-	w.stub("a", 100)
-	w.stub("b", 100)
-	w.expect("name=a:crawler-token", "http://other.example/", "a") // leaves an idle lease
-	w.expect("name=a:crawler-token", shop, "a")
-	w.replica(func(*Options) {}).expect(anyProxy, shop, "b")
-	w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "targets: [{target: shop.example, perProxyPerMinute: 0.1}]")
+		w.stub("a", 100)
+		w.stub("b", 100)
+		w.expect("name=a:crawler-token", "http://other.example/", "a") // leaves an idle lease
+		w.expect("name=a:crawler-token", shop, "a")
+		w.replica(func(*Options) {}).expect(anyProxy, shop, "b")
+		w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
+	})
 }
 
 func TestEachHostRotatesWithoutCallingTheAPI(t *testing.T) {

@@ -34,19 +34,21 @@ func fetchPages(c *http.Client, path string, n int) (statuses []string) {
 }
 
 func TestPerMinuteHoldsAcrossGatewaysAndTheLeaseAPI(t *testing.T) {
-	w := newTestEnvWith(t, `targets: [{target: "*", perMinute: 0.1}, {target: free.example, slowDown: true}]`, func(o *Options) { o.Statistics = true })
-	w.stub("a", 10)
-	w.expect(anyProxy, shop, "a")
-	w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
-	_, err := w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})
-	if want := "target shop.example is at its perMinute limit"; err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("lease API: got %v, want %q", err, want)
-	}
-	w.expect(anyProxy, "http://free.example/", "a", "a")
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, `targets: [{target: "*", perMinute: 0.1}, {target: free.example, slowDown: true}]`, func(o *Options) { o.Statistics = true })
+		w.stub("a", 10)
+		w.expect(anyProxy, shop, "a")
+		w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
+		_, err := w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})
+		if want := "target shop.example is at its perMinute limit"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("lease API: got %v, want %q", err, want)
+		}
+		w.expect(anyProxy, "http://free.example/", "a", "a")
 
-	w.send(anyProxy, http.MethodConnect, "other.example:443", "\r\n")
-	eventually.Until(t, "the site's page mentions the tunnel", func() bool { return len(w.site("other.example").Notes()) == 2 })
-	equal(t, "limit", w.site("other.example").Notes()[0], "Limits of *: 0.1 requests per minute.")
+		w.send(anyProxy, http.MethodConnect, "other.example:443", "\r\n")
+		eventually.Until(t, "the site's page mentions the tunnel", func() bool { return len(w.site("other.example").Notes()) == 2 })
+		equal(t, "limit", w.site("other.example").Notes()[0], "Limits of *: 0.1 requests per minute.")
+	})
 }
 
 func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {
@@ -68,12 +70,14 @@ func TestMaxConcurrentQueuesRequestsOfAllGateways(t *testing.T) {
 func TestIdleTunnelDoesNotHoldALimitedSite(t *testing.T) {
 	for _, host := range []string{"shop.example", "img.shop.example"} {
 		t.Run(host, func(t *testing.T) {
-			w := newTestEnvWith(t, "targets: [{target: shop.example, includeSubdomains: true, maxConcurrent: 1}]")
-			// Without a body, the tunnel carries no byte after the clock has advanced.
-			w.add("a", serveRaw(t, always("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")), 10)
-			w.send(anyProxy, http.MethodConnect, host+":443", "\r\n")
-			w.clock.Step(6 * time.Second)
-			w.expect(anyProxy, shop, "")
+			inBubble(t, func(t *testing.T) {
+				w := newVirtualEnv(t, "targets: [{target: shop.example, includeSubdomains: true, maxConcurrent: 1}]")
+				// Without a body, the tunnel carries no byte after the clock has advanced.
+				w.add("a", w.serveRaw(always("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")), 10)
+				w.send(anyProxy, http.MethodConnect, host+":443", "\r\n")
+				w.clock.Step(6 * time.Second)
+				w.expect(anyProxy, shop, "")
+			})
 		})
 	}
 }

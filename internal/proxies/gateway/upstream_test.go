@@ -4,7 +4,9 @@ import (
 	"io"
 	"net/http"
 	"net/http/httputil"
+	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -64,33 +66,56 @@ func TestUpstreamSeesNeitherTokenNorClientAddress(t *testing.T) {
 }
 
 func TestBodiesStreamAndStallsTimeOut(t *testing.T) {
-	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 10 * time.Second })
-	w.add("a", serve(t, func(rw http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/silent" {
-			_, _ = io.WriteString(rw, "start")
-			check(http.NewResponseController(rw).Flush())
-		}
-		<-r.Context().Done()
-	}).URL, 10)
-	stream, _ := w.send(anyProxy, http.MethodGet, shop, "\r\n")
-	w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
-	w.expect(anyProxy, shop+"silent", "504 timeout")
-	if got, err := io.ReadAll(stream.Body); string(got) != "start" || err == nil {
-		t.Errorf("a stalled stream returned %q, %v; want its start and an error", got, err)
-	}
-	w.awaitLeases(0)
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "", func(o *Options) { o.IdleTimeout = 10 * time.Second })
+		w.add("a", w.serve(func(rw http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/silent" {
+				_, _ = io.WriteString(rw, "start")
+				check(http.NewResponseController(rw).Flush())
+			}
+			<-r.Context().Done()
+		}), 10)
+		stream, _ := w.send(anyProxy, http.MethodGet, shop, "\r\n")
+		tunnel, _ := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
+
+		// A pipe has no buffer. Without readers, the clients would stall instead of the site.
+		var reading sync.WaitGroup
+
+		reading.Go(func() { _, _ = io.Copy(io.Discard, tunnel.Body) })
+		reading.Go(func() {
+			if got, err := io.ReadAll(stream.Body); string(got) != "start" || err == nil || os.IsTimeout(err) {
+				t.Errorf("a stalled stream returned %q, %v; want its start and an error", got, err)
+			}
+		})
+		w.expect(anyProxy, shop+"silent", "504 timeout")
+		reading.Wait()
+		w.awaitLeases(0)
+	})
 }
 
-func TestHeadersAndConnectionsAreBounded(t *testing.T) {
-	w := newTestEnv(t, func(o *Options) { o.MaxConnections, o.IdleTimeout = 1, 10*time.Second })
+func TestHeadersAreBounded(t *testing.T) {
+	w := newTestEnv(t, func(o *Options) { o.MaxConnections = 1 })
 	w.stub("a", 10)
 	if got, _ := w.do(anyProxy, http.MethodGet, shop, "Cookie: "+strings.Repeat("x", http1.MaxHead)+"\r\n\r\n"); got != "431 invalid_request" {
 		t.Errorf("oversized headers got %q", got)
 	}
-	_, first := w.send(anyProxy, http.MethodGet, shop, "\r\n")
+
+	// The refused connection does not retain the only place.
 	w.expect(anyProxy, shop, "a")
-	_, _ = io.WriteString(first, "GET / HTTP/1.0\r\n\r\n")
-	if got, _ := io.ReadAll(first); len(got) > 0 {
-		t.Errorf("a second connection was served while the first was open: %s", got)
-	}
+}
+
+func TestConnectionsAreBounded(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "", func(o *Options) {
+			o.MaxConnections = 1
+			o.IdleTimeout = 10 * time.Second
+		})
+		w.stub("a", 10)
+		_, first := w.send(anyProxy, http.MethodGet, shop, "\r\n")
+		w.expect(anyProxy, shop, "a")
+		_, _ = io.WriteString(first, "GET / HTTP/1.0\r\n\r\n")
+		if got, _ := io.ReadAll(first); len(got) > 0 {
+			t.Errorf("a second connection was served while the first was open: %s", got)
+		}
+	})
 }

@@ -29,7 +29,16 @@ func (r rawRequest) login() string {
 
 // serveRaw starts a proxy that sends the exact bytes that reply returns, and returns its URL.
 func serveRaw(t *testing.T, reply func(rawRequest) string) string {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	return serveRawOn(t, nil, reply)
+}
+
+// serveRaw is like the function serveRaw, on the environment's network.
+func (w *testEnv) serveRaw(reply func(rawRequest) string) string {
+	return serveRawOn(w.t, w.network, reply)
+}
+
+func serveRawOn(t *testing.T, network *memoryNetwork, reply func(rawRequest) string) string {
+	l := network.listen()
 	var serving sync.WaitGroup
 	t.Cleanup(func() { _ = l.Close(); serving.Wait() })
 	serving.Go(func() {

@@ -39,20 +39,30 @@ type visit struct {
 
 type siteHandler func(w http.ResponseWriter, r *http.Request, proxy string)
 
-// inVirtualTime runs a test in a synctest bubble.
-func inVirtualTime(t *testing.T, targetsFile string, test func(*testing.T, *virtualSite)) {
+// inBubble runs a parallel test in a synctest bubble, where timeouts take no real time.
+func inBubble(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		// The gateway's idle goroutines exit by themselves.
 		t.Cleanup(func() { time.Sleep(time.Minute) })
 
-		network := &memoryNetwork{}
-		w := newTestEnvOn(t, network, targetsFile, func(o *Options) {
+		test(t)
+	})
+}
+
+// newVirtualEnv is like newTestEnvWith, for a test in a bubble. Start its servers with its own serve or serveRaw.
+func newVirtualEnv(t *testing.T, targetsFile string, edits ...func(*Options)) *testEnv {
+	return newTestEnvOn(t, &memoryNetwork{}, targetsFile, edits...)
+}
+
+// inVirtualTime runs a test of a virtualSite in a bubble.
+func inVirtualTime(t *testing.T, targetsFile string, test func(*testing.T, *virtualSite)) {
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, targetsFile, func(o *Options) {
 			o.Wait = 10 * time.Second
 			o.TurnWait = slots.MaxTurnWait
 			o.HedgeAfter = 0
 			o.Clock = clock.RealClock{}
-			o.Dial = network.dial
 		})
 
 		test(t, &virtualSite{testEnv: w})
