@@ -15,9 +15,13 @@ if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$b
 export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/fairlead
 cores=$(nproc)
 
-# The race stage runs these, and then the test and verify stages do not. They are concurrent, and
-# import neither client-go nor Temporal, which would have to be compiled a second time.
-race_packages='api/client
+# The race stage runs these, and then the test and verify stages do not. They are concurrent, and the slowest go first.
+# Whatever their tests import is compiled a second time, so avoid packages that import Helm or a cloud's SDK.
+race_packages='internal/proxies/gateway
+internal/proxies/gateway/slots
+internal/proxies/connect
+internal/proxies/wait
+api/client
 api/lease
 api/lease/bolt
 api/lease/desk
@@ -26,6 +30,12 @@ activities/fetch
 activities/probe
 activities/provider/process/forward
 deploy/local/child'
+# The race stage leaves these tests to the others, because it would multiply their CPU time by up to eight.
+costly_tests='^Test(SiteLimitsHoldWithMoreSeeds|RunGainsNothingFromMoreConnections|NothingRetainsHeadersAtTheirLimit)$'
+costly_packages='internal/proxies/gateway
+internal/proxies/gateway/slots'
+# go test takes only one -run.
+[ -z "${RUN:-}" ] || costly_tests=
 # These share one API server. Their tests write only to their own namespaces and API groups, and do not depend on what
 # else is in the cluster. Only api/addons/definition may create Addons, and only deploy/local/controlplane may use
 # "default".
@@ -72,10 +82,9 @@ stage_verify() { tags=verify test_packages; }
 # of one test per core: each end-to-end test has its own servers, which use a tenth of a core even when idle.
 test_packages() {
   local code=0 elsewhere=$sharing_packages$'\n'$waiting_packages flags=(-p "${JOBS:-$((cores + 1))}" -exec "'$here/isolate.sh'")
-  [[ " ${stages[*]} " != *' race '* ]] || elsewhere+=$'\n'$race_packages
   # Every test in test/addons runs Helm or Flux, and those in bench test only the harnesses.
   [ "$stage" = verify ] || elsewhere+=$'\n'$(list_packages | grep -E '^(test/addons|bench)(/|$)')
-  test_waiting &> "$reports/waiting.log" | test_on_fewer_threads "${flags[@]}" <<< "$(slowest_first | grep -vxF "$elsewhere")" || code=1
+  test_waiting &> "$reports/waiting.log" | test_on_fewer_threads "${flags[@]}" <<< "$(slowest_first | without_raced | grep -vxF "$elsewhere")" || code=1
   cat "$reports/waiting.log"
   return $code
 }
@@ -83,9 +92,15 @@ test_packages() {
 test_waiting() {
   local code=0
   stage=$stage-sharing wrapper='go run -ldflags=-s ./deploy/local/internal/sharedcluster' test_on_fewer_threads -p 1 <<< "$sharing_packages" || code=1
-  stage=$stage-waiting test_on_fewer_threads -p 1 <<< "$waiting_packages" && return $code
+  if with_race && [ -n "$costly_tests" ]; then
+    stage=$stage-costly test_on_fewer_threads -p 1 -run "$costly_tests" <<< "$costly_packages" || code=1
+  fi
+  stage=$stage-waiting test_on_fewer_threads -p 1 <<< "$(without_raced <<< "$waiting_packages")" && return $code
 }
-stage_race() { tags=verify CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
+# without_raced: filters out the packages of the race stage, if that stage runs too.
+without_raced() { if with_race; then grep -vxF "$race_packages"; else cat; fi; }
+with_race() { [[ " ${stages[*]} " == *' race '* ]]; }
+stage_race() { tags=verify CGO_ENABLED=1 go_test -race -parallel 4 -skip="$costly_tests" <<< "$race_packages"; }
 stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
   local code=0 tags=verify,node
