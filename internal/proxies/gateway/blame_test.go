@@ -51,6 +51,7 @@ func TestHungProxyIsSkipped(t *testing.T) {
 				w := newVirtualEnv(t, "", func(o *Options) { o.IdleTimeout = 12 * time.Second })
 				w.add("a", w.serveRaw(always("")), 10)
 				w.stub("b", 10)
+
 				target := map[string]string{http.MethodGet: shop, http.MethodConnect: "shop.example:443"}[method]
 				for _, moved := range []string{"unhealthy", ""} {
 					_, header := w.do("session=cart:crawler-token", method, target, "\r\n")

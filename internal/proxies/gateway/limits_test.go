@@ -39,6 +39,7 @@ func TestPerMinuteHoldsAcrossGatewaysAndTheLeaseAPI(t *testing.T) {
 		w.stub("a", 10)
 		w.expect(anyProxy, shop, "a")
 		w.expectAfterWait(anyProxy, shop, "503 budget_exceeded")
+
 		_, err := w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})
 		if want := "target shop.example is at its perMinute limit"; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("lease API: got %v, want %q", err, want)

@@ -152,6 +152,7 @@ func TestCutOffGatewaySpendsOnlyItsShare(t *testing.T) {
 		g.expect(anyProxy, "http://second.example/", "a")
 		g.cutOff()
 		w.clock.Step(3 * time.Second)
+
 		for range 3 {
 			g.expect(anyProxy, shop, "a")
 			w.clock.Step(21 * time.Second)
@@ -161,9 +162,11 @@ func TestCutOffGatewaySpendsOnlyItsShare(t *testing.T) {
 			"budget_exceeded: fairlead gateway: target shop.example is at this gateway's share of its perProxyPerMinute limit while the lease API is unavailable")
 		g.expectRefusal(anyProxy, "http://rare.example/",
 			"api_unavailable: fairlead gateway: the lease API is unavailable, and this gateway has no share of the limits of target rare.example")
+
 		for range 2 {
 			check(must(w.api.Acquire(t.Context(), client.Request{Target: "shop.example"})).Close(t.Context()))
 		}
+
 		if _, err := w.api.Acquire(t.Context(), client.Request{Target: "shop.example"}); err == nil {
 			t.Error("the API granted a sixth request within the minute")
 		}
@@ -246,6 +249,7 @@ func TestLimitedHostsNeedNoOrders(t *testing.T) {
 				g.expect(anyProxy, shop, "a")
 				g.settle(1)
 				before := w.calls.Load()
+
 				for i := range 10 {
 					g.expect(anyProxy, fmt.Sprintf("http://host%d.example/", i), "a")
 				}
@@ -277,6 +281,7 @@ func TestTokenWellBelowItsQuotaKeepsItsSessionsInAnOutage(t *testing.T) {
 			w.stub(name, 10)
 		}
 		g := w.link(false)
+
 		sessions := map[string]string{}
 		for _, session := range []string{"1", "2", "3"} {
 			login := "session=" + session + ":roomy-token"
@@ -285,6 +290,7 @@ func TestTokenWellBelowItsQuotaKeepsItsSessionsInAnOutage(t *testing.T) {
 		g.settle(1)
 		w.clock.Step(10 * time.Second)
 		g.cutOff()
+
 		for login, proxy := range sessions {
 			g.expect(login, shop, proxy)
 		}

@@ -113,6 +113,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 		w.stub("a", 10)
 		_, first := w.send(anyProxy, http.MethodGet, shop, "\r\n")
 		w.expect(anyProxy, shop, "a")
+
 		_, _ = io.WriteString(first, "GET / HTTP/1.0\r\n\r\n")
 		if got, _ := io.ReadAll(first); len(got) > 0 {
 			t.Errorf("a second connection was served while the first was open: %s", got)
