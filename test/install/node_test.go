@@ -26,6 +26,7 @@ import (
 
 func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	r := newRelease(t)
+	loadTemporalImage(t)
 	r.helm("install")
 	r.kubectl("apply", "--namespace=default", "--filename", tempFile(t, guidePool(t)), "--filename", r.expand("testdata/workload.yaml"))
 	r.kubectl("wait", "--namespace=default", "--for=condition=Ready", "--timeout=3m", "proxy/squid", "proxypool/first", "radd/hello")
@@ -68,6 +69,8 @@ type release struct {
 	kubeconfig string
 	// vars are substituted in testdata files.
 	vars map[string]string
+	// values are the files that Helm reads before testdata/node.yaml.
+	values []string
 }
 
 func newRelease(t *testing.T) *release {
@@ -76,16 +79,14 @@ func newRelease(t *testing.T) *release {
 	services := strings.TrimSuffix(cluster.Node.ServiceCIDR(), "0/24")
 	r := &release{t: t, kubeconfig: localtest.Kubeconfig(t, cluster.Config), vars: map[string]string{
 		"API": services + "11", "GATEWAY": services + "12", "TEMPORAL": services + "13", "WORKER": services + "14",
-		"TARGET": serveTarget(t, cluster), "VOLUME": t.TempDir(),
+		"TARGET": serveTarget(t, cluster), "VOLUME": t.TempDir(), "NODE": cluster.Node.Address(),
 	}}
 	check(t, os.Chmod(r.vars["VOLUME"], 0o777)) // fsGroup does not apply to hostPath volumes
-	image := filepath.Join(t.TempDir(), "image.tar")
-	run(t, "bash", "../../deploy/image.sh", localtest.Fairlead(t), "localhost/fairlead:dev", image)
-	check(t, cluster.Node.LoadImage(t.Context(), image))
-	check(t, cluster.Node.LoadImage(t.Context(), temporalImage(t)))
+	loadFairleadImage(t, localtest.Fairlead(t), "dev")
+	r.removePrevious()
 	// Remove what the local cluster preinstalls, so that the chart has to provide it.
-	r.kubectl("delete", "--filename=../../deploy/crds")
-	r.kubectl("delete", "clusterrolebinding", "rendimiento-addons")
+	r.kubectl("delete", "--ignore-not-found", "--filename=../../deploy/crds")
+	r.kubectl("delete", "--ignore-not-found", "clusterrolebinding", "rendimiento-addons")
 	r.kubectl("apply", "--filename", r.expand("testdata/cluster.yaml"))
 	t.Cleanup(func() {
 		if !t.Failed() {
@@ -99,6 +100,24 @@ func newRelease(t *testing.T) *release {
 	return r
 }
 
+// removePrevious removes the release of an earlier test, which used the same cluster.
+func (r *release) removePrevious() {
+	if r.kubectl("get", "namespace", "egress", "--ignore-not-found") == "" {
+		return
+	}
+
+	run(r.t, "helm", r.scoped([]string{"uninstall", "fairlead", "--ignore-not-found"})...)
+	r.kubectl("delete", "pods", "--all", "--all-namespaces", "--now")
+
+	// No worker is left to remove the finalizers.
+	const objects = `{{range .items}}{{.kind}}/{{.metadata.name}} --namespace={{.metadata.namespace}}{{"\n"}}{{end}}`
+	for object := range strings.Lines(r.kubectl("get", "proxies,proxypools", "--all-namespaces", "--template", objects)) {
+		r.kubectl(append([]string{"patch", "--type=merge", `--patch={"metadata":{"finalizers":null}}`}, strings.Fields(object)...)...)
+	}
+
+	r.kubectl("delete", "--timeout=2m", "--filename", r.expand("testdata/cluster.yaml"))
+}
+
 // disableBridgeNetfilter makes the node behave as on a kernel without br_netfilter, such as that of GitHub's runners.
 // The setting belongs to the node's network namespace.
 func disableBridgeNetfilter(t *testing.T, cluster *local.Cluster) {
@@ -106,15 +125,21 @@ func disableBridgeNetfilter(t *testing.T, cluster *local.Cluster) {
 	run(t, command[0], command[1:]...)
 }
 
-// temporalImage builds a substitute for Temporal's official image, with the Temporal CLI as its entrypoint too.
+func loadFairleadImage(t *testing.T, binary, tag string) {
+	image := filepath.Join(t.TempDir(), "image.tar")
+	run(t, "bash", "../../deploy/image.sh", binary, "localhost/fairlead:"+tag, image)
+	check(t, localtest.Node(t).Node.LoadImage(t.Context(), image))
+}
+
+// loadTemporalImage builds a substitute for Temporal's official image, with the Temporal CLI as its entrypoint too.
 // It includes the dynamic loader, which a position-independent build of the CLI needs.
-func temporalImage(t *testing.T) string {
+func loadTemporalImage(t *testing.T) {
 	loaders, err := filepath.Glob("/lib*/ld-linux-*")
 	check(t, err)
 	rootfs, image := filepath.Join(t.TempDir(), "rootfs.tar"), filepath.Join(t.TempDir(), "image.tar")
 	run(t, "tar", append([]string{"--dereference", "--mode=755", "-cf", rootfs, "-C", filepath.Dir(localtest.Program(t, "temporal")), "temporal"}, loaders...)...)
 	run(t, "bash", "../../deploy/images/archive.sh", "localhost/temporal:dev", rootfs, image, `{"Entrypoint":["/temporal"]}`)
-	return image
+	check(t, localtest.Node(t).Node.LoadImage(t.Context(), image))
 }
 
 // serveTarget serves the echo target and the example charts in the node's network namespace.
@@ -151,7 +176,13 @@ func (r *release) kubectl(args ...string) string {
 
 func (r *release) helm(verb string, args ...string) {
 	r.t.Helper()
-	run(r.t, "helm", r.scoped(append([]string{verb, "fairlead", chartDir, "--values", r.expand("testdata/node.yaml"), "--wait", "--timeout=3m"}, args...))...)
+	run(r.t, "helm", r.helmArgs(verb, chartDir, args...)...)
+}
+
+func (r *release) helmArgs(verb, chart string, args ...string) []string {
+	values := strings.Join(append(r.values, r.expand("testdata/node.yaml")), ",")
+
+	return r.scoped(append([]string{verb, "fairlead", chart, "--values", values, "--wait", "--timeout=3m"}, args...))
 }
 
 func (r *release) token(scope string) string {

@@ -14,3 +14,5 @@ podSpec:
     - {ip: $API, hostnames: [fairlead-api.egress.svc]}
     - {ip: $WORKER, hostnames: [fairlead-worker.egress.svc]}
     - {ip: $TEMPORAL, hostnames: [fairlead-temporal.egress.svc]}
+    - {ip: $GATEWAY, hostnames: [fairlead-gateway.egress.svc]}
+    - {ip: $NODE, hostnames: [temporal-frontend.temporal.svc]}
