@@ -30,7 +30,7 @@ func (p *production) firstCrawl() {
 	p.expect(api, "2 of 2 proxies are Ready", "pool", "import", "vendor", list)
 	namespace := p.namespaceOfPool("vendor")
 	p.expect(api, "", "pool", "set", namespace+"/vendor", "--price-per-gb", "3.50", "--currency", "USD")
-	p.expect(api, "", "pool", "set", "vendor", "--price-per-gb", "4")
+	p.expect(api, "", "pool", "set", "vendor", "--price-per-gb", "4", "--currency", "USD")
 
 	// The site has a private address, which connect would otherwise reach directly.
 	curl := []string{"--proxy-private", "--", "curl", "-fsS", "--max-time", "20", p.vars["SITE"]}
@@ -128,6 +128,15 @@ func (p *production) backUp(api string) string {
 	return string(values)
 }
 
+func (p *production) createToken(api, name string) string {
+	token := regexp.MustCompile(`(?m)^fairlead_\S+$`).FindString(p.expect(api, "", "token", "create", name))
+	if token == "" {
+		p.t.Fatal("token create printed no token")
+	}
+
+	return token
+}
+
 func (p *production) revokeTokens() {
 	replicas := p.replicas()
 
@@ -136,11 +145,7 @@ func (p *production) revokeTokens() {
 		p.t.Errorf("token revoke crawler: error %v, want a refusal that names the Secret and `helm upgrade`:\n%s", err, out)
 	}
 
-	token := regexp.MustCompile(`(?m)^fairlead_\S+$`).FindString(p.expect(replicas[0], "", "token", "create", "leaked"))
-	if token == "" {
-		p.t.Fatal("token create printed no token")
-	}
-
+	token := p.createToken(replicas[0], "leaked")
 	p.awaitStatus(replicas, token, http.StatusOK)
 	p.helm("upgrade") // the rollback returns to this revision, at which the token is valid
 
@@ -151,7 +156,7 @@ func (p *production) revokeTokens() {
 		run(p.t, "helm", args...)
 
 		// Once a later token works, the replicas have also read what Helm wrote.
-		later := regexp.MustCompile(`(?m)^fairlead_\S+$`).FindString(p.expect(p.apiURL(), "", "token", "create", fmt.Sprint("later-", i)))
+		later := p.createToken(p.apiURL(), fmt.Sprint("later-", i))
 		p.awaitStatus(p.replicas(), later, http.StatusOK)
 		p.awaitStatus(p.replicas(), token, http.StatusUnauthorized)
 	}

@@ -23,7 +23,7 @@ func (p *production) upgradeWithTypos() {
 		"perMinut": "api: {targets: [{target: shop.example, perMinut: 60}]}",
 		"imag":     "providers: [{name: squid, type: kubernetes, kubernetes: {imag: example.test/squid}}]",
 	} {
-		out, err := p.try("helm", p.helmArgs("upgrade", chartDir, "--values", tempFile(p.t, values), "--timeout", promptly.String())...)
+		out, err := p.try("helm", p.helmArgs("upgrade", chartDir, "--values", tempFile(p.t, values), "--timeout=1m")...)
 		log, _ := p.try("kubectl", "logs", "job/fairlead-check")
 
 		// In a JSON log, the quote after the field is escaped.

@@ -63,7 +63,9 @@ func installProduction(t *testing.T) *production {
 	t.Setenv("CA_BUNDLE", site.certFile()) // replaces the image's public roots
 
 	p := &production{release: *newRelease(t), site: site, database: postgrestest.Start(t, postgres.Options{})}
-	p.values = []string{chartDir + "/values-production.yaml"}
+
+	// With a target already present, a typo in the targets changes only a ConfigMap, and restarts no pod.
+	p.values = []string{chartDir + "/values-production.yaml", tempFile(t, "api: {targets: [{target: values.example, perMinute: 60}]}")}
 	p.serveSite()
 	p.serveTemporal()
 	p.serveDatabase()
