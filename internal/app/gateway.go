@@ -57,6 +57,7 @@ func NewGateway(f *pflag.FlagSet) *Gateway {
 	g.serving.addServingFlags(f)
 	f.StringVar(&g.options.APIURL, "api-url", cmp.Or(os.Getenv(cli.EnvURL), cli.DefaultURL), "`URL` of the HTTP API; also $"+cli.EnvURL)
 	f.DurationVar(&g.options.LeaseTTL, "gateway-lease-ttl", defaultGatewayTTL, "`time` beyond --gateway-grace for which a crashed gateway holds capacity; at most the API's --max-lease-ttl")
+	f.DurationVar(&g.options.ShutdownDelay, "shutdown-delay", 0, "`time` after SIGTERM for which idle connections may send a last request; set it if another replica takes over")
 	g.options.ShutdownGrace = 20 * time.Second
 	return g
 }

@@ -56,6 +56,9 @@ type Options struct {
 	LeaseTTL time.Duration
 	// Grace is how long the gateway serves without the API. It adds to LeaseTTL.
 	Grace time.Duration
+	// ShutdownDelay is how long an idle connection may still begin a last request during shutdown. If it is set, tunnels
+	// that outlast ShutdownGrace also get time to end between two requests.
+	ShutdownDelay time.Duration
 	// ShutdownGrace is how long requests and tunnels may continue during shutdown.
 	ShutdownGrace  time.Duration
 	MaxConnections int
@@ -160,11 +163,7 @@ func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
 	err := g.accept(ctx, work, l)
 	_ = l.Close()
 	stopLoopback()
-	g.draining.Store(true)
-	g.slots.Drain(g.options.ShutdownGrace)
-	g.closePeers(func(p *peer) bool { return p.idle.Load() })
-	defer time.AfterFunc(g.options.ShutdownGrace, abort).Stop()
-	g.serving.Wait()
+	g.drain(abort)
 	return err
 }
 

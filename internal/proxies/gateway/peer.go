@@ -101,7 +101,10 @@ func (p *peer) serveHTTP(ctx context.Context) {
 			p.unread, p.request = true, http1.Head{}
 			p.refuse(err, nil)
 		}
-		if err != nil || !p.handle(ctx) || p.closing() {
+
+		// If the shutdown begins during this request, the response may already have promised to keep the connection.
+		last := p.draining.Load()
+		if err != nil || !p.handle(ctx) || last || p.request.Close || p.unread {
 			return
 		}
 
@@ -151,10 +154,13 @@ func (p *peer) closing() bool { return p.request.Close || p.unread || p.draining
 func (p *peer) awaitRequest() (first byte, ok bool) {
 	p.idle.Store(true)
 	defer p.idle.Store(false)
+
+	timeout := p.options.IdleTimeout
 	if p.draining.Load() {
-		return 0, false
+		timeout = p.options.ShutdownDelay
 	}
-	first, err := p.conn.Await(p.options.IdleTimeout)
+
+	first, err := p.conn.Await(timeout)
 	return first, err == nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"k8s.io/utils/clock"
@@ -67,6 +68,8 @@ type Broker struct {
 	// mu also guards the mutable fields of every account, proxy, slot and waiter.
 	mu       sync.Mutex
 	stopping bool
+	// endingTunnels is set by EndTunnels.
+	endingTunnels atomic.Bool
 	// exitBy is set by Drain.
 	exitBy   time.Time
 	accounts map[string]*account
@@ -139,6 +142,9 @@ func (b *Broker) Drain(d time.Duration) {
 	b.exitBy = b.clock.Now().Add(d)
 	notify(b.beatNow)
 }
+
+// EndTunnels makes every tunnel end between two requests, as it does on a draining proxy.
+func (b *Broker) EndTunnels() { b.endingTunnels.Store(true) }
 
 // placeOf identifies a listener among all machines and network namespaces, so that the API can detect that a restarted
 // gateway's predecessor is gone. Without Linux's /proc, the result is random.

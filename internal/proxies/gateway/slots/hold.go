@@ -133,7 +133,7 @@ func (h *Hold) endIfUnwanted() {
 	switch s := h.slot; {
 	case h.rejected || s.proxy.Cooldowns[h.request.Host] == reservation.Cooling && !s.Trial:
 		h.tunnel.End(0)
-	case !s.proxy.Available:
+	case !s.proxy.Available || h.broker.endingTunnels.Load():
 		h.tunnel.End(drainQuiet)
 	}
 }
