@@ -54,7 +54,7 @@ func (s *server) findings(ctx context.Context) attention.Observation {
 // and the gateways' certificates.
 func (s *server) listAttention(w http.ResponseWriter, r *http.Request) {
 	if leader := s.leaderURL(); leader != "" && r.Header.Get(forwardedHeader) == "" {
-		s.forward.to(leader, w, r)
+		s.forward.to(leader, w, r, false)
 		return
 	}
 	if err := httpapi.NoParameters(r.URL.Query(), "GET /v1/attention"); err != nil {

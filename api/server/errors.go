@@ -71,6 +71,8 @@ func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
 		return
 	case refuseLease(w, r, err):
 		return
+	case errors.Is(err, lease.ErrStopped):
+		w.Header().Set(stoppedHeader, "1")
 	}
 	for _, k := range knownErrors {
 		if errors.Is(err, k.err) {

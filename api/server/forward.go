@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -26,6 +27,8 @@ import (
 const (
 	// forwardedHeader marks a request forwarded by another replica.
 	forwardedHeader = "X-Fairlead-Forwarded"
+	// stoppedHeader marks the response to a request that the lease engine refused because it has stopped.
+	stoppedHeader = "X-Fairlead-Stopped"
 	// dialTimeout limits the wait for an unreachable leader.
 	dialTimeout = time.Second
 	// forwardIdle is how long an idle connection to the leader is kept. It is shorter than the leader's idle
@@ -37,7 +40,7 @@ const (
 	forwardTimeout = 10 * time.Second
 )
 
-// forwarder proxies requests to the leader. It never retries a request.
+// forwarder proxies requests to the leader. It never repeats a request that the leader may have processed.
 type forwarder struct {
 	proxy *httputil.ReverseProxy
 	desk  *desk.Desk
@@ -62,8 +65,12 @@ func (s *server) newForwarder() forwarder {
 		}),
 		ModifyResponse: func(r *http.Response) error {
 			r.Header.Del(httpapi.RequestIDHeader) // this replica has already set it
-			if e, ok := r.Request.Context().Value(forwardingKey{}).(forwarding); ok {
+			if e, ok := r.Request.Context().Value(forwardingKey{}).(*forwarding); ok {
 				e.stopWatch()
+
+				if e.mayWait && r.Header.Get(stoppedHeader) != "" {
+					return errLeaderStopped
+				}
 			}
 			return nil
 		},
@@ -78,17 +85,29 @@ type forwarding struct {
 	leader *url.URL
 	// stopWatch stops watching for a leader change or a timeout. It is called when the response headers arrive.
 	stopWatch func()
+	// If mayWait is true, a request that the leader has not processed gets no response, and unprocessed is set.
+	mayWait, unprocessed bool
 }
+
+var errLeaderStopped = errors.New("the leader is shutting down")
 
 // forwardingKey is the key under which a request's context holds its `forwarding` value.
 type forwardingKey struct{}
 
-func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
+// to forwards r, and reports whether it has responded. If it has not, r can be served again.
+func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request, mayWait bool) bool {
 	target, err := url.Parse(leader)
 	if err != nil || target.Host == "" {
 		noLeader(w, r, "the leader's URL is invalid: set --advertise-url on every replica")
-		return
+		return true
 	}
+
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		f.proxy.ErrorHandler(w, r, err)
+		return true
+	}
+
 	httpapi.ExtendDeadline(w, maxWait) // the request may be a long poll
 	ctx, cancel := context.WithCancelCause(r.Context())
 	watched, stopWatch := context.WithTimeout(ctx, responseTimeout(r))
@@ -101,7 +120,13 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 			cancel(err)
 		}
 	})
-	f.proxy.ServeHTTP(w, r.WithContext(context.WithValue(ctx, forwardingKey{}, forwarding{target, stopWatch})))
+
+	state := &forwarding{leader: target, stopWatch: stopWatch, mayWait: mayWait}
+	r.Body = io.NopCloser(bytes.NewReader(body))
+	f.proxy.ServeHTTP(w, r.WithContext(context.WithValue(ctx, forwardingKey{}, state)))
+	r.Body = io.NopCloser(bytes.NewReader(body)) // for the next leader
+
+	return !state.unprocessed
 }
 
 // responseTimeout returns how long to wait for the leader's response to r. A request to acquire leases may wait at
@@ -115,7 +140,7 @@ func responseTimeout(r *http.Request) time.Duration {
 }
 
 func rewrite(p *httputil.ProxyRequest) {
-	if e, ok := p.In.Context().Value(forwardingKey{}).(forwarding); ok {
+	if e, ok := p.In.Context().Value(forwardingKey{}).(*forwarding); ok {
 		p.SetURL(e.leader)
 	}
 	// ReverseProxy strips the headers that the client lists in its Connection header. Restore the
@@ -137,6 +162,11 @@ func rewrite(p *httputil.ProxyRequest) {
 // forwardFailed responds to a request that could not be forwarded or got no response. The error tells the client
 // whether the leader may have processed the request.
 func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error) {
+	if e, ok := r.Context().Value(forwardingKey{}).(*forwarding); ok && e.mayWait && isUnprocessed(err) {
+		e.unprocessed = true
+		return
+	}
+
 	switch cause := context.Cause(r.Context()); {
 	case errors.Is(cause, context.Canceled):
 		return // the client has disconnected
@@ -148,15 +178,21 @@ func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error
 	}
 	s.Log.WarnContext(r.Context(), "the leader did not respond", slog.Any("error", err), slog.String("requestID", httpapi.RequestID(r.Context())))
 	var tooLarge *http.MaxBytesError
-	var dial *net.OpError
 	switch {
 	case errors.As(err, &tooLarge):
 		s.fail(w, r, httpapi.BodyTooLarge(tooLarge))
-	case errors.As(err, &dial) && dial.Op == "dial":
+	case isUnprocessed(err):
 		noLeader(w, r, "the leader is unreachable and the request was not processed; retry")
 	default:
 		outcomeUnknown(w, r, "leader_lost", "the connection to the leader was lost")
 	}
+}
+
+// isUnprocessed reports whether err proves that the leader has not processed a request.
+func isUnprocessed(err error) bool {
+	network, ok := errors.AsType[*net.OpError](err)
+
+	return errors.Is(err, errLeaderStopped) || (ok && network.Op == "dial")
 }
 
 func outcomeUnknown(w http.ResponseWriter, r *http.Request, code, why string) {

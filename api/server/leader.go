@@ -1,8 +1,10 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"net/http"
+	"time"
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
@@ -10,26 +12,52 @@ import (
 	"example.com/fairlead/api/server/internal/trafficapi"
 )
 
+// handOverPoll is how often a request checks for the next leader.
+const handOverPoll = 50 * time.Millisecond
+
 // onLeader wraps a handler that needs the lease engine. The leader calls h, and other replicas forward the
 // request to the leader.
 func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engine)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		e, err := s.Desk.Engine()
-		if err == nil {
-			s.revoke(r.Context(), e)
-			s.revokeOfPerson(r.Context(), e, httpapi.CallerOf(r))
-			h(w, r, e)
+		if s.tryLeader(w, r, h, s.HandOverTimeout > 0) {
 			return
 		}
-		var notLeading *desk.NotLeadingError
-		// A request is forwarded at most once. Otherwise two replicas that each consider the other the leader
-		// would forward it in a loop.
-		if errors.As(err, &notLeading) && notLeading.URL != "" && r.Header.Get(forwardedHeader) == "" {
-			s.forward.to(notLeading.URL, w, r)
-			return
+
+		// The timeout starts now, because a long poll may have waited at the previous leader.
+		ctx, cancel := context.WithTimeout(r.Context(), s.HandOverTimeout)
+		defer cancel()
+
+		for !s.tryLeader(w, r, h, ctx.Err() == nil) {
+			time.Sleep(handOverPoll)
 		}
+	}
+}
+
+// tryLeader reports whether it has responded to r. If mayWait is true, it does not respond to a request that remains
+// unprocessed because the leader is changing.
+func (s *server) tryLeader(w http.ResponseWriter, r *http.Request, h func(http.ResponseWriter, *http.Request, *lease.Engine), mayWait bool) bool {
+	e, err := s.Desk.Engine()
+	notLeading, follows := errors.AsType[*desk.NotLeadingError](err)
+
+	switch {
+	// A replica can win the election as soon as it starts.
+	case mayWait && err == nil && !s.fleet.hasSynced():
+		return false
+	case err == nil:
+		s.revoke(r.Context(), e)
+		s.revokeOfPerson(r.Context(), e, httpapi.CallerOf(r))
+		h(w, r, e)
+	// A request passes through at most one follower. Otherwise two replicas that each consider the other the leader
+	// would forward it in a loop.
+	case follows && notLeading.URL != "" && r.Header.Get(forwardedHeader) == "":
+		return s.forward.to(notLeading.URL, w, r, mayWait)
+	case mayWait && (follows || errors.Is(err, desk.ErrLoading)):
+		return false
+	default:
 		s.fail(w, r, err)
 	}
+
+	return true
 }
 
 // serveOnLeader is onLeader for a handler that returns its error.

@@ -18,12 +18,26 @@ const (
 	idleTimeout   = 2 * time.Minute
 	stopTimeout   = 10 * time.Second
 	maxHeader     = 32 << 10
+	// stopLinger exceeds the time in which the other replicas notice that their leader has stopped.
+	stopLinger = time.Second
 )
 
 // Serve serves h on l until ctx is canceled, then drains in-flight requests and closes l.
 func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger) error {
+	return ServeReplica(ctx, l, h, log, func() bool { return false })
+}
+
+// ServeReplica is Serve for a replica that announces its shutdown: draining becomes true some time before ctx is
+// canceled. Each response then closes its connection. Closing an idle one instead loses a request that is on its way.
+func ServeReplica(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger, draining func() bool) error {
 	s := &http.Server{
-		Handler:           h,
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if draining() {
+				w.Header().Set("Connection", "close")
+			}
+
+			h.ServeHTTP(w, r)
+		}),
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: httpapi.WriteTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeader,
 		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelWarn),
@@ -36,6 +50,12 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 	case <-ctx.Done():
 	}
 	s.SetKeepAlivesEnabled(false) // clients reconnect to another replica
+
+	// Followers still forward requests here. They can repeat a refused request, but not one whose connection is reset.
+	if draining() {
+		time.Sleep(stopLinger)
+	}
+
 	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	err := s.Shutdown(drain)

@@ -60,6 +60,9 @@ type Options struct {
 	MaxLeaseTTL time.Duration
 	// DefaultLeaseTTL applies to requests without a TTL. It must not exceed MaxLeaseTTL.
 	DefaultLeaseTTL time.Duration
+	// HandOverTimeout is how long a request that no leader has processed waits for the next leader. With 0, it fails
+	// at once. Requests also wait for Watch, so do not combine it with WithoutKubernetes.
+	HandOverTimeout time.Duration
 	// Clock defaults to the real clock.
 	Clock clock.PassiveClock
 	// Metrics is the registry that the API registers its metrics with and serves. It defaults to a new

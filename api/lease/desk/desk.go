@@ -23,6 +23,9 @@ const (
 	maxBackoff = 2 * time.Second
 )
 
+// ErrLoading means that this process has won the election, and has not opened its engine yet.
+var ErrLoading = errors.New("loading leases")
+
 // NotLeadingError means that this process is not the leader.
 type NotLeadingError struct {
 	// URL is the leader's URL, or empty if no leader is known.
@@ -180,7 +183,7 @@ func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("become the leader: %w", err)
 	}
-	d.current.Store(&state{why: errors.New("loading leases"), leads: true})
+	d.current.Store(&state{why: ErrLoading, leads: true})
 	e, err := lease.Open(ctx, j, d.Options.Engine)
 	if err != nil {
 		return 0, err
