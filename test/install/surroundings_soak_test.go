@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -27,7 +28,10 @@ import (
 
 func (p *production) serveSite() {
 	config := &tls.Config{Certificates: p.site.config.Certificates}
-	serve(p.t, tls.NewListener(listenOnNode(p.t, 443), config), echo.Handler())
+	serve(p.t, tls.NewListener(listenOnNode(p.t, 443), config), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		time.Sleep(4 * crawlPause) // so that a tunnel usually has a request in progress
+		echo.Handler().ServeHTTP(w, r)
+	}))
 	p.vars["SITE"] = "https://" + p.vars["NODE"] + "/"
 }
 
