@@ -141,7 +141,7 @@ func (p *production) revokeTokens() {
 	replicas := p.replicas()
 
 	// The remedy for a generated token is to remove its key from the Secret.
-	if out, err := p.tryFairlead(replicas[0], "token", "revoke", "crawler", "--yes"); err == nil || !strings.Contains(out, "Secret") || !strings.Contains(out, "helm upgrade") {
+	if out, err := p.tryFairlead(replicas[0], "token", "revoke", "crawler", "--yes"); err == nil || !strings.Contains(out, "fairlead-tokens") || !strings.Contains(out, "helm upgrade") {
 		p.t.Errorf("token revoke crawler: error %v, want a refusal that names the Secret and `helm upgrade`:\n%s", err, out)
 	}
 
