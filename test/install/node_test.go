@@ -26,7 +26,6 @@ import (
 
 func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	r := newRelease(t)
-	loadTemporalImage(t)
 	r.helm("install")
 	r.kubectl("apply", "--namespace=default", "--filename", tempFile(t, guidePool(t)), "--filename", r.expand("testdata/workload.yaml"))
 	r.kubectl("wait", "--namespace=default", "--for=condition=Ready", "--timeout=3m", "proxy/squid", "proxypool/first", "radd/hello")
@@ -83,6 +82,7 @@ func newRelease(t *testing.T) *release {
 	}}
 	check(t, os.Chmod(r.vars["VOLUME"], 0o777)) // fsGroup does not apply to hostPath volumes
 	loadFairleadImage(t, localtest.Fairlead(t), "dev")
+	loadTemporalImage(t)
 	r.removePrevious()
 	// Remove what the local cluster preinstalls, so that the chart has to provide it.
 	r.kubectl("delete", "--ignore-not-found", "--filename=../../deploy/crds")

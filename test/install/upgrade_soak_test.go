@@ -13,7 +13,6 @@ func TestSoakNodeUpgradeFromRelease(t *testing.T) {
 	const released = "c43d644b"
 
 	r := newRelease(t)
-	loadTemporalImage(t)
 	loadFairleadImage(t, localtest.Program(t, "fairlead-"+released), released)
 
 	source := t.TempDir()
