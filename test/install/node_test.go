@@ -107,7 +107,7 @@ func (r *release) removePrevious() {
 	}
 
 	run(r.t, "helm", r.scoped([]string{"uninstall", "fairlead", "--ignore-not-found"})...)
-	r.kubectl("delete", "pods", "--all", "--all-namespaces", "--now")
+	run(r.t, "kubectl", "--kubeconfig", r.kubeconfig, "delete", "pods", "--all", "--all-namespaces", "--now")
 
 	// No worker is left to remove the finalizers.
 	const objects = `{{range .items}}{{.kind}}/{{.metadata.name}} --namespace={{.metadata.namespace}}{{"\n"}}{{end}}`
