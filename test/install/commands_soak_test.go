@@ -3,6 +3,7 @@
 package install
 
 import (
+	"bytes"
 	"compress/gzip"
 	"encoding/base64"
 	"fmt"
@@ -110,7 +111,7 @@ func (p *production) shareEntries() {
 	}
 }
 
-// backUp returns the decoded values of the Secrets in a new backup. It omits the timeline, which also names entries.
+// backUp returns a new backup's receiver keys and decoded Secret values. It omits the timeline, which also names entries.
 func (p *production) backUp(api string) string {
 	file := filepath.Join(p.t.TempDir(), "fairlead.backup")
 	p.expect(api, "", "backup", file, "--system-namespace=egress")
@@ -120,7 +121,7 @@ func (p *production) backUp(api string) string {
 	content, err := io.ReadAll(reader)
 	check(p.t, err)
 
-	var values []byte
+	values := bytes.Join(regexp.MustCompile(`"receiver\.[^"]+":"[^"]`).FindAll(content, -1), nil)
 	for _, encoded := range regexp.MustCompile(`[A-Za-z0-9+/=]{16,}`).FindAll(content, -1) {
 		values, _ = base64.StdEncoding.AppendDecode(values, encoded) // not every long word is base64
 	}
@@ -139,12 +140,6 @@ func (p *production) createToken(api, name string) string {
 
 func (p *production) revokeTokens() {
 	replicas := p.replicas()
-
-	// The remedy for a generated token is to remove its key from the Secret.
-	if out, err := p.tryFairlead(replicas[0], "token", "revoke", "crawler", "--yes"); err == nil || !strings.Contains(out, "fairlead-tokens") || !strings.Contains(out, "helm upgrade") {
-		p.t.Errorf("token revoke crawler: error %v, want a refusal that names the Secret and `helm upgrade`:\n%s", err, out)
-	}
-
 	token := p.createToken(replicas[0], "leaked")
 	p.awaitStatus(replicas, token, http.StatusOK)
 	p.helm("upgrade") // the rollback returns to this revision, at which the token is valid
@@ -160,6 +155,25 @@ func (p *production) revokeTokens() {
 		p.awaitStatus(p.replicas(), later, http.StatusOK)
 		p.awaitStatus(p.replicas(), token, http.StatusUnauthorized)
 	}
+}
+
+// revokeGeneratedToken revokes the crawls' own token, and follows the remedy that the command prints.
+func (p *production) revokeGeneratedToken() {
+	const patch = `{"data":{"crawler":null}}`
+
+	p.expect(p.apiURL(), "kubectl -n egress patch secret fairlead-tokens -p '"+patch+"'", "token", "revoke", "crawler", "--yes")
+	p.awaitStatus(p.replicas(), p.token("crawler"), http.StatusUnauthorized)
+
+	p.kubectl("patch", "secret", "fairlead-tokens", "-p", patch)
+	p.helm("upgrade", "--reuse-values")
+	p.refreshVolumes()
+
+	token := p.token("crawler")
+	eventually.Sees(p.t, "the new token works", promptly, func() (bool, string) {
+		code, body := get(http.DefaultClient, p.apiURL()+"/v1/whoami", "Authorization", "Bearer "+token)
+
+		return code == http.StatusOK, body
+	})
 }
 
 // awaitStatus allows the replicas 5 s to respond to a token with the given status.

@@ -44,6 +44,8 @@ func TestSoakNodeProduction(t *testing.T) {
 		})
 	}
 
+	// No crawl survives these two.
+	t.Run("GeneratedToken", func(t *testing.T) { installed.in(t).revokeGeneratedToken() })
 	t.Run("Uninstall", func(t *testing.T) { installed.in(t).uninstall() })
 }
 
