@@ -52,8 +52,6 @@ func TestShutdownServesALastRequestOnEachConnection(t *testing.T) {
 }
 
 func TestShutdownEndsATunnelAfterAWholeResponse(t *testing.T) {
-	t.Parallel()
-
 	g := newSite(t, "", nameProxy).replica(func(o *Options) {
 		o.Clock = clock.RealClock{}
 		o.ShutdownDelay = time.Minute
