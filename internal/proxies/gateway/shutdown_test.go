@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"k8s.io/utils/clock"
-
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -53,14 +51,21 @@ func TestShutdownServesALastRequestOnEachConnection(t *testing.T) {
 
 func TestShutdownEndsATunnelAfterAWholeResponse(t *testing.T) {
 	g := newSite(t, "", nameProxy).replica(func(o *Options) {
-		o.Clock = clock.RealClock{}
-		o.ShutdownDelay = time.Minute
+		o.ShutdownDelay = time.Hour
 		o.ShutdownGrace = 0
 	})
 
 	tunnel := g.openOpaque("name=a:crawler-token")
 	equal(t, "the page", tunnel.get(), "a")
 
-	g.stop()
-	tunnel.expectEnd(t) // and not a reset
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	defer func() { _ = tunnel.Close() }()
+
+	stopping.Go(g.stop)
+	eventually.Until(t, "the gateway drains", g.gateway.draining.Load)
+	equal(t, "the page after the grace period", tunnel.get(), "a")
+
+	// The clock stands still, so the tunnel is never idle, and only a response can end it.
+	eventually.Until(t, "the tunnel ends", func() bool { return tunnel.get() == "closed" })
 }
