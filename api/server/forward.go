@@ -65,6 +65,7 @@ func (s *server) newForwarder() forwarder {
 		}),
 		ModifyResponse: func(r *http.Response) error {
 			r.Header.Del(httpapi.RequestIDHeader) // this replica has already set it
+
 			if e, ok := r.Request.Context().Value(forwardingKey{}).(*forwarding); ok {
 				e.stopWatch()
 
