@@ -32,6 +32,7 @@ type apiSettings struct {
 	sessionIdle time.Duration
 	leases      leaseSettings
 	tls         tlsSettings
+	shutdown    shutdownSettings
 	// local, if set, serves the API without TLS to this machine, in addition to address.
 	local net.Listener
 	// accessLog is the path of the access log, or "".
@@ -58,6 +59,7 @@ func (s *apiSettings) addFlags(f *pflag.FlagSet) {
 	addImportFlag(f, &s.importNamespace)
 	s.tls.addFlags(f)
 	s.leases.addFlags(f)
+	s.shutdown.addFlags(f)
 	s.addLeasePolicyFlags(f)
 }
 
@@ -100,7 +102,7 @@ func (r *runner) addAPI(context.Context) error {
 	recorder := &timeline.Recorder{Store: r.timelineStore(), Now: time.Now, Log: r.log}
 	api, d, err := r.newAPI(server.Options{
 		Secrets: r.mgr.GetClient(), Addons: r.servedAddons(recorder.Record), Activity: r.timelineStore(), Targets: targets, Metrics: r.metrics,
-		Pools: r.servedPools(r.api.importNamespace), AccessLog: access,
+		Pools: r.servedPools(r.api.importNamespace), AccessLog: access, HandOverTimeout: r.api.shutdown.delay,
 		Installation: &server.Installation{
 			Components: r.components(), TestNotifications: r.testNotifications, RecordActivity: recorder.Record, ProbeUsage: r.probeUsage,
 			OwnTokenFile: r.ownTokenFile(), Providers: r.providerManager(), Receivers: r.receivers(),
@@ -200,7 +202,7 @@ func (r *runner) listen(ctx context.Context, api *server.API, handler http.Handl
 	}
 	api.SetPeerName(r.api.tls.peerName)
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return server.Serve(ctx, l, handler, r.log) })
+	group.Go(func() error { return server.ServeReplica(ctx, l, handler, r.log, r.api.shutdown.draining) })
 	if r.api.local != nil {
 		group.Go(func() error { return server.Serve(ctx, r.api.local, handler, r.log) })
 	}

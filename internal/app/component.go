@@ -87,6 +87,10 @@ func (c *Component) Run(ctx context.Context) error {
 		return err
 	}
 	defer disconnect()
+
+	ctx, cancel := s.api.shutdown.postpone(ctx)
+	defer cancel()
+
 	return run(ctx, s, c.add)
 }
 

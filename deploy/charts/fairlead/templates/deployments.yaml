@@ -13,6 +13,7 @@
 {{- if eq $name "api" }}{{ $probe = print "port: http, scheme: " (include "fairlead.apiScheme" $ | upper) }}{{ end }}
 {{- $sops := ternary (include "fairlead.keyService" $) "" (eq $name "worker") | fromYaml }}
 {{- $exclusive := and (eq $name "api") (not $.Values.leases.postgres.secret) }}
+{{- $handsOver := and (has $name (list "api" "gateway")) (not $exclusive) }}
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -59,6 +60,9 @@ spec:
             {{- range $port, $number := $c.ports }}
             - --{{ $port }}-address=:{{ $number }}
             {{- end }}
+            {{- if $handsOver }}
+            - --shutdown-delay=3s
+            {{- end }}
             {{- concat $c.args ($values.extraArgs | default list) | toYaml | nindent 12 }}
           env:
             - name: POD_IP
@@ -85,7 +89,7 @@ spec:
             httpGet: {path: /readyz, {{ $probe }}}
             periodSeconds: 5
             timeoutSeconds: 3
-          {{- if and (has $name (list "api" "gateway")) (not $exclusive) }}
+          {{- if $handsOver }}
           lifecycle:
             preStop: {sleep: {seconds: 5}} # serve until the Service has dropped this pod
           {{- end }}
