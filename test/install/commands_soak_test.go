@@ -29,8 +29,7 @@ func (p *production) firstCrawl() {
 
 	list := tempFile(p.t, p.serveVendorProxy()+"\n"+p.serveVendorProxy()+"\n")
 	p.expect(api, "2 of 2 proxies are Ready", "pool", "import", "vendor", list)
-	namespace := p.namespaceOfPool("vendor")
-	p.expect(api, "", "pool", "set", namespace+"/vendor", "--price-per-gb", "3.50", "--currency", "USD")
+	p.expect(api, "", "pool", "set", "default/vendor", "--price-per-gb", "3.50", "--currency", "USD")
 	p.expect(api, "", "pool", "set", "vendor", "--price-per-gb", "4", "--currency", "USD")
 
 	// The site has a private address, which connect would otherwise reach directly.
@@ -41,8 +40,12 @@ func (p *production) firstCrawl() {
 	p.expect(api, "shop.example now has includeSubdomains: true, perMinute: 120", "sites", "set", "shop.example", "--per-minute", "120", "--include-subdomains")
 	p.expect(api, "", "pool", "create", "own", "--provider", "squid")
 
-	if created := p.namespaceOfPool("own"); created != namespace {
-		p.t.Errorf("pool create used the namespace %q, and pool import %q", created, namespace)
+	p.expect(api, "maxLeases: 7", "pool", "set", "own", "--max-leases", "7")
+
+	// Each command retains its released default namespace, so an import must find this pool instead of creating another.
+	out, err := p.tryFairlead(api, "pool", "import", "own", list)
+	if namespaces := p.namespaceOfPool("own"); err == nil || namespaces != "egress" {
+		p.t.Errorf("import into a provider's pool: error %v and pools in %q, want a refusal and one pool:\n%s", err, namespaces, out)
 	}
 
 	p.expect(api, "vendor is deleted", "pool", "delete", "vendor", "--yes")
@@ -114,7 +117,7 @@ func (p *production) shareEntries() {
 // backUp returns a new backup's receiver keys and decoded Secret values. It omits the timeline, which also names entries.
 func (p *production) backUp(api string) string {
 	file := filepath.Join(p.t.TempDir(), "fairlead.backup")
-	p.expect(api, "", "backup", file, "--system-namespace=egress")
+	p.expect(api, "", "backup", file)
 
 	reader, err := gzip.NewReader(strings.NewReader(readFile(p.t, file)))
 	check(p.t, err)

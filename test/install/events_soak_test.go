@@ -24,11 +24,10 @@ func (p *production) upgradeWithTypos() {
 		"imag":     "providers: [{name: squid, type: kubernetes, kubernetes: {imag: example.test/squid}}]",
 	} {
 		out, err := p.try("helm", p.helmArgs("upgrade", chartDir, "--values", tempFile(p.t, values), "--timeout=1m")...)
-		log, _ := p.try("kubectl", "logs", "job/fairlead-check")
+		p.t.Log(out)
 
-		// In a JSON log, the quote after the field is escaped.
-		if err == nil || !strings.Contains(strings.ReplaceAll(out+log, `\`, ""), field+`"`) {
-			p.t.Fatalf("upgrade with the field %s: error %v, want a failure that names it:\n%s%s", field, err, out, log)
+		if err == nil || !strings.Contains(out, field+`"`) {
+			p.t.Fatalf("upgrade with the field %s: error %v, want a failure that names it:\n%s", field, err, out)
 		}
 	}
 
@@ -106,6 +105,8 @@ func (p *production) evictProxy() {
 			lastLease = elapsed
 		}
 	}
+
+	p.t.Logf("the last lease was requested %s after the eviction", lastLease)
 
 	if lastLease > 2*time.Second {
 		p.t.Errorf("the pod was leased %s after its eviction, want at most 2s", lastLease)
