@@ -92,6 +92,7 @@ var apiRoutes = []route{
 	{"POST /v1/providers", "{}", operator(409)},
 	{"PATCH /v1/providers/{name}", "{}", operator(409)},
 	{"DELETE /v1/providers/{name}", "", operator(409)},
+	{"GET /v1/configuration", "", addonReaders(200)},
 	{"GET /v1/receivers", "", addonReaders(200)},
 	{"POST /v1/receivers", "{}", operator(409)},
 	{"DELETE /v1/receivers/{name}", "", operator(409)},
