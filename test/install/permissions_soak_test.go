@@ -68,6 +68,9 @@ func TestSoakCommandsWorkWithTheChartsPermissions(t *testing.T) {
 	token := []string{"FAIRLEAD_API_URL=http://" + api, "FAIRLEAD_TOKEN_FILE=" + tempFile(t, secret("tokens", "operator"))}
 	both := slices.Concat(token, []string{"KUBECONFIG=" + admin})
 	pod := slices.Concat(token, []string{"KUBECONFIG=" + kubeconfigOf("crawler")})
+	team := localtest.Kubeconfig(t, config)
+	run(t, "kubectl", "--kubeconfig", team, "config", "set-context", "--current", "--namespace=team")
+
 	importing := "pool import --timeout=0 vendor " + tempFile(t, "192.0.2.11:3128")
 
 	for _, step := range []struct {
@@ -79,6 +82,7 @@ func TestSoakCommandsWorkWithTheChartsPermissions(t *testing.T) {
 		{both, importing + " --api-url=http://" + api, "--pool default/vendor"},
 		{token, importing, "a --kubeconfig that may write"},
 		{token, "pool delete vendor --yes", "a --kubeconfig that may write"},
+		{nil, "pool delete vendor --yes --kubeconfig " + team, "no pool"},
 		{both, "pool delete vendor --yes", "are deleted too.\nProxyPool default/vendor is deleted"},
 
 		{token, importing, "--pool " + namespace + "/vendor"},

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
@@ -25,8 +26,6 @@ type access struct {
 	cli.Connection
 
 	kubeconfig string
-	// removes, if set, reports whether the command can delete proxies without a prompt.
-	removes func() bool
 }
 
 func newAccess() *access { return &access{Connection: cli.Connection{Patience: apiRetry}} }
@@ -34,7 +33,7 @@ func newAccess() *access { return &access{Connection: cli.Connection{Patience: a
 func (a *access) addFlags(cmd *cobra.Command) {
 	a.AddFlags(cmd.Flags())
 	cmd.Flags().StringVar(&a.kubeconfig, "kubeconfig", "", "kubeconfig `file` to use instead of the API "+
-		"(default: $KUBECONFIG or ~/.kube/config, if no API is configured or it may not change the pool)")
+		"(default: $KUBECONFIG or ~/.kube/config, if the API may not change the pool)")
 	cmd.MarkFlagsMutuallyExclusive("kubeconfig", "api-url")
 }
 
@@ -53,18 +52,19 @@ func (a *access) runs(action cli.Action) func(*cobra.Command, []string) error {
 			return action(ctx, api, cmd, args)
 		})(cmd, args)
 
-		if !isNotPermitted(err) && !a.hasNoAPI(cmd, err) {
-			return err
+		// The user may have meant a server on this machine that is stopped, or have forgotten sudo. An import gets here only
+		// with a link, which needs the API.
+		if a.hasNoAPI(cmd, err) && cmd.Name() != "import" {
+			return fmt.Errorf("%w; to reach a cluster's pools without its API, pass --kubeconfig", err)
 		}
 
-		// The user may have meant a server on this machine that is stopped, or have forgotten sudo.
-		if !isNotPermitted(err) && a.removes != nil && a.removes() {
-			return fmt.Errorf("%w; to change a cluster's pool without its API, pass --kubeconfig", err)
+		if !isNotPermitted(err) {
+			return err
 		}
 
 		// The kubeconfig's current context may be another cluster, with a pool of the same name.
 		direct, host, unusable := a.direct(cmd.Context(), args)
-		if unusable != nil || isNotPermitted(err) && !shareAPool(cmd.Context(), api, direct) {
+		if unusable != nil || !shareAPool(cmd.Context(), api, direct) {
 			return err
 		}
 
@@ -83,8 +83,7 @@ func (a *access) runDirectly(action cli.Action, cmd *cobra.Command, args []strin
 	return action(cmd.Context(), direct, cmd, args)
 }
 
-// hasNoAPI reports whether err is the result of having neither a URL nor a token. A command for an API that is only
-// down must not reach another cluster.
+// hasNoAPI reports whether err is the result of having neither a URL nor a token.
 func (a *access) hasNoAPI(cmd *cobra.Command, err error) bool {
 	configured := cmd.Flags().Changed("api-url") || cmp.Or(os.Getenv(cli.EnvURL), a.TokenFile) != ""
 
@@ -109,6 +108,11 @@ func (a *access) direct(ctx context.Context, args []string) (*client.Client, str
 	pools := server.Pools{Client: c, ImportNamespace: namespace, CheckProvider: func(ctx context.Context, name string) error {
 		return providerfile.CheckReported(ctx, c, name)
 	}}
+
+	// A pool outside the context's own namespace may be another team's. Without --kubeconfig, the API resolves the name.
+	if a.kubeconfig != "" && len(args) > 0 && c.namespace != metav1.NamespaceDefault {
+		pools.Namespaces = []string{namespace}
+	}
 
 	api, err := pools.Direct(ctx)
 	if apierrors.IsForbidden(err) { // the user may have a role in one namespace

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -16,7 +15,7 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-func TestAConfiguredAPIThatIsDownIsNotReplacedByTheKubeconfig(t *testing.T) {
+func TestTheKubeconfigIsOnlySuggestedIfThereIsNoAPI(t *testing.T) {
 	t.Setenv(cli.EnvURL, "")
 	t.Setenv(cli.EnvTokenFile, "")
 
@@ -29,8 +28,17 @@ func TestAConfiguredAPIThatIsDownIsNotReplacedByTheKubeconfig(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got := a.hasNoAPI(cmd, a.Explain(syscall.ECONNREFUSED)); got != want {
-			t.Errorf("%s: hasNoAPI = %t, want %t", flag, got, want)
+		cmd.SetContext(t.Context())
+
+		given := a.TokenFile
+		err := a.runs(func(context.Context, *client.Client, *cobra.Command, []string) error {
+			a.TokenFile = given // the developer's machine may run a server
+
+			return syscall.ECONNREFUSED
+		})(cmd, nil)
+
+		if err == nil || strings.Contains(err.Error(), "pass --kubeconfig") != want {
+			t.Errorf("%s: error = %v, want one that suggests --kubeconfig: %t", flag, err, want)
 		}
 	}
 }
@@ -54,27 +62,5 @@ func TestAPoolOfTheSameNameDoesNotIdentifyACluster(t *testing.T) {
 		if got := shareAPool(t.Context(), clusterWith(uid), clusterWith("one")); got != want {
 			t.Errorf("UID %q: shareAPool = %t, want %t", uid, got, want)
 		}
-	}
-}
-
-func TestWithoutAnAPIOnlyAnExplicitKubeconfigRemovesProxies(t *testing.T) {
-	t.Setenv(cli.EnvURL, "")
-	t.Setenv(cli.EnvTokenFile, "")
-	t.Setenv("KUBECONFIG", os.DevNull)
-
-	a := newAccess()
-	a.removes = func() bool { return true }
-
-	cmd := &cobra.Command{}
-	cmd.SetContext(t.Context())
-	a.addFlags(cmd)
-
-	err := a.runs(func(context.Context, *client.Client, *cobra.Command, []string) error {
-		a.TokenFile = "" // the developer's machine may run a server
-
-		return syscall.ECONNREFUSED
-	})(cmd, nil)
-	if err == nil || !strings.Contains(err.Error(), "pass --kubeconfig") {
-		t.Errorf("error = %v, want a request for --kubeconfig", err)
 	}
 }

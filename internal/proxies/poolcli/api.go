@@ -94,7 +94,6 @@ func poolRow(p client.Pool) []string {
 
 func scaleCommand() *cobra.Command {
 	c := newAccess()
-	c.removes = func() bool { return true }
 	cmd := &cobra.Command{
 		Use:   "scale [NAMESPACE/]NAME REPLICAS",
 		Short: "Set the number of proxies in a pool",

@@ -22,7 +22,6 @@ type deleter struct {
 func deleteCommand() *cobra.Command {
 	c := newAccess()
 	d := &deleter{}
-	c.removes = func() bool { return d.yes }
 	cmd := &cobra.Command{
 		Use:     "delete [NAMESPACE/]NAME",
 		Aliases: []string{"rm"},

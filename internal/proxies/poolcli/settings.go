@@ -1,7 +1,6 @@
 package poolcli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,10 +56,6 @@ fairlead pool ls shows their progress. For a vendor's proxies, use fairlead pool
 func setCommand() *cobra.Command {
 	c := newAccess()
 	var settings client.PoolSettings
-
-	c.removes = func() bool {
-		return settings.Provider != nil || cmp.Or(settings.Replicas, settings.Min, settings.Max) != nil || len(settings.Exclude) > 0
-	}
 	cmd := &cobra.Command{
 		Use:   "set [NAMESPACE/]NAME",
 		Short: "Change a pool's size, price or limits, or exclude a proxy",
