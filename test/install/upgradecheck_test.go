@@ -48,6 +48,22 @@ auth: {tokens: [{name: a, sha256: `+strings.Repeat("a", 64)+`, scopes: [read], b
 	}
 }
 
+func TestKubectlCanApplyTheRenderedCheckAgain(t *testing.T) {
+	t.Parallel()
+
+	config := localtest.ControlPlane(t)
+	namespace := localtest.Namespace(t, localtest.Client(t, config), "check")
+
+	for _, tag := range []string{"a", "b"} {
+		manifests := render(t, "--namespace="+namespace, "--set=crds.install=false,image.tag="+tag, "--show-only=templates/check.yaml")
+
+		out := run(t, "kubectl", "--kubeconfig", localtest.Kubeconfig(t, config), "apply", "--validate=false", "--filename", tempFile(t, manifests))
+		if !strings.HasSuffix(out, " created\n") {
+			t.Errorf("tag %s: want a new Job, got:\n%s", tag, out)
+		}
+	}
+}
+
 // runUpgradeCheck runs the command of the chart's hook on the files that the hook mounts.
 func runUpgradeCheck(t *testing.T, helmArgs ...string) (string, error) {
 	manifests := render(t, append(helmArgs, "--set=crds.install=false", "--show-only=templates/check.yaml")...)

@@ -26,7 +26,14 @@ stringData: {{ toJson $files }}
 apiVersion: batch/v1
 kind: Job
 metadata:
-  {{- include "fairlead.metadata" $id | nindent 2 }}
+  {{- if .Release.IsUpgrade }}
+  name: {{ $name }}-check
+  {{- else }}
+  {{- /* `helm template | kubectl apply` creates the hook like any object, and a Job's pod cannot be changed. */}}
+  name: {{ trunc 48 $name }}-check-{{ list .Values .Chart.Version .Chart.AppVersion | toJson | sha256sum | trunc 8 }}
+  {{- end }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: {{- include "fairlead.labels" $id | nindent 4 }}
   annotations:
     helm.sh/hook: pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
