@@ -92,7 +92,7 @@ func (s *server) revokeToken(r *http.Request, name string, dryRun bool) (api.Cha
 	}
 
 	if generated {
-		change.Warnings = append(change.Warnings, "the chart's Secret retains the revoked token; "+s.regeneration(name))
+		change.Warnings = append(change.Warnings, "the chart's Secret retains the token, which would work again without the Secret "+s.Installation.Settings.Key.Name+"; "+s.regeneration(name))
 
 		return change, s.revokeGenerated(r, name, dryRun)
 	}

@@ -162,7 +162,8 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 	case o.GetLabels()[settingstore.Label] != "":
 		// The saved version may have a token that was revoked since.
 		p.retain = append(p.retain, o)
-		p.warn("%s, with the tokens, site entries and receivers of commands, %s, and is retained. To restore the saved ones, delete it, and restore again", idOf(o), difference)
+		p.warn("%s, with the tokens, site entries and receivers of commands, %s, and is retained. "+
+			"To restore the saved ones, delete it, and restore again; tokens that were revoked since the backup then work again", idOf(o), difference)
 	case p.expendable(live):
 		p.replace = append(p.replace, o)
 	case o.GetName() == setstore.KeySecret:

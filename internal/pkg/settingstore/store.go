@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	corev1apply "k8s.io/client-go/applyconfigurations/core/v1"
 	"k8s.io/client-go/util/retry"
@@ -82,16 +83,17 @@ func (s *Store) Follow(ctx context.Context) error {
 		watching, cancel := context.WithTimeout(ctx, watchTimeout)
 		defer cancel()
 
-		if s.Refresh(ctx) != nil {
-			return
+		// The version "0" starts the watch at once, from the API server's cache.
+		w, err := s.Client.Watch(watching, &corev1.SecretList{}, client.MatchingFields{"metadata.name": s.Key.Name},
+			&client.ListOptions{Namespace: s.Key.Namespace, Raw: &metav1.ListOptions{ResourceVersion: "0"}})
+		if err == nil {
+			defer w.Stop()
 		}
 
-		// A watch starts with an event for the present state, so no write is missed.
-		w, err := s.Client.Watch(watching, &corev1.SecretList{}, client.InNamespace(s.Key.Namespace), client.MatchingFields{"metadata.name": s.Key.Name})
-		if err != nil {
+		// The read follows the start of the watch, because a deletion between the two would have no event.
+		if s.Refresh(ctx) != nil || err != nil {
 			return
 		}
-		defer w.Stop()
 
 		for range w.ResultChan() {
 			if s.Refresh(ctx) != nil {
