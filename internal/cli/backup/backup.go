@@ -95,7 +95,7 @@ directory. It does not include the add-ons' own objects or volumes.`,
 	}
 	f := cmd.Flags()
 	o.addFlags(f)
-	f.StringVar(&o.system, "system-namespace", "fairlead-system", "`namespace` that Fairlead is installed in; found without this flag if the cluster has one Helm release")
+	f.StringVar(&o.system, "system-namespace", "fairlead-system", "`namespace` that Fairlead is installed in")
 	f.StringVar(&o.clusterID, flagClusterID, "", "cluster `ID` to record; needed only if older workers run with --cluster-id (default: the ID in use)")
 	f.StringArrayVar(&o.recipients, flagRecipient, nil, "encrypt the file to this age public `key`; may be repeated")
 	f.BoolVar(&o.force, "force", false, "overwrite FILE if it exists")
@@ -116,11 +116,6 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 			return err
 		}
 	}
-
-	if !cmd.Flags().Changed("system-namespace") {
-		o.system, _ = installedIn(cmd.Context(), c, o.system) // an account for backups may be unable to list Services
-	}
-
 	f, dangling, err := collect(cmd.Context(), c, o.system)
 	if err != nil {
 		return fmt.Errorf("back up %s: %w", host, err)

@@ -19,13 +19,14 @@ func (p *plan) followInstallation(ctx context.Context, c client.Reader) error {
 	if slices.ContainsFunc(p.Objects, func(o *object) bool { return o.GroupVersionKind() == kindAddon || o.GroupVersionKind() == kindGitSync }) {
 		return nil
 	}
-
-	installed, err := installedIn(ctx, c, p.SystemNamespace)
-	if err != nil || installed == p.SystemNamespace {
-		return err
+	var services corev1.ServiceList
+	if err := c.List(ctx, &services, chartAPI); err != nil {
+		return fmt.Errorf("find Fairlead's namespace: %w", err)
 	}
-
-	referenced := references(p.Objects, p.SystemNamespace)
+	if len(services.Items) != 1 || services.Items[0].Namespace == p.SystemNamespace {
+		return nil
+	}
+	installed, referenced := services.Items[0].Namespace, references(p.Objects, p.SystemNamespace)
 	for _, o := range ofKind(p.Objects, kindSecret) {
 		if o.GetNamespace() == p.SystemNamespace && !referenced[idOf(o)] {
 			o.SetNamespace(installed)
@@ -34,18 +35,4 @@ func (p *plan) followInstallation(ctx context.Context, c client.Reader) error {
 	p.warn("Fairlead is installed in namespace %s, so the timeline and the system Secrets are restored there instead of in %s", installed, p.SystemNamespace)
 	p.SystemNamespace = installed
 	return nil
-}
-
-// installedIn returns the namespace of the cluster's only Helm release, or else fallback, even with an error.
-func installedIn(ctx context.Context, c client.Reader, fallback string) (string, error) {
-	var services corev1.ServiceList
-	if err := c.List(ctx, &services, chartAPI); err != nil {
-		return fallback, fmt.Errorf("find Fairlead's namespace: %w", err)
-	}
-
-	if len(services.Items) != 1 {
-		return fallback, nil
-	}
-
-	return services.Items[0].Namespace, nil
 }

@@ -144,7 +144,7 @@ func (s *serverState) validate() error {
 // describe says what a backup holds and omits. s is nil for a backup of a cluster.
 func (s *serverState) describe() string {
 	if s == nil {
-		return "It does not include the add-ons' own objects or volumes, or Fairlead's Helm values and the tokens that the chart defines."
+		return "It does not include the add-ons' own objects or volumes, or Fairlead's Helm values and the tokens and the CA that the chart generates."
 	}
 	text := "It includes these files of " + s.StateDir + ": " + names(s.Files) + "."
 	if len(s.Omitted) > 0 {

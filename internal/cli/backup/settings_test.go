@@ -3,6 +3,13 @@ package backup
 import (
 	"strings"
 	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/settingstore"
 )
 
 func TestARestoreDoesNotBringBackARevokedToken(t *testing.T) {
@@ -21,5 +28,27 @@ func TestARestoreDoesNotBringBackARevokedToken(t *testing.T) {
 
 	if len(p.retain) != 1 || !strings.Contains(strings.Join(p.warnings, ""), "delete it, and restore again") {
 		t.Errorf("plan:\n%s\nwarnings = %q, want the live Secret retained with a warning", p, p.warnings)
+	}
+}
+
+func TestABackupTakesOnlyTheSettingsFromAnotherNamespace(t *testing.T) {
+	scheme, err := kube.Scheme()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(
+		&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system", UID: "cluster"}},
+		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shared", Name: "database"}},
+		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "shared", Name: "settings", Labels: map[string]string{settingstore.Label: "true"}}},
+	).Build()
+
+	f, _, err := collect(t.Context(), cluster, "fairlead-system")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if len(f.Objects) != 1 || f.Objects[0].GetName() != "settings" {
+		t.Errorf("objects = %v, want only the settings", f.Objects)
 	}
 }
