@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/pflag"
 	"k8s.io/utils/clock"
@@ -14,6 +16,9 @@ import (
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/authority"
 )
+
+// rewriteGrace is how long an emptied clients file retains its clients. A shell empties it before a generator starts.
+const rewriteGrace = 10 * time.Second
 
 // gatewayFiles are the files that enable the gateway's optional features.
 type gatewayFiles struct {
@@ -75,15 +80,31 @@ func (s *gatewayFiles) openTargetCA() (func() *x509.CertPool, error) {
 }
 
 func (s *gatewayFiles) openClients() (func() gateway.Networks, error) {
-	f, err := reload.OpenFiles("clients file", s.clients, "", s.loadClients, slog.Default(), clock.RealClock{})
+	started := false
+
+	f, err := reload.OpenFiles("clients file", s.clients, "", func(path, _ string) (gateway.Networks, error) {
+		if started && isBeingRewritten(path) {
+			return nil, errors.New("it is empty; to remove all clients at once, write clients: []")
+		}
+
+		return s.loadClients(path)
+	}, slog.Default(), clock.RealClock{})
+
+	started = true
 
 	return reload.Reparsing(f), err
 }
 
 // loadClients starts with no network of the stored version, because the invalid edit may have removed one.
-func (s *gatewayFiles) loadClients(path, _ string) (gateway.Networks, error) {
+func (s *gatewayFiles) loadClients(path string) (gateway.Networks, error) {
 	if path != s.clients {
 		return nil, nil
 	}
 	return gateway.LoadNetworks(path)
+}
+
+func isBeingRewritten(path string) bool {
+	info, err := os.Stat(path)
+
+	return err == nil && info.Size() == 0 && time.Since(info.ModTime()).Abs() < rewriteGrace
 }
