@@ -126,6 +126,7 @@ func (s *server) editTarget(r *http.Request, dryRun bool, edit func(*targetEdit)
 	}
 
 	current := &s.Targets.file
+
 	err = current.Edit(r.Context(), dryRun, func(l *entryfile.List) error {
 		// The reader has retained the entries of a file that was emptied, and they would now be lost.
 		if len(l.Text()) == 0 && len(current.Current().entries) > 0 {

@@ -134,6 +134,7 @@ func (s *server) checkRevocable(e tokenEntry, all []tokenEntry) error {
 func (s *server) editTokens(r *http.Request, change tokenChange, details string, dryRun bool, edit func(*entryfile.List) error) error {
 	t := s.Tokens
 	marked := false
+
 	err := t.file.Edit(r.Context(), dryRun, func(l *entryfile.List) error {
 		err := edit(l)
 		// Another request may load the new file before this one does, and must not record it as an edit by hand.

@@ -76,6 +76,7 @@ func (r *runner) receivers() *notify.Receivers {
 		names, _, err := r.starterSettings(ctx)
 		return names, err
 	}
+
 	return &notify.Receivers{Live: r.live, Namespace: r.addons.system, Named: named, Editable: r.stateDir != "", Store: r.store}
 }
 

@@ -61,6 +61,7 @@ func (rs *Receivers) List(ctx context.Context) (all []api.Receiver, err error) {
 		return nil, err
 	}
 	names, err := rs.Names(ctx)
+
 	reader := Sender{Secrets: rs.Live, Namespace: rs.Namespace, Stored: rs}
 	for _, name := range names {
 		item := api.Receiver{Name: name, Fixed: slices.Contains(named, name)}

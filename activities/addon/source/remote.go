@@ -111,5 +111,6 @@ func (r remote) allow(u *url.URL) error {
 	if o.Host != "" && slices.ContainsFunc(r.hosts, matches) {
 		return nil
 	}
+
 	return fetch.Permanent("%s is not fetched because its host is not allowed: add %s to --allow-remote-hosts (the chart's addons.allowRemoteHosts), or commit a copy", fetch.Shown(u), o.Host)
 }
