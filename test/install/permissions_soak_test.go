@@ -82,7 +82,7 @@ func TestSoakCommandsWorkWithTheChartsPermissions(t *testing.T) {
 		{both, importing + " --api-url=http://" + api, "--pool default/vendor"},
 		{token, importing, "a --kubeconfig that may write"},
 		{token, "pool delete vendor --yes", "a --kubeconfig that may write"},
-		{nil, "pool delete vendor --yes --kubeconfig " + team, "no pool"},
+		{nil, "pool delete vendor --yes --kubeconfig " + team, `pool "vendor" not found`},
 		{both, "pool delete vendor --yes", "are deleted too.\nProxyPool default/vendor is deleted"},
 
 		{token, importing, "--pool " + namespace + "/vendor"},
