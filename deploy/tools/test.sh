@@ -151,7 +151,7 @@ stage_chaos-addon() { run_make chaos-addon; }
 stage_compat() {
   local code=0
   "$here/compat.sh" || code=1
-  containing TestSoakCompat | TEST_NAMESPACES=32 tags=verify,soak go_test -run '^TestSoakCompat' -timeout 2h && return $code
+  containing TestSoakCompat | TEST_NAMESPACES=48 tags=verify,soak go_test -run '^TestSoakCompat' -timeout 2h && return $code
 }
 
 require_root() { [ "$EUID" = 0 ] || { echo "the stage $stage requires root" >&2; false; }; }
