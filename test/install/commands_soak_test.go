@@ -73,6 +73,8 @@ func (p *production) checkProxied(out string) {
 
 func (p *production) connectFromPod() {
 	p.kubectl("create", "namespace", "crawlers")
+	defer p.kubectl("delete", "namespace", "crawlers", "--timeout=1m")
+
 	p.kubectl("create", "--namespace=crawlers", "secret", "generic", "token", "--from-literal=crawler="+p.token("crawler"))
 	p.kubectl("wait", "--namespace=crawlers", "--for=create", "serviceaccount/default")
 	p.kubectl("create", "--namespace=crawlers", "--filename", p.expand("testdata/crawler.yaml"))

@@ -49,7 +49,15 @@ func TestSoakNodeProduction(t *testing.T) {
 	t.Run("Uninstall", func(t *testing.T) { installed.in(t).uninstall() })
 }
 
-// production is a release with the chart's production values, and the pool "first" of the install guide.
+func TestSoakNodeFirstCrawlWithTheDefaultValues(t *testing.T) {
+	p := prepareRelease(t)
+	p.install()
+
+	p.firstCrawl()
+	p.connectFromPod()
+}
+
+// production is a release with an HTTPS target, and the pool "first" of the install guide.
 type production struct {
 	release
 
@@ -61,22 +69,34 @@ type production struct {
 }
 
 func installProduction(t *testing.T) *production {
-	site := issue(t, t.TempDir(), localtest.Node(t).Node.Address())
-	t.Setenv("CA_BUNDLE", site.certFile()) // replaces the image's public roots
-
-	p := &production{release: *newRelease(t), site: site, database: postgrestest.Start(t, postgres.Options{})}
+	p := prepareRelease(t)
+	p.database = postgrestest.Start(t, postgres.Options{})
 
 	// With a target already present, a typo in the targets changes only a ConfigMap, and restarts no pod.
 	p.values = []string{chartDir + "/values-production.yaml", tempFile(t, "api: {targets: [{target: values.example, perMinute: 60}]}")}
-	p.serveSite()
+
 	p.serveTemporal()
 	p.serveDatabase()
-
-	p.helm("install")
-	p.operatorFile = tempFile(t, p.token("operator"))
-	p.createPool("first")
+	p.install()
 
 	return p
+}
+
+// prepareRelease loads an image that trusts the HTTPS target, and serves that target.
+func prepareRelease(t *testing.T) *production {
+	site := issue(t, t.TempDir(), localtest.Node(t).Node.Address())
+	t.Setenv("CA_BUNDLE", site.certFile()) // replaces the image's public roots
+
+	p := &production{release: *newRelease(t), site: site}
+	p.serveSite()
+
+	return p
+}
+
+func (p *production) install() {
+	p.helm("install")
+	p.operatorFile = tempFile(p.t, p.token("operator"))
+	p.createPool("first")
 }
 
 // in returns a copy that reports to a subtest.
