@@ -162,14 +162,22 @@ func TestOverbroadRuleIsNamedAndBansNoProxy(t *testing.T) {
 }
 
 func TestLastRateLimitedProxyReturnsWithinTheWait(t *testing.T) {
-	var requests atomic.Int32
-	s := newSite(t, "", func(w http.ResponseWriter, _ *http.Request, _ string) {
-		if requests.Add(1) <= 3 {
-			w.WriteHeader(http.StatusTooManyRequests)
+	inVirtualTime(t, "", func(t *testing.T, s *virtualSite) {
+		var requests atomic.Int32
+
+		s.addProxies(10, func(w http.ResponseWriter, _ *http.Request, _ string) {
+			if requests.Add(1) <= 3 {
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		}, "a", "b", "c")
+
+		for _, path := range []string{"first", "second"} {
+			resp, _ := s.send(anyProxy, http.MethodGet, shop+path, "\r\n")
+			equal(t, "status of the "+path+" page", resp.StatusCode, http.StatusOK)
 		}
+
+		equal(t, "requests", requests.Load(), 5)
 	})
-	equal(t, "responses", fetchPages(s.client("http", "intercept"), "page", 2), []string{"200", "200"})
-	equal(t, "requests", requests.Load(), 5)
 }
 
 func TestInterceptedStreamsFlowInBothDirections(t *testing.T) {

@@ -84,18 +84,20 @@ func TestRateLimitStartsCooldown(t *testing.T) {
 }
 
 func TestTunnelsHoldCapacityAndQuota(t *testing.T) {
-	w := newTestEnv(t)
-	w.stub("a", 2)
-	_, first := w.send(oneLease, http.MethodConnect, "shop.example:443", "\r\n")
-	w.expectAfterWait(oneLease, shop, "503 quota_exceeded")
-	w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
-	w.expectAfterWait(anyProxy, shop, "503 no_match")
-	check(first.Close())
-	w.expect(anyProxy, shop, "a")
-	w.stop()
-	if left := must(w.api.List(t.Context())); len(left) > 0 {
-		t.Errorf("leases after shutdown: %v", left)
-	}
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "")
+		w.stub("a", 2)
+		_, first := w.send(oneLease, http.MethodConnect, "shop.example:443", "\r\n")
+		w.expectAfterWait(oneLease, shop, "503 quota_exceeded")
+		w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
+		w.expectAfterWait(anyProxy, shop, "503 no_match")
+		check(first.Close())
+		w.expect(anyProxy, shop, "a")
+		w.stop()
+		if left := must(w.api.List(t.Context())); len(left) > 0 {
+			t.Errorf("leases after shutdown: %v", left)
+		}
+	})
 }
 
 func TestAbandonedRequestLeavesTheQueue(t *testing.T) {

@@ -131,60 +131,64 @@ func TestRetryAfterIsHonoured(t *testing.T) {
 }
 
 func TestFallbackPoolServesOnlyWhatTheFirstCannot(t *testing.T) {
-	w := newTestEnvWith(t, "targets: [{target: rationed.example, perProxyPerMinute: 1}, {target: paced.example, perMinute: 6000}]")
-	for _, name := range []string{"own", "a-vendor"} {
-		w.add(name, serve(t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }).URL, 2,
-			func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = name })
-	}
-	const login, session = "pool=own>a-vendor:crawler-token", "pool=ns/own>a-vendor,session=s:crawler-token"
-	w.expect("pool=own|a-vendor:crawler-token", shop, "a-vendor", "own")
-	w.expect(login, "http://paced.example/", "own", "own", "own")
-	w.expect(login, "http://rationed.example/", "own", "a-vendor")
-	w.expect(session, shop, "own")
-	header := w.expect(login, shop, "own", "own", "own")
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "targets: [{target: rationed.example, perProxyPerMinute: 1}, {target: paced.example, perMinute: 6000}]")
+		for _, name := range []string{"own", "a-vendor"} {
+			w.add(name, w.serve(func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }), 2,
+				func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = name })
+		}
+		const login, session = "pool=own>a-vendor:crawler-token", "pool=ns/own>a-vendor,session=s:crawler-token"
+		w.expect("pool=own|a-vendor:crawler-token", shop, "a-vendor", "own")
+		w.expect(login, "http://paced.example/", "own", "own", "own")
+		w.expect(login, "http://rationed.example/", "own", "a-vendor")
+		w.expect(session, shop, "own")
+		header := w.expect(login, shop, "own", "own", "own")
 
-	check(w.api.Report(t.Context(), header.Get(headerLease), client.Report{Result: client.Banned}))
-	w.expect(login, shop, "a-vendor", "a-vendor")
-	w.expect(session, shop, "a-vendor")
-	w.expect(login, "http://other.example/", "own", "own")
-	must(w.api.WithToken("operator-token").ClearCooldowns(t.Context(), "shop.example"))
-	w.expect(login, shop, "own", "own")
-	w.expect(session, shop, "a-vendor")
+		check(w.api.Report(t.Context(), header.Get(headerLease), client.Report{Result: client.Banned}))
+		w.expect(login, shop, "a-vendor", "a-vendor")
+		w.expect(session, shop, "a-vendor")
+		w.expect(login, "http://other.example/", "own", "own")
+		must(w.api.WithToken("operator-token").ClearCooldowns(t.Context(), "shop.example"))
+		w.expect(login, shop, "own", "own")
+		w.expect(session, shop, "a-vendor")
 
-	var leased []string
-	for range 3 {
-		l := must(w.api.Acquire(t.Context(), client.Request{Pools: []string{"own", "a-vendor"}}))
-		t.Cleanup(func() { _ = l.Close(t.Context()) })
-		leased = append(leased, l.Proxy().Name)
-	}
-	equal(t, "leases without a wait", leased, []string{"own", "own", "a-vendor"})
-	w.replica(func(o *Options) { o.Wait = 4 * time.Second }).expect(login, shop, "a-vendor")
-	w.expect("pool=own>:crawler-token", shop, "400 invalid_options")
+		var leased []string
+		for range 3 {
+			l := must(w.api.Acquire(t.Context(), client.Request{Pools: []string{"own", "a-vendor"}}))
+			t.Cleanup(func() { _ = l.Close(t.Context()) })
+			leased = append(leased, l.Proxy().Name)
+		}
+		equal(t, "leases without a wait", leased, []string{"own", "own", "a-vendor"})
+		w.replica(func(o *Options) { o.Wait = 4 * time.Second }).expect(login, shop, "a-vendor")
+		w.expect("pool=own>:crawler-token", shop, "400 invalid_options")
+	})
 }
 
 func TestFallbackPoolServesARequestThatALargePoolFails(t *testing.T) {
 	for name, status := range map[string]int{"banned": http.StatusForbidden, "rate-limited": http.StatusTooManyRequests, "out of credit": http.StatusProxyAuthRequired} {
 		t.Run(name, func(t *testing.T) {
-			w := newTestEnv(t)
-			var failing atomic.Bool
-			own := serve(t, func(rw http.ResponseWriter, _ *http.Request) {
-				if !failing.Load() {
-					return
+			inBubble(t, func(t *testing.T) {
+				w := newVirtualEnv(t, "")
+				var failing atomic.Bool
+				own := w.serve(func(rw http.ResponseWriter, _ *http.Request) {
+					if !failing.Load() {
+						return
+					}
+					if status == http.StatusTooManyRequests {
+						rw.Header().Set("Retry-After", "600")
+					}
+					rw.WriteHeader(status)
+				})
+				for i := range 6 {
+					w.add(fmt.Sprint("own-", i), own, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "own" })
 				}
-				if status == http.StatusTooManyRequests {
-					rw.Header().Set("Retry-After", "600")
-				}
-				rw.WriteHeader(status)
+				w.stub("vendor", 10)
+				const login = "pool=own>test,intercept:crawler-token"
+				w.expect(login, shop, "", "", "", "", "", "")
+				failing.Store(true)
+				w.expect(login, shop, "vendor", "vendor", "vendor", "vendor")
+				equal(t, "slowdowns", w.site("shop.example").Slowdowns, nil)
 			})
-			for i := range 6 {
-				w.add(fmt.Sprint("own-", i), own.URL, 10, func(p *crawl.Proxy) { p.Spec.Attributes["pool"] = "own" })
-			}
-			w.stub("vendor", 10)
-			const login = "pool=own>test,intercept:crawler-token"
-			w.expect(login, shop, "", "", "", "", "", "")
-			failing.Store(true)
-			w.expect(login, shop, "vendor", "vendor", "vendor", "vendor")
-			equal(t, "slowdowns", w.site("shop.example").Slowdowns, nil)
 		})
 	}
 }

@@ -11,9 +11,14 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"net/url"
 	"runtime"
 	"strings"
 	"testing"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/gateway/upstream"
 )
 
 // These lengths leave a few hundred bytes below the limits on the head of a request and of a response.
@@ -107,7 +112,7 @@ func TestNothingRetainsHeadersAtTheirLimit(t *testing.T) {
 }
 
 func TestFewConnectionsWithHugeCertificatesStayIdle(t *testing.T) {
-	const hosts = 40
+	const connections = 40
 
 	s := newSite(t, "", func(http.ResponseWriter, *http.Request, string) {})
 
@@ -116,16 +121,27 @@ func TestFewConnectionsWithHugeCertificatesStayIdle(t *testing.T) {
 	chain := &s.server.TLS.Certificates[0].Certificate
 	*chain = append(*chain, padding.Certificate...)
 
-	s.add("roomy", tunnelTo(t, s.server.Listener.Addr().String(), "127.0.0.2", &s.tunnels), 2*hosts)
-	c := s.client("http", "name=roomy,intercept")
+	proxy := &reservation.Proxy{UID: "roomy", MaxLeases: 2 * connections}
+	address := must(url.Parse(tunnelTo(t, s.server.Listener.Addr().String(), "127.0.0.2", &s.tunnels))).Host
+	route := upstream.Route{Endpoint: reservation.Endpoint{Scheme: "http", Address: address}, Target: "example.com:443", ServerName: "example.com"}
 
-	for i := range 2 * hosts {
-		equal(t, "response", fetch(c, http.MethodGet, fmt.Sprintf("https://shop%d.example.com/", i%hosts), 1), []string{"200 ns/roomy"})
+	// This pool does not run, so no connection expires, however long the handshakes take.
+	pool := upstream.NewPool(upstream.Options{IdleTimeout: time.Minute, TargetRoots: s.gateway.options.TargetRoots})
+	for range connections {
+		pool.Put(must(pool.Dial(t.Context(), proxy, route, nil)))
 	}
 
-	if reused := 2*hosts - int(s.tunnels.Load()); reused == 0 || reused >= hosts {
-		t.Errorf("%d connections were reused, want some but not all of %d", reused, hosts)
+	reused := 0
+
+	for range connections {
+		if c := pool.Reuse(proxy.UID, &route, true, nil); c != nil {
+			pool.Discard(c)
+
+			reused++
+		}
 	}
+
+	equal(t, "reused connections", reused, 32)
 }
 
 // serveHeads starts a proxy that answers every request, also inside a tunnel, with a status and fields. It grants a

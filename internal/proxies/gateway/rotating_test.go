@@ -17,28 +17,30 @@ import (
 
 // addRotating registers a rotating endpoint with a user name.
 func (w *testEnv) addRotating(user string, reply func(rawRequest) string) {
-	u := must(url.Parse(serveRaw(w.t, reply)))
+	u := must(url.Parse(w.serveRaw(reply)))
 	u.User = url.UserPassword(user, "secret")
 	w.add("vendor", u.String(), 1, func(p *crawl.Proxy) { p.Spec.Rotating = true })
 }
 
 func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
-	w := newTestEnv(t, func(o *Options) { o.Wait = 2 * time.Second })
-	w.addRotating("bob", func(r rawRequest) string {
-		if strings.Contains(r.head, "/busy") || r.connection == 3 {
-			return page(429, "")
+	inBubble(t, func(t *testing.T) {
+		w := newVirtualEnv(t, "", func(o *Options) { o.Wait = 2 * time.Second })
+		w.addRotating("bob", func(r rawRequest) string {
+			if strings.Contains(r.head, "/busy") || r.connection == 3 {
+				return page(429, "")
+			}
+			return page(200, strconv.Itoa(r.connection))
+		})
+		w.expect(anyProxy, shop, "1", "2", "4")
+		w.expect("session=a:crawler-token", shop, "5", "5")
+
+		if w.expect("session=b:crawler-token", shop, "6", "6").Get(headerWarning) == "" {
+			t.Error("a session without a placeholder got no warning")
 		}
-		return page(200, strconv.Itoa(r.connection))
+
+		w.expect(anyProxy, shop+"busy", "429")
+		equal(t, "cooldowns", w.cooldowns("vendor"), nil)
 	})
-	w.expect(anyProxy, shop, "1", "2", "4")
-	w.expect("session=a:crawler-token", shop, "5", "5")
-
-	if w.expect("session=b:crawler-token", shop, "6", "6").Get(headerWarning) == "" {
-		t.Error("a session without a placeholder got no warning")
-	}
-
-	w.expect(anyProxy, shop+"busy", "429")
-	equal(t, "cooldowns", w.cooldowns("vendor"), nil)
 }
 
 func TestPlaceholdersAcceptUnderscoresUnlessTheySeparate(t *testing.T) {
@@ -110,24 +112,26 @@ func TestReportOnARotatingProxyAppliesAtOnce(t *testing.T) {
 func TestBannedSessionGetsAnotherExitForThatHost(t *testing.T) {
 	for _, status := range []int{403, 429} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
-			w := newTestEnv(t)
-			var banned atomic.Value
-			w.addRotating("bob-session-{session}", func(r rawRequest) string {
-				if strings.Contains(r.head, "GET "+shop) && banned.Load() == r.login() {
-					return page(status, "")
+			inBubble(t, func(t *testing.T) {
+				w := newVirtualEnv(t, "")
+				var banned atomic.Value
+				w.addRotating("bob-session-{session}", func(r rawRequest) string {
+					if strings.Contains(r.head, "GET "+shop) && banned.Load() == r.login() {
+						return page(status, "")
+					}
+					return page(200, r.login())
+				})
+				const cart = "session=cart,intercept:crawler-token"
+				first, _ := w.do(cart, http.MethodGet, shop, "\r\n")
+				banned.Store(first)
+				second, header := w.do(cart, http.MethodGet, shop, "\r\n")
+				if !strings.HasPrefix(second, "bob-") || second == first || header.Get(headerMoved) != "cooldown" {
+					t.Fatalf("after the ban of %s: %s, %v", first, second, header)
 				}
-				return page(200, r.login())
+				w.awaitLeases(0)
+				w.expect(cart, shop, second)
+				w.expect(cart, "http://other.example/", first)
 			})
-			const cart = "session=cart,intercept:crawler-token"
-			first, _ := w.do(cart, http.MethodGet, shop, "\r\n")
-			banned.Store(first)
-			second, header := w.do(cart, http.MethodGet, shop, "\r\n")
-			if !strings.HasPrefix(second, "bob-") || second == first || header.Get(headerMoved) != "cooldown" {
-				t.Fatalf("after the ban of %s: %s, %v", first, second, header)
-			}
-			w.awaitLeases(0)
-			w.expect(cart, shop, second)
-			w.expect(cart, "http://other.example/", first)
 		})
 	}
 }

@@ -9,13 +9,15 @@ import (
 func TestSubdomainsShareTheLimitOfTheirDomain(t *testing.T) {
 	for first, second := range map[string]string{"pics.example": "a.b.pics.example", "img.pics.example": "pics.example"} {
 		t.Run(first, func(t *testing.T) {
-			w := newTestEnvWith(t, `targets: [{target: pics.example, includeSubdomains: true, perMinute: 0.1}, {target: own.pics.example, slowDown: true}]`)
-			w.stub("a", 10)
-			w.expect(anyProxy, "http://"+first+"/", "a")
-			w.expectAfterWait(anyProxy, "http://"+second+"/", "503 budget_exceeded")
-			w.expect(anyProxy, "http://epics.example/", "a", "a")
-			w.expect(anyProxy, "http://own.pics.example/", "a", "a")
-			equal(t, "notes", w.site(second).Notes(), []string{"Limits of pics.example and its subdomains: 0.1 requests per minute."})
+			inBubble(t, func(t *testing.T) {
+				w := newVirtualEnv(t, `targets: [{target: pics.example, includeSubdomains: true, perMinute: 0.1}, {target: own.pics.example, slowDown: true}]`)
+				w.stub("a", 10)
+				w.expect(anyProxy, "http://"+first+"/", "a")
+				w.expectAfterWait(anyProxy, "http://"+second+"/", "503 budget_exceeded")
+				w.expect(anyProxy, "http://epics.example/", "a", "a")
+				w.expect(anyProxy, "http://own.pics.example/", "a", "a")
+				equal(t, "notes", w.site(second).Notes(), []string{"Limits of pics.example and its subdomains: 0.1 requests per minute."})
+			})
 		})
 	}
 }
