@@ -27,6 +27,7 @@ func TestRefusalIncludesTheAPIsExplanation(t *testing.T) {
 			if r.URL.Path == reservation.PathHeartbeat {
 				heartbeats.Add(1)
 			}
+
 			if !g.cut.Load() {
 				api.ServeHTTP(rw, r)
 				return

@@ -94,6 +94,7 @@ func TestTunnelsHoldCapacityAndQuota(t *testing.T) {
 		check(first.Close())
 		w.expect(anyProxy, shop, "a")
 		w.stop()
+
 		if left := must(w.api.List(t.Context())); len(left) > 0 {
 			t.Errorf("leases after shutdown: %v", left)
 		}

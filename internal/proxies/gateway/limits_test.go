@@ -170,10 +170,12 @@ func TestFallbackPoolServesARequestThatALargePoolFails(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
 				w := newVirtualEnv(t, "")
 				var failing atomic.Bool
+
 				own := w.serve(func(rw http.ResponseWriter, _ *http.Request) {
 					if !failing.Load() {
 						return
 					}
+
 					if status == http.StatusTooManyRequests {
 						rw.Header().Set("Retry-After", "600")
 					}

@@ -124,6 +124,7 @@ func TestBannedSessionGetsAnotherExitForThatHost(t *testing.T) {
 				const cart = "session=cart,intercept:crawler-token"
 				first, _ := w.do(cart, http.MethodGet, shop, "\r\n")
 				banned.Store(first)
+
 				second, header := w.do(cart, http.MethodGet, shop, "\r\n")
 				if !strings.HasPrefix(second, "bob-") || second == first || header.Get(headerMoved) != "cooldown" {
 					t.Fatalf("after the ban of %s: %s, %v", first, second, header)
