@@ -86,6 +86,8 @@ type finding struct {
 	assumed bool
 	// selector selects the object's pods. It is nil unless the object is a workload.
 	selector map[string]any
+	// podProblem is nil unless the verdict has already listed those pods.
+	podProblem *string
 }
 
 // checkAll returns a finding for each object, in order.

@@ -68,8 +68,13 @@ func TestSoakCheckBoundsRequestsAndMemory(t *testing.T) {
 	if got != want {
 		t.Errorf("health = %+v, want %+v", got, want)
 	}
-	if all, most := f.total.Load(), f.maxInFlight.Load(); all != objectCount+1 || most > 8 || most < 2 {
-		t.Errorf("%d requests, %d at a time; want one for each object, one for the pods of the worst, and up to 8 at a time", all, most)
+
+	all := f.total.Load()
+	most := f.maxInFlight.Load()
+
+	// Every one of these workloads lacks a pod, and is therefore judged by its pods.
+	if all != 2*objectCount || most > 8 || most < 2 {
+		t.Errorf("%d requests, %d at a time; want one for each object, one for its pods, and up to 8 at a time", all, most)
 	}
 	if took := heap.bytes - base; took > maxHeapGrowth {
 		t.Errorf("heap grew by %d bytes, want at most %d of %d in all", took, maxHeapGrowth, objectCount*largeBytes)

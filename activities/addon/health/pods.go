@@ -19,8 +19,16 @@ const recentRestart = time.Minute
 // podProblem explains why a workload's pods are not running, since the workload's own status does not give the
 // cause. It is best effort, and returns "" on any error.
 func podProblem(ctx context.Context, reader client.Reader, f finding) string {
+	if f.podProblem != nil {
+		return *f.podProblem
+	}
+
 	all, _ := workload.Pods(ctx, reader, f.id.Namespace, f.selector)
 
+	return problemOf(all)
+}
+
+func problemOf(all []corev1.Pod) string {
 	// A crashed container is ready again as soon as it restarts, which the workload's status reflects only later.
 	return cmp.Or(pods.Waiting(all), pods.Failure(restartedSince(all, time.Now().Add(-recentRestart))))
 }

@@ -80,6 +80,7 @@ func byRules(ctx context.Context, reader client.Reader, id manifest.ID, live *un
 	case isWorkload && created.Get(ctx, id) == nil: // a new workload has no pods yet
 		all, err := workload.Pods(ctx, reader, id.Namespace, f.selector)
 		f.Verdict, f.pods = judgePods(ctx, live, f.Verdict, workload.Count(live, all, time.Now()))
+		f.podProblem = new(problemOf(all))
 
 		return f, err
 	case id.GroupKind.String() == "PersistentVolumeClaim" && !account.IsInherited(ctx) && awaitsConsumer(ctx, reader, live):
