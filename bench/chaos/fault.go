@@ -62,6 +62,10 @@ var forcedFaults = []fault{faultReplyLost, faultLandsLate, faultBusy, faultRefus
 
 const forcedLifecycles = 35
 
+// forcedLaterFaults are the rare faults of other methods. The first lifecycles, whose Proxy becomes Ready, get each of
+// them on their first call.
+var forcedLaterFaults = map[method]fault{methodGet: faultNotFound, methodDelete: faultIgnored}
+
 // lostAttempt picks a lifecycle's fault from forcedFaults or lostAttempts, or returns faultNone. It also picks
 // the Create call that gets the fault: scriptID identifies the Proxy ("12.1" is the first Proxy of lifecycle 12),
 // and n is the number of the call, counted from 0.
@@ -104,6 +108,13 @@ func faultOf(seed uint64, scriptID string, m method, n int) fault {
 }
 
 func drawFault(seed uint64, scriptID string, m method, n int) fault {
+	lifecycle, err := strconv.Atoi(strings.TrimSuffix(scriptID, ".1"))
+	becomesReady := err == nil && lifecycle <= len(forcedFaults)
+
+	if f, ok := forcedLaterFaults[m]; ok && becomesReady && n == 0 {
+		return f
+	}
+
 	return draw(dice.New(seed, "fault", scriptID, m, n), otherFaults[m])
 }
 

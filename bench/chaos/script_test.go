@@ -113,10 +113,13 @@ func TestForcedFaultsFire(t *testing.T) {
 		fired := map[fault]bool{}
 		for lifecycle := 1; lifecycle <= len(forcedFaults); lifecycle++ {
 			if newScript(seed, lifecycle).objects[0].ending == deletedWhenReady {
-				fired[faultOf(seed, fmt.Sprint(lifecycle, ".1"), methodCreate, 0)] = true
+				for _, m := range []method{methodCreate, methodGet, methodDelete} {
+					fired[faultOf(seed, fmt.Sprint(lifecycle, ".1"), m, 0)] = true
+				}
 			}
 		}
-		for _, f := range forcedFaults {
+
+		for _, f := range append([]fault{faultNotFound, faultIgnored}, forcedFaults...) {
 			if !fired[f] {
 				t.Errorf("seed %d: %s may never fire", seed, f)
 			}
