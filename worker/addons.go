@@ -47,7 +47,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(w, wire.ActivityAddonRelease, acts.Release)
 	register(w, wire.ActivityAddonEject, acts.EjectToHelm)
 	register(w, wire.ActivityAddonAsk, acts.AskForSync)
-	register(w, wire.ActivitySweepAddons, o.Addons.Sweep.SweepAddons)
+	register(w, wire.ActivitySweepAddons, andUnstarted(o, wire.AddonOperations(), o.Addons.Sweep.SweepAddons))
 
 	waiting := wire.WaitsOf(wire.QueueAddons)
 	waits := sdkworker.New(o.Temporal, waiting, addonWorkerOptions(o, waiting))

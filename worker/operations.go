@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"time"
 
 	"go.temporal.io/sdk/activity"
 	"go.temporal.io/sdk/temporal"
@@ -14,6 +15,7 @@ import (
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/worker/internal/unstarted"
 	addonworkflows "example.com/fairlead/workflows/addon"
 	"example.com/fairlead/workflows/proxy"
 )
@@ -47,6 +49,25 @@ func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activiti
 
 		return claim, err
 	})
+}
+
+// andUnstarted extends a sweep to the operations of the given types that Temporal will never run. That is only
+// housekeeping, so it neither fails the sweep nor delays it for long.
+func andUnstarted[Result wire.ObjectSweepResult | wire.AddonSweepResult](
+	o Options, types []string, sweep func(context.Context) (Result, error),
+) func(context.Context) (Result, error) {
+	sweeper := &unstarted.Sweeper{Temporal: o.Temporal, Types: types}
+
+	return func(ctx context.Context) (Result, error) {
+		limited, cancel := context.WithTimeout(ctx, 10*time.Second)
+		defer cancel()
+
+		if err := sweeper.Sweep(limited, time.Now()); err != nil {
+			o.Log.Warn("cannot check for operations that never started; the next sweep retries", "error", err)
+		}
+
+		return sweep(ctx)
+	}
 }
 
 // registerStep registers an activity whose result can describe a failure. In an operation, such a result fails the

@@ -34,7 +34,7 @@ func registerSweeps(main sdkworker.Worker, o Options) {
 	main.RegisterWorkflowWithOptions(workflows.Provider, workflow.RegisterOptions{Name: wire.WorkflowSweep})
 	main.RegisterWorkflowWithOptions(workflows.Objects, workflow.RegisterOptions{Name: wire.WorkflowObjectSweep})
 	objects := &sweep.Objects{Cache: o.Sweeps.Cache, Live: o.Kubernetes, Workflows: o.Sweeps.Workflows, Providers: o.Providers, Shared: len(o.Sweeps.Orphans.Namespaces) > 0, Log: o.Log}
-	register(main, wire.ActivitySweepObjects, objects.Sweep)
+	register(main, wire.ActivitySweepObjects, andUnstarted(o, wire.ProxyOperations(), objects.Sweep))
 }
 
 // registerProviderSweep registers a provider's sweep activities and returns its health monitor.

@@ -1,0 +1,70 @@
+// Package unstarted terminates the operations that Temporal has created, but will never run.
+//
+// Temporal schedules a child workflow's first task only after its parent has recorded the start. If the parent is
+// reset in between, the child stays open permanently, and the parent's new run does not know of it.
+package unstarted
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	commonpb "go.temporal.io/api/common/v1"
+	"go.temporal.io/api/workflowservice/v1"
+	"go.temporal.io/sdk/client"
+
+	"example.com/fairlead/internal/pkg/temporalui"
+)
+
+// minAge is how long Temporal may take to schedule a first task, which needs no worker. If it was merely slow, the
+// parent starts another operation.
+const minAge = time.Minute
+
+// Sweeper is safe for concurrent use.
+type Sweeper struct {
+	Temporal client.Client
+	// Types are the workflow types to check.
+	Types []string
+
+	// checkedUntil is a Unix time. Operations can stay open for days, so the older ones are not checked again.
+	checkedUntil atomic.Int64
+}
+
+// Sweep terminates the open workflows that have had no task since their start.
+func (s *Sweeper) Sweep(ctx context.Context, now time.Time) error {
+	from := time.Unix(s.checkedUntil.Load(), 0)
+	until := now.Add(-minAge)
+	request := &workflowservice.ListWorkflowExecutionsRequest{Query: fmt.Sprintf(
+		"WorkflowType IN %s AND ExecutionStatus = 'Running' AND StartTime BETWEEN %q AND %q",
+		temporalui.List(s.Types), from.UTC().Format(time.RFC3339), until.UTC().Format(time.RFC3339),
+	)}
+
+	for more := true; more; more = len(request.NextPageToken) > 0 {
+		page, err := s.Temporal.ListWorkflow(ctx, request)
+		if err != nil {
+			return fmt.Errorf("list open operations: %w", err)
+		}
+
+		for _, e := range page.Executions {
+			if err := s.terminateIfUnstarted(ctx, e.Execution); err != nil {
+				return fmt.Errorf("check operation %s: %w", e.Execution.WorkflowId, err)
+			}
+		}
+
+		request.NextPageToken = page.NextPageToken
+	}
+
+	s.checkedUntil.Store(until.Unix())
+
+	return nil
+}
+
+func (s *Sweeper) terminateIfUnstarted(ctx context.Context, run *commonpb.WorkflowExecution) error {
+	described, err := s.Temporal.DescribeWorkflowExecution(ctx, run.WorkflowId, run.RunId)
+	if err != nil || described.WorkflowExecutionInfo.HistoryLength != 1 {
+		return err
+	}
+
+	return s.Temporal.TerminateWorkflow(ctx, run.WorkflowId, run.RunId, "Temporal never started this operation")
+}
