@@ -125,6 +125,10 @@ func retainsDroppedDependency(f *folder) {
 	f.patch(f.gitSync(f.name), f.follow)
 	f.define(user, "values: {tag: two}")
 	f.pushUninstall()
+
+	// Skipping the uninstall's own soak must not take the dependency from the running release.
+	f.awaitGitSync(f.name, "the uninstall of dropped waits")
+	f.fairlead("addon", "uninstall", f.name, "--yes")
 	f.awaitText(f.name, "waits for the change of dropped-user")
 	f.awaitHold(user, "staging")
 	f.wantTag(f.name, "one")

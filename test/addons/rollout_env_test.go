@@ -306,7 +306,7 @@ func (s *stage) simulate(ctx context.Context) {
 	for _, job := range jobs.Items {
 		now := time.Now().Format(time.RFC3339)
 		switch {
-		case job.Status.StartTime != nil:
+		case job.Status.StartTime != nil, job.Labels["finished-by"] == "test":
 		case strings.HasPrefix(tagOf(job.Spec.Template), failTag), strings.Contains(tagOf(job.Spec.Template), "bad"):
 			setStatus(&job, `{"failed":1,"startTime":%q,"conditions":[{"type":"FailureTarget","status":"True"},{"type":"Failed","status":"True"}]}`, now)
 		default:

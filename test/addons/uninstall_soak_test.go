@@ -57,7 +57,8 @@ type graph struct {
 }
 
 func newGraph(s *stage, e env) *graph {
-	g := &graph{env: e, stage: s, repo: e.TempDir(), dependsOn: map[string][]string{}, needs: map[string][]string{}, settings: map[string]string{}}
+	// The repository outlives the subtest, because an add-on that cannot be rendered postpones its neighbours' prunes.
+	g := &graph{env: e, stage: s, repo: s.TempDir(), dependsOn: map[string][]string{}, needs: map[string][]string{}, settings: map[string]string{}}
 	g.run("git", "init", "-b", "main", g.repo)
 	g.write("addons/README", "")
 	return g

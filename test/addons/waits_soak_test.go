@@ -155,7 +155,7 @@ func resumesRandomTest(g *graph) {
 	g.write("chart/Chart.yaml", "{apiVersion: v2, name: random, version: 1.0.0}")
 	g.write("chart/templates/a.yaml", `{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {v: "{{ .Values.v }}"}}
 ---
-{apiVersion: batch/v1, kind: Job, metadata: {name: "test-{{ randAlpha 5 | lower }}", annotations: {helm.sh/hook: test}},
+{apiVersion: batch/v1, kind: Job, metadata: {name: "test-{{ randAlpha 5 | lower }}", labels: {finished-by: test}, annotations: {helm.sh/hook: test}},
   spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: app}]}}}}`)
 	g.commit(g.repo)
 	g.add("random", "chart", `{"test":true,"values":"v: a","remediation":{"rollback":true}}`)

@@ -78,8 +78,8 @@ func TestSoakNodeCrawlersConnectFromAnotherMachine(t *testing.T) {
 	check(t, os.WriteFile(filepath.Join(m.dir, "interrupted.sh"), []byte(`trap 'echo interrupted' INT; touch ready
 		until [ -e typed ]; do sleep 0.1; done; sleep 1; curl -fsS https://`+siteIP+"/; exit 5"), 0o600))
 	terminal := m.run(`(until [ -e ready ]; do sleep 0.1; done; printf '\003'; touch typed) | script -qec 'exec %s -- sh interrupted.sh' /dev/null; echo status=$?`, connect)
-	if !regexp.MustCompile(`^\^Cinterrupted\s+198[\d.]+\s+status=5$`).MatchString(terminal) {
-		t.Errorf("after Ctrl-C, the terminal shows %q; want one interruption, a page and status 5", terminal)
+	if !regexp.MustCompile(`^\^Cinterrupted\s+198[\d.]+\s+fairlead: 1 request, 1 page served.*\s+status=5$`).MatchString(terminal) {
+		t.Errorf("after Ctrl-C, the terminal shows %q; want one interruption, a page, the summary and status 5", terminal)
 	}
 
 	// Each page opens a tunnel, because a new browser loads it.

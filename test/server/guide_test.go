@@ -49,8 +49,11 @@ func (m *machine) wantCrawled(query string, want ...string) {
 
 func (m *machine) wantVendor(output string) {
 	m.t.Helper()
-	if lines := strings.Fields(output); !slices.Contains(vendorIPs, lines[len(lines)-1]) {
-		m.t.Errorf("the output does not end with one of %v", vendorIPs)
+
+	// At a terminal, the run's summary follows the page.
+	page, _, summarized := strings.Cut(output, "fairlead: 1 request, 1 page served")
+	if words := strings.Fields(page); !summarized || !slices.Contains(vendorIPs, words[len(words)-1]) {
+		m.t.Errorf("the output does not end with one of %v and a summary", vendorIPs)
 	}
 }
 
