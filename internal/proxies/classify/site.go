@@ -152,8 +152,8 @@ func (s *Site) Vouch(a *Address, now time.Time) {
 func (s *Site) Recall(a *Address, responses int, since, until time.Time) {
 	s.use(a, since)
 	s.Vouch(a, until)
-	a.Credit(responses)
-	s.all.Credit(responses)
+	a.Recall(responses, since, until)
+	s.all.Recall(responses, since, until)
 	s.all.lastServed = until
 	s.used = pace.Later(since, until)
 }

@@ -17,7 +17,8 @@ import (
 
 const (
 	// margin keeps a rate below what was measured.
-	margin = 0.95
+	margin       = 0.95
+	latelyMargin = 0.8
 	// A ceiling is at most headroom times the measurement. A run includes its pause, so the measurement is often low.
 	firstHeadroom = 1.3
 	headroom      = 1.6
@@ -174,6 +175,8 @@ func (c *Controller) Served(l *Lane, t Turn, cause Cause, now time.Time) {
 
 	l.served++
 	c.took += (now.Sub(t.Sent) - c.took) / 4
+	l.recent = l.lately(now) + 1
+	l.recentAt = now
 
 	if float64(t.beside) >= c.concurrency.ceiling {
 		l.crowded++

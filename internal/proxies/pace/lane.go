@@ -1,6 +1,9 @@
 package pace
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// The first back-off is firstPause. Each further one is twice the time that has passed, until a pause is longPause,
@@ -39,6 +42,10 @@ type Lane struct {
 	// served counts the run's responses, and crowded those whose request was beyond the ceiling of the concurrency.
 	served, crowded int
 
+	// recent counts the responses up to recentAt, with a weight that decays by the minute.
+	recent   float64
+	recentAt time.Time
+
 	pause *pause
 }
 
@@ -74,6 +81,11 @@ func (l *Lane) Restart(width int, now time.Time) {
 	l.crowded = 0
 }
 
+// lately returns about how many requests were served in the last minute.
+func (l *Lane) lately(now time.Time) float64 {
+	return l.recent * math.Exp(-now.Sub(l.recentAt).Minutes())
+}
+
 // Since returns the start of the current run.
 func (l *Lane) Since() time.Time { return l.since }
 
@@ -82,6 +94,13 @@ func (l *Lane) Served() int { return l.served }
 
 // Credit adds responses to the current run.
 func (l *Lane) Credit(responses int) { l.served += responses }
+
+// Recall is Credit for the responses of a period before the lane's first turn.
+func (l *Lane) Recall(responses int, since, until time.Time) {
+	l.Credit(responses)
+	l.recent += float64(responses) / max(until.Sub(since).Minutes(), 1)
+	l.recentAt = until
+}
 
 // Pending returns the number of requests in progress.
 func (l *Lane) Pending() int { return l.pending }

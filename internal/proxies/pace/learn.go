@@ -48,7 +48,7 @@ func (c *Controller) learn(l *Lane, probe Turn, cause Cause, now time.Time) {
 	case c.byCount:
 		c.rate = Limit{}
 	case !mayBeOutage:
-		c.rate = nextRate(p.rate, r, blocks)
+		c.rate = nextRate(p.rate, r, blocks, l.lately(now)/60)
 	}
 }
 
@@ -74,9 +74,13 @@ func (c *Controller) learnConcurrency(l *Lane) (explained bool) {
 	return false
 }
 
-// nextRate returns the limit that follows from a run, whose refusal came at the limit `refused`.
-func nextRate(refused Limit, r run, blocks bool) Limit {
+// nextRate returns the limit that follows from a run, whose refusal came at the limit `refused`. lately is the
+// lane's average rate over about a minute.
+func nextRate(refused Limit, r run, blocks bool, lately float64) Limit {
 	worked := float64(r.served) / r.took.Seconds()
+
+	// Addresses that recover one by one make short runs. What the site has served lately says more than those.
+	worked = max(worked, latelyMargin*min(lately, margin*refused.Value()))
 
 	// One run can mislead. What held until the limit went beyond it still holds, and nothing is more than halved.
 	if refused.probing() {
