@@ -61,8 +61,8 @@ func (s *Sweeper) Sweep(ctx context.Context, now time.Time) error {
 }
 
 func (s *Sweeper) terminateIfUnstarted(ctx context.Context, run *commonpb.WorkflowExecution) error {
-	described, err := s.Temporal.DescribeWorkflowExecution(ctx, run.WorkflowId, run.RunId)
-	if err != nil || described.WorkflowExecutionInfo.HistoryLength != 1 {
+	described, err := s.Temporal.DescribeWorkflow(ctx, run.WorkflowId, run.RunId)
+	if err != nil || described.RawResponse.GetWorkflowExecutionInfo().GetHistoryLength() != 1 {
 		return err
 	}
 
