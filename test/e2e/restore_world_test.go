@@ -159,12 +159,6 @@ func (w *site) settled(s *stack) installation {
 			adopted := slices.ContainsFunc(pools.Items, func(pool crawl.ProxyPool) bool { return owner != nil && owner.UID == pool.UID })
 			done = done && p.Status.IsTrue(crawl.ConditionReady) && p.DeletionTimestamp == nil && adopted == (p.Name != "gcp-demo") &&
 				(p.Spec.Mode == crawl.ModeExternal || p.InstanceUID() != string(p.UID) || w.clusterID == "")
-
-			// The workflow that created an instance is in the old Temporal, which is not restored.
-			for i := range p.Status.Instances {
-				p.Status.Instances[i].Workflow = ""
-			}
-
 			state.Proxies[p.Name] = fmt.Sprint(p.Status.IP, p.Status.Port, p.Status.Instances)
 			seen += fmt.Sprintln(p.Name, p.Status.Phase, adopted, p.Status.Condition(crawl.ConditionReady))
 		}
