@@ -146,6 +146,23 @@ var historyCases = map[string]promotionCase{
 			t.staging.shared[tagPart] = "bad"
 		})
 	}, "t1_1.0.0_v0_same", "", ""},
+	"a soaked value moves into the base while staging tries a bad one, beside a joined value": {oneBranch, true, func(s *stagedRun) {
+		s.setWindow(false)
+		s.inOverlay(false, valuePart, "v1")
+		s.pass(2)
+		s.inBase(versionPart, "1.0.1")
+		s.pass(2)
+		s.commit(func(t *tree) {
+			t.base[valuePart] = "v1"
+			t.staging.shared[valuePart] = "bad"
+		})
+	}, "t0_1.0.1_v1_same", "", "not tested in staging"},
+	"another value enters the base while staging tries a bad one": {oneBranch, true, func(s *stagedRun) {
+		s.commit(func(t *tree) {
+			t.base[valuePart] = "v1"
+			t.staging.shared[valuePart] = "bad"
+		})
+	}, "", "staging has not accepted commit", ""},
 	"a shared value is joined with the cluster's name": {oneBranch, true, func(s *stagedRun) {
 		s.soakThenBreak(func(v string) { s.inBase(versionPart, v) })
 	}, "t0_good_v0_same", "staging has not accepted", ""},

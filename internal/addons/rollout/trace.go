@@ -92,6 +92,37 @@ func (t trace) counterparts(name uint32) (values []Digest) {
 	return values
 }
 
+// standingOfFailing returns the standing of edit k of the sources, which is in a failing version. The failure does not
+// count if the proposed render omits every change since the last soaked version. This happens when one commit moves a
+// soaked value into the base, and overrides it with a bad one.
+func (t trace) standingOfFailing(k int) standing {
+	newest := len(t.steps) - 1
+
+	last := newest
+	for last >= 0 && t.fields.outcome(last) > soakedAndRunning {
+		last--
+	}
+
+	// Sources that are newer than the newest render may have failed to render.
+	if last < 0 || t.steps[newest].to != len(t.sources.versions)-1 {
+		return failing
+	}
+
+	soaked := t.fields.versions[last].Content
+	changed := namesOf(soaked.SymmetricDifference(t.fields.versions[newest].Content)).Intersection(t.fields.counted)
+
+	switch {
+	case len(changed) == 0, !withNames(soaked, changed).Equal(withNames(t.fields.proposed, changed)):
+		return failing
+	case t.sources.has[k](t.steps[last].to):
+		return implied
+	case t.sources.edits[k].Kind == VersionField:
+		return failing
+	}
+
+	return untested
+}
+
 // changes reports whether a rendered version changed a field.
 func (t trace) changes(name uint32, i int) bool {
 	return i == 0 || t.fields.values[i][name] != t.fields.values[i-1][name]
