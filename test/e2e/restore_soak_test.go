@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -88,7 +89,14 @@ func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 		}
 		w.checkInstances(t)
 	}
-	w.checkRestored(s)
+
+	// Only the status records which workflow created an instance. An adopted instance must not name another.
+	want := w.state
+	if !slices.Contains(steps, "status") {
+		want.Workflows = ""
+	}
+
+	w.checkRestored(s, want)
 	if _, proxy := s.acquire(sessionRequest); proxy.Host != w.sessionProxy {
 		t.Errorf("the session moved from %s to %s", w.sessionProxy, proxy.Host)
 	}
@@ -181,7 +189,7 @@ func (w *site) restoreRepeatedly(t *testing.T) {
 	s.start()
 	s.kubectl("apply", "-f", filepath.Join(w.dir, "app.json"))
 	w.runDocumented(s, "--dry-run")
-	w.checkRestored(s)
+	w.checkRestored(s, w.state)
 
 	w.runDocumented(s, "takeover-")
 	w.checkInstances(t)
@@ -204,9 +212,9 @@ func (w *site) restoreRepeatedly(t *testing.T) {
 		kills++
 	}
 	t.Logf("the restore was killed %d times", kills)
-	w.checkRestored(s)
+	w.checkRestored(s, w.state)
 	w.run(s, restore)
-	w.checkRestored(s)
+	w.checkRestored(s, w.state)
 }
 
 func (w *site) copyToStaging(t *testing.T) {

@@ -42,7 +42,7 @@ func TestBackupAndRestoreAsPrinted(t *testing.T) {
 		t.Errorf("the restore printed %s", out)
 	}
 	s.kubectl("wait", "-n", "db", "secret/password", "--for=create", "--timeout=2m")
-	w.checkRestored(s)
+	w.checkRestored(s, w.state)
 	w.wantOutput(s, "fairlead activity", "audit")
 	if _, body := s.request(http.MethodGet, "/v1/activity?action=import", ""); strings.Contains(string(body), "list replaced") {
 		t.Errorf("the timeline has an import that nobody made: %s", body)

@@ -56,7 +56,9 @@ type site struct {
 // installation is the state that a restore must not change.
 type installation struct {
 	// Proxies maps each Proxy's name to its address and status.instances.
-	Proxies        map[string]string
+	Proxies map[string]string
+	// Workflows has the IDs of the workflows that created the instances.
+	Workflows      string
 	Processes, VMs []string
 	Password       string
 	Revisions      int
@@ -154,11 +156,19 @@ func (w *site) settled(s *stack) installation {
 		done := len(proxies.Items) == 5 && len(pools.Items) == 2 && db.Status.Phase == addons.PhaseSynced && db.Status.ObservedInputs == db.Inputs(nil)
 		seen := fmt.Sprintln("\ndb", db.Status.Phase, db.Status.Message)
 		state.Proxies, state.Revisions = map[string]string{}, len(db.Status.Releases)
+		state.Workflows = ""
+
 		for _, p := range proxies.Items {
 			owner := metav1.GetControllerOf(&p)
 			adopted := slices.ContainsFunc(pools.Items, func(pool crawl.ProxyPool) bool { return owner != nil && owner.UID == pool.UID })
 			done = done && p.Status.IsTrue(crawl.ConditionReady) && p.DeletionTimestamp == nil && adopted == (p.Name != "gcp-demo") &&
 				(p.Spec.Mode == crawl.ModeExternal || p.InstanceUID() != string(p.UID) || w.clusterID == "")
+
+			for i, instance := range p.Status.Instances {
+				state.Workflows += instance.Workflow
+				p.Status.Instances[i].Workflow = ""
+			}
+
 			state.Proxies[p.Name] = fmt.Sprint(p.Status.IP, p.Status.Port, p.Status.Instances)
 			seen += fmt.Sprintln(p.Name, p.Status.Phase, adopted, p.Status.Condition(crawl.ConditionReady))
 		}
@@ -188,9 +198,9 @@ func (w *site) checkInstances(t *testing.T) {
 }
 
 // checkRestored verifies that no instance or password has changed, no hook has run, and the ban holds.
-func (w *site) checkRestored(s *stack) {
+func (w *site) checkRestored(s *stack, want installation) {
 	s.t.Helper()
-	if diff := cmp.Diff(w.state, w.settled(s)); diff != "" {
+	if diff := cmp.Diff(want, w.settled(s)); diff != "" {
 		s.t.Errorf("state (-original +restored):\n%s", diff)
 	}
 	if err := s.client().Get(s.t.Context(), client.ObjectKey{Namespace: "db", Name: "initialize"}, &corev1.ConfigMap{}); !apierrors.IsNotFound(err) {
