@@ -123,14 +123,14 @@ stage_race-all() {
   slowest_first | CGO_ENABLED=1 go_test -race -timeout 1h
 }
 # Only the package under test is instrumented, because go test -fuzz would rebuild all of its dependencies.
-# A failing input is written to the package's testdata/fuzz.
+# A failing input is written to the package's testdata/fuzz. By default, minimizing one new input may take the whole run.
 stage_fuzz() {
   local dir target code=0
   for dir in $(containing Fuzz | grep -E "${PKG:-}"); do
     go test -vet=off -tags verify -c -gcflags=-d=libfuzzer -o "$bin/fuzz.test" "./$dir" || { code=1; continue; }
     for target in $(sed -nE 's/^func (Fuzz\w+)\(.*/\1/p' "$dir"/*_test.go | grep -E "${RUN:-}"); do
       echo "--- $dir $target"
-      (cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.parallel 1 \
+      (cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.parallel 1 -test.fuzzminimizetime 100x \
         -test.fuzzcachedir "$bin/fuzz-cache/$dir" -test.fuzztime "${FUZZTIME:-20s}") | tee "$reports/fuzz.log" ||
         fuzz_time_ended || code=1
     done

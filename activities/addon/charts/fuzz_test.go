@@ -18,6 +18,8 @@ func FuzzCut(f *testing.F) {
 		"entries:\n  a: |\n   b\n  web: [{version: 1}]\n", "entries:\n  a: \"\n  web: \\\"\"\n  'web': \n    - version: >-\n       1\n",
 		"entries:\n  a: {b: [c, 'd\n'], \"e\":\"f\"}\n  web:\n  - digest: a\n", "x: y\n z\nentries:\n web:\n -\n  version: 1\n - version: 2\n",
 		"entries:\n  a: b\n   # c\n  web: # d\n  - version: 'e'\n    x: &y z\n    v: *y\n...\n", "--- # x\nentries:\n  \"web\": null\n",
+		"entries: !  \n web:  ", "entries: !!map # a\n web:\n - version: 1\n", "entries: !!map {web: [{version: 1}]}\n",
+		"entries:\n web: !!seq\n - version: 1\n",
 	} {
 		f.Add(seed)
 	}

@@ -190,6 +190,12 @@ func (s *scanner) keyMark(m *mark) error {
 	for isSpace(s.peek()) {
 		s.skip(1)
 	}
+
+	// Helm ignores a tag on the mapping of charts.
+	if s.peek() == '!' && keyText(m.text) == "entries" {
+		s.skipProperties()
+	}
+
 	if !s.blankAt(0) && s.peek() != '#' {
 		m.value = s.peek()
 	}

@@ -127,8 +127,8 @@ func (c *splitter) topKey(m mark) error {
 		return nil
 	case '{':
 		return errFlow
-	case '&', '*', '!':
-		return errorAt(m.line, "entries has an anchor, alias or tag, which are not supported there")
+	case '&', '*':
+		return errorAt(m.line, "entries has an anchor or an alias, which are not supported there")
 	}
 	return errorAt(m.line, "entries is not a list of charts")
 }
