@@ -157,8 +157,8 @@ func (p *plan) prepare(o *object) *object {
 	return out
 }
 
-// restoreStatus copies the status of the saved object o to its counterpart in the cluster, `live`. It does nothing
-// if `live` already has a usable status; see lacksStatus.
+// restoreStatus copies the status of the saved object o to its counterpart in the cluster, `live`. If `live` already
+// has a usable status, it adds only what a worker cannot find out; see lacksStatus.
 func restoreStatus(ctx context.Context, c client.Client, o, live *object) error {
 	status, ok := o.DeepCopy().Object["status"].(map[string]any)
 	if !ok {
@@ -173,13 +173,16 @@ func restoreStatus(ctx context.Context, c client.Client, o, live *object) error 
 		unstructured.RemoveNestedField(status, "list", "revision")
 	}
 	return retry.RetryOnConflict(conflictBackoff, func() error {
-		if !lacksStatus(live, o) {
+		if lacksStatus(live, o) {
+			if sequence := intAt(o, "status", "sequence"); sequence > 0 {
+				status["sequence"] = max(sequence, intAt(live, "status", "sequence")) + 1
+			}
+
+			live.Object["status"] = status
+		} else if !restoreWorkflows(o, live) {
 			return nil
 		}
-		if sequence := intAt(o, "status", "sequence"); sequence > 0 {
-			status["sequence"] = max(sequence, intAt(live, "status", "sequence")) + 1
-		}
-		live.Object["status"] = status
+
 		err := c.Status().Update(ctx, live, kube.FieldOwner)
 		if apierrors.IsConflict(err) {
 			return cmp.Or(c.Get(ctx, client.ObjectKeyFromObject(live), live), err)
@@ -199,9 +202,37 @@ func lacksStatus(live, o *object) bool {
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 
-func hasInstances(o *object) bool {
-	instances, _, _ := unstructured.NestedSlice(o.Object, "status", "instances")
-	return len(instances) > 0
+// restoreWorkflows names the creating workflow in the instances that a worker has already adopted, and reports whether
+// it changed `live`.
+func restoreWorkflows(o, live *object) (changed bool) {
+	for _, saved := range instancesOf(o) {
+		for _, adopted := range instancesOf(live) {
+			same := adopted["name"] == saved["name"] && adopted["provider"] == saved["provider"]
+
+			if same && adopted["workflow"] == nil && saved["workflow"] != nil {
+				adopted["workflow"] = saved["workflow"]
+				changed = true
+			}
+		}
+	}
+
+	return changed
+}
+
+func hasInstances(o *object) bool { return len(instancesOf(o)) > 0 }
+
+// instancesOf returns the entries of status.instances, without copying them.
+func instancesOf(o *object) (instances []map[string]any) {
+	field, _, _ := unstructured.NestedFieldNoCopy(o.Object, "status", "instances")
+	entries, _ := field.([]any)
+
+	for _, entry := range entries {
+		if instance, ok := entry.(map[string]any); ok {
+			instances = append(instances, instance)
+		}
+	}
+
+	return instances
 }
 
 func unpause(ctx context.Context, c client.Client, o *object) error {
