@@ -156,7 +156,7 @@ var historyCases = map[string]promotionCase{
 			t.base[valuePart] = "v1"
 			t.staging.shared[valuePart] = "bad"
 		})
-	}, "t0_1.0.1_v1_same", "", "not tested in staging"},
+	}, "t0_1.0.1_v0_same t0_1.0.1_v1_same", "", ""},
 	"another value enters the base while staging tries a bad one": {oneBranch, true, func(s *stagedRun) {
 		s.commit(func(t *tree) {
 			t.base[valuePart] = "v1"

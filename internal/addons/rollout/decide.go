@@ -81,15 +81,8 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 		findings = append(findings, f)
 	}
 
-	// A field without evidence of its own may hold a value that failed.
-	fieldsDecide := !inputsDecide && !slices.ContainsFunc(findings, finding.lacksEvidence)
-
-	for k, f := range inputs {
+	for _, f := range inputs {
 		if inputsDecide || inputsObject && f.standing != untested {
-			if fieldsDecide && f.standing == failing {
-				f.standing = trace.standingOfFailing(k)
-			}
-
 			findings = append(findings, f)
 		}
 	}

@@ -94,10 +94,6 @@ type finding struct {
 	soakEnds time.Time
 }
 
-// lacksEvidence reports whether the followed cluster had neither the field's value nor its counterpart, as far as
-// digests show.
-func (f finding) lacksEvidence() bool { return f.standing == untested || f.Kind == CredentialField }
-
 // verdictOn returns the verdict that follows from the worst of a change's findings.
 func (j Judge) verdictOn(c Change, theirs *Addon, findings []finding) (v Verdict) {
 	var worst finding

@@ -92,47 +92,6 @@ func (t trace) counterparts(name uint32) (values []Digest) {
 	return values
 }
 
-// standingOfFailing returns the standing of edit k of the sources, which is in a failing version.
-func (t trace) standingOfFailing(k int) standing {
-	switch {
-	case !t.failsByOverride():
-		return failing
-	case t.sources.has[k](t.steps[len(t.steps)-1].from):
-		return implied
-	case t.sources.edits[k].Kind == VersionField:
-		return failing
-	}
-
-	return untested
-}
-
-// failsByOverride reports whether the newest version has a new setting of the followed cluster's own, and changed only
-// fields that this cluster is about to set to the values that soaked just before. This happens when one commit moves a
-// soaked value into the base, and overrides it with the next.
-func (t trace) failsByOverride() bool {
-	newest := len(t.steps) - 1
-	s := t.steps[newest]
-
-	// Sources that are newer than the newest render may have failed to render.
-	if newest == 0 || t.fields.outcome(newest-1) > soakedAndRunning || s.to != len(t.sources.versions)-1 {
-		return false
-	}
-
-	overrides := t.content(s.to).Difference(t.content(s.from)).Difference(t.sources.proposed)
-	soaked := t.fields.versions[newest-1].Content
-	changed := namesOf(soaked.SymmetricDifference(t.fields.versions[newest].Content)).Intersection(t.fields.counted)
-
-	// It is not enough that this cluster lacks the failing field: its templates may put the same value elsewhere.
-	promoted := Content{}
-	for _, e := range t.fields.edits {
-		if !e.removes && soaked.Has(e.Digest) {
-			promoted.Insert(e.Digest)
-		}
-	}
-
-	return len(overrides) > 0 && len(changed) > 0 && namesOf(promoted).IsSuperset(changed)
-}
-
 // changes reports whether a rendered version changed a field.
 func (t trace) changes(name uint32, i int) bool {
 	return i == 0 || t.fields.values[i][name] != t.fields.values[i-1][name]

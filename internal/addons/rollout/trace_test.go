@@ -11,44 +11,44 @@ import (
 )
 
 // In each case, staging soaks db=b, which each cluster joins with its name, and then fails with the next commit.
-func TestOnlyAnOverrideExcusesAFailingCommit(t *testing.T) {
+// Digests cannot show which of that commit's values failed, or whether production's joined field has it.
+func TestNoOverrideExcusesAFailingCommit(t *testing.T) {
 	for name, c := range map[string]struct {
 		// theirSources and theirRenders are staging's three versions. The others are production's running and proposed one.
 		theirSources, theirRenders string
 		sources, renders           [2]string
-		want                       addons.HoldCause
 	}{
-		"an override replaces the value that moves into the base": {
-			"db=a v=0 own=1, db=b v=0 own=1, db=b v=1 own=bad", "url=s/a v=1, url=s/b v=1, url=s/b v=bad",
-			[2]string{"db=a v=0", "db=b v=1"}, [2]string{"url=p/a v=0", "url=p/b v=1"}, addons.HoldUntested,
+		"a shared value fails beside an unrelated override": {
+			"db=a, db=b, db=b pool=bad own=1", "url=s/a sidecar=a, url=s/b sidecar=b, url=s/b sidecar=bad",
+			[2]string{"db=a", "db=b pool=bad"}, [2]string{"url=p/a sidecar=a", "url=p/b?bad sidecar=b"},
 		},
 		"a shared value also changes another field": {
 			"db=a v=0 own=1, db=b v=0 own=1, db=b v=1 own=2 pool=bad", "url=s/a v=1, url=s/b v=1, url=s/b v=2 sidecar=bad",
-			[2]string{"db=a v=0", "db=b v=1 pool=bad"}, [2]string{"url=p/a v=0", "url=p/b?bad v=1"}, addons.HoldRejected,
+			[2]string{"db=a v=0", "db=b v=1 pool=bad"}, [2]string{"url=p/a v=0", "url=p/b?bad v=1"},
 		},
 		"production lacks the field that failed": {
 			"db=a, db=b, db=b pool=bad own=1", "url=s/a, url=s/b, url=s/b sidecar=bad",
-			[2]string{"db=a", "db=b pool=bad"}, [2]string{"url=p/a", "url=p/b?bad"}, addons.HoldRejected,
+			[2]string{"db=a", "db=b pool=bad"}, [2]string{"url=p/a", "url=p/b?bad"},
 		},
 		"production does not change the field that failed": {
 			"db=a pool=5, db=b pool=5, db=b pool=bad own=1", "url=s/a sidecar=5, url=s/b sidecar=5, url=s/b sidecar=bad",
-			[2]string{"db=a pool=5", "db=b pool=bad"}, [2]string{"url=p/a?5 sidecar=5", "url=p/b?bad sidecar=5"}, addons.HoldRejected,
+			[2]string{"db=a pool=5", "db=b pool=bad"}, [2]string{"url=p/a?5 sidecar=5", "url=p/b?bad sidecar=5"},
 		},
 		"staging overrides nothing": {
 			"db=a, db=b, db=b pool=bad", "url=s/a sidecar=a, url=s/b sidecar=b, url=s/b sidecar=bad",
-			[2]string{"db=a", "db=b pool=bad"}, [2]string{"url=p/a sidecar=a", "url=p/b?bad sidecar=b"}, addons.HoldRejected,
+			[2]string{"db=a", "db=b pool=bad"}, [2]string{"url=p/a sidecar=a", "url=p/b?bad sidecar=b"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			judge := Judge{Cluster: "staging", Report: failingStaging(c.theirSources, c.theirRenders), Soak: time.Hour, Git: line{}, ApproveUntested: true}
+			judge := Judge{Cluster: "staging", Report: failingStaging(c.theirSources, c.theirRenders), Soak: time.Hour, Git: line{}}
 
 			got, err := judge.Verdict(t.Context(), Change{
 				Addon: "shop", FirstCommit: "m", LastCommit: "o", Now: noon,
 				Running: sets.KeySet(inputsOf(c.sources[0])), Inputs: inputsOf(c.sources[1]),
 				Rendered: &Rendering{Running: plainFields(c.renders[0]), Proposed: plainFields(c.renders[1])},
 			})
-			if err != nil || got.Cause != c.want {
-				t.Errorf("verdict = %+v, %v; want the cause %s", got, err, c.want)
+			if err != nil || got.Cause != addons.HoldRejected {
+				t.Errorf("verdict = %+v, %v; want the cause Rejected", got, err)
 			}
 		})
 	}
