@@ -6,11 +6,13 @@ package unstarted
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
 	commonpb "go.temporal.io/api/common/v1"
+	"go.temporal.io/api/serviceerror"
 	"go.temporal.io/api/workflowservice/v1"
 	"go.temporal.io/sdk/client"
 
@@ -47,7 +49,11 @@ func (s *Sweeper) Sweep(ctx context.Context, now time.Time) error {
 		}
 
 		for _, e := range page.Executions {
-			if err := s.terminateIfUnstarted(ctx, e.Execution); err != nil {
+			err := s.terminateIfUnstarted(ctx, e.Execution)
+
+			// The list lags, so it may have a run that has closed or was deleted.
+			var gone *serviceerror.NotFound
+			if err != nil && !errors.As(err, &gone) {
 				return fmt.Errorf("check operation %s: %w", e.Execution.WorkflowId, err)
 			}
 		}

@@ -1,11 +1,15 @@
 package unstarted_test
 
 import (
+	"context"
 	"maps"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
+	commonpb "go.temporal.io/api/common/v1"
+	workflowpb "go.temporal.io/api/workflow/v1"
 	"go.temporal.io/api/workflowservice/v1"
 	"go.temporal.io/sdk/client"
 
@@ -44,7 +48,7 @@ func TestOnlyAnOldOperationWithoutATaskIsTerminated(t *testing.T) {
 		return len(list.GetExecutions()) == len(want)
 	})
 
-	sweeper := &unstarted.Sweeper{Temporal: c, Types: wire.ProxyOperations()}
+	sweeper := &unstarted.Sweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
 	expectAfterSweep := func(now time.Time) {
 		if err := sweeper.Sweep(t.Context(), now); err != nil {
 			t.Fatal(err)
@@ -71,4 +75,21 @@ func TestOnlyAnOldOperationWithoutATaskIsTerminated(t *testing.T) {
 	want["unstarted"] = "Terminated"
 
 	expectAfterSweep(began.Add(time.Hour))
+}
+
+// staleList lists a deleted workflow before the real ones.
+type staleList struct{ client.Client }
+
+func (c staleList) ListWorkflow(
+	ctx context.Context, request *workflowservice.ListWorkflowExecutionsRequest,
+) (*workflowservice.ListWorkflowExecutionsResponse, error) {
+	page, err := c.Client.ListWorkflow(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+
+	deleted := &workflowpb.WorkflowExecutionInfo{Execution: &commonpb.WorkflowExecution{WorkflowId: "deleted"}}
+	page.Executions = slices.Insert(page.Executions, 0, deleted)
+
+	return page, nil
 }
