@@ -207,7 +207,9 @@ func lacksStatus(live, o *object) bool {
 func restoreWorkflows(o, live *object) (changed bool) {
 	for _, saved := range instancesOf(o) {
 		for _, adopted := range instancesOf(live) {
-			same := adopted["name"] == saved["name"] && adopted["provider"] == saved["provider"]
+			// A replacement has its predecessor's name.
+			identity := []string{"provider", "place", "name", "incarnation"}
+			same := !slices.ContainsFunc(identity, func(field string) bool { return adopted[field] != saved[field] })
 
 			if same && adopted["workflow"] == nil && saved["workflow"] != nil {
 				adopted["workflow"] = saved["workflow"]

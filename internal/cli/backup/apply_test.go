@@ -8,15 +8,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 )
 
-// An interrupted restore has created the Proxy, and a worker has since adopted one instance and found another.
+// An interrupted restore has created the Proxy, and a worker has since adopted one instance and its replacement.
 func TestAnAdoptedInstanceGetsItsWorkflowBack(t *testing.T) {
 	proxy := func(status string) *object {
 		return parse(t, "{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: demo, namespace: default}, status: "+status+"}")[0]
 	}
 
 	saved := proxy("{sequence: 9, instances: [{provider: gcp, name: a, workflow: create/1}]}")
-	live := proxy("{sequence: 2, instances: [{provider: gcp, name: a}, {provider: gcp, name: b}]}")
-	want := proxy("{sequence: 2, instances: [{provider: gcp, name: a, workflow: create/1}, {provider: gcp, name: b}]}")
+	live := proxy("{sequence: 2, instances: [{provider: gcp, name: a}, {provider: gcp, name: a, incarnation: 9}]}")
+	want := proxy("{sequence: 2, instances: [{provider: gcp, name: a, workflow: create/1}, {provider: gcp, name: a, incarnation: 9}]}")
 	c := fake.NewClientBuilder().WithObjects(live).WithStatusSubresource(live).Build()
 
 	if err := restoreStatus(t.Context(), c, saved, live); err != nil {
