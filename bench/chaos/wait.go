@@ -32,15 +32,26 @@ func wait(ctx context.Context, closed <-chan struct{}) error {
 // fail during an outage. Each attempt times out after 10 seconds.
 func retry(ctx context.Context, what string, try func(context.Context) error) error {
 	const first, longest, call = 50 * time.Millisecond, time.Second, 10 * time.Second
+
+	var last error
+
 	for wait := first; ; wait = min(2*wait, longest) {
 		attempt, cancel := context.WithTimeout(ctx, call)
 		err := try(attempt)
+
 		cancel()
+
 		if err == nil {
 			return nil
 		}
+
+		// An attempt that the end of ctx interrupted would hide why the others failed.
+		if last == nil || ctx.Err() == nil {
+			last = err
+		}
+
 		if ended := sleep(ctx, wait); ended != nil {
-			return fmt.Errorf("%s: %w (last: %w)", what, ended, err)
+			return fmt.Errorf("%s: %w (last: %w)", what, ended, last)
 		}
 	}
 }
