@@ -117,17 +117,35 @@ type realPair struct {
 
 // sequence returns a sequence whose first content runs in both clusters.
 func (p *pipeline) sequence(t *testing.T, at site, dependency string, seed uint64) *stagedRun {
-	const soak = 8 * time.Second
-	s := newStagedRun(t, at, dependency, seed, soak)
-	s.clusterPair = &realPair{&pipeline{T: t, staging: p.staging, production: p.production, soak: soak}, at.name}
+	s := newStagedRun(t, at, dependency, seed, 8*time.Second)
+
+	// A chart has remediation, so its upgrade must stay healthy for 15 s before its tests run. The cases expect a
+	// change to be accepted within two soaks.
+	if s.charts != "" {
+		s.soak = 24 * time.Second
+	}
+
+	s.clusterPair = &realPair{&pipeline{T: t, staging: p.staging, production: p.production, soak: s.soak}, at.name}
 	first := s.staging[0].content(false).tag()
-	follower := s.gitSync(true, time.Second, p.staging.apiURL)
+	interval := s.soak / 8
+
+	follower := s.gitSync(true, interval, p.staging.apiURL)
 	follower.Followed()[0].TokenSecretRef = &addons.SecretRef{Name: "staging-read"}
-	p.staging.must(p.staging.client.Create(t.Context(), s.gitSync(false, time.Second, "")))
+
+	p.staging.syncDuring(t, s.gitSync(false, interval, ""))
 	p.staging.awaitTag(at.name, first)
-	p.production.must(p.production.client.Create(t.Context(), follower))
+	p.production.syncDuring(t, follower)
 	p.production.awaitTag(at.name, first)
+
 	return s
+}
+
+// syncDuring creates a GitSync, and deletes it when t ends, so that its polls do not slow the later cases.
+func (s *stage) syncDuring(t *testing.T, g *addons.GitSync) {
+	e := env{T: t}
+
+	e.must(s.client.Create(t.Context(), g))
+	t.Cleanup(func() { e.must(s.client.Delete(s.Context(), g)) })
 }
 
 func (p *realPair) rollBackStaging() {

@@ -157,6 +157,11 @@ func (s *stagedRun) fix() content {
 		for part, value := range good {
 			t.setBase(part, value)
 		}
+
+		// A change that was pushed together with a dependency's bad one waits for that dependency's fix.
+		if strings.Contains(t.dependency, "bad") {
+			t.dependency = good[tagPart]
+		}
 	})
 	s.promote(false)
 	return content{good, tip(s.production).production.own}
