@@ -2,6 +2,9 @@
 // uses, with fault injection. It rejects fields and filters that it does not
 // implement. Each running VM is a forward proxy on its own loopback address.
 // All state is in memory.
+//
+// A VM reads only the http_port and bcrypt password lines of its user data. Only
+// Google's Ubuntu, Debian and COS images exist.
 package gce
 
 import (

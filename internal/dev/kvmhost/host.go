@@ -1,6 +1,10 @@
 // Package kvmhost runs a libvirt host with sshd on this machine, isolated in Linux namespaces, and builds guest
 // images for it. It is used by `fairlead dev --kvm` and by tests. It requires root on Debian for amd64. Guests run
 // under software emulation.
+//
+// The host uses one subnet each of 10.231.0.0/16 and 10.232.0.0/16. Guests have no Internet access, so their target is
+// EchoURL. Their image, built once in ~/.cache/fairlead/guests, has no cloud-init. It runs user data that is a shell
+// script, and otherwise starts Squid without a login on the first http_port.
 package kvmhost
 
 import (

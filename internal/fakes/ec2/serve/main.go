@@ -1,4 +1,5 @@
 // Command serve runs the EC2 stand-in beside a Fairlead process, and prints how to use it.
+// It needs moto_server on PATH, from conda-forge's moto, flask and flask-cors.
 package main
 
 import (
