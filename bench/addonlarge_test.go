@@ -14,7 +14,7 @@ const (
 	maxEvent, maxStatus = 64 << 10, 256 << 10
 )
 
-// BenchmarkAddonLarge syncs an add-on of 2,000 objects.
+// BenchmarkAddonLarge syncs an add-on of 2,000 objects. status-bytes is the size of the status as JSON.
 func BenchmarkAddonLarge(b *testing.B) {
 	f := newWorld(b).newAddonFleet(map[string]map[string]string{"small": smallChart, "large": largeChart(largeTemplates, largeEach)})
 	f.sync(f.addon(f.namespace+"-first", "small")) // warm up the worker

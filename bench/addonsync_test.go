@@ -33,7 +33,13 @@ func (f *addonFleet) smallAddons(name string, n, charts int) []*addons.Addon {
 }
 
 // BenchmarkAddonSync100 times the first sync of 100 add-ons of four objects, and then, with
-// Fairlead stopped, 8 parallel Helm commands installing the same charts.
+// Fairlead stopped, 8 parallel Helm commands installing the same charts. It logs the requests by verb and resource.
+//
+//   - x-helm-parallel: Fairlead's seconds divided by helm-parallel-seconds.
+//   - MiB: the peak memory of the worker and its renderers. MiB-sum is the sum of their RSS.
+//   - requests/addon: API server requests, except watches and Leases. It includes health checks.
+//   - activities/sync, local-activities/sync, workflow-tasks/sync: the mean number in a first sync.
+//   - largest-event-bytes: the largest event in any history.
 func BenchmarkAddonSync100(b *testing.B) {
 	n := min(helmReleases, *addonSize)
 	releases := map[string]string{}

@@ -32,6 +32,11 @@ var fleetProviders = []string{"one", "two", "three"}
 // BenchmarkFleetDay counts the Temporal Actions that 100 idle proxies on 3 providers cost per day. It samples a
 // few runs of each Schedule and multiplies their mean cost by the runs per day. Heartbeats and the Actions of
 // the proxies' own workflows are counted during the sampling, and also scaled to a day.
+//
+//   - proxy-actions: Actions of the proxies' own workflows, included in actions/day.
+//   - heartbeats/day: heartbeats, which are billed but are not history events.
+//   - actions/flip: the mean cost of a change between healthy and unhealthy.
+//   - actions/lifecycle: the cost of creating and deleting a proxy.
 func BenchmarkFleetDay(b *testing.B) {
 	w := newWorld(b)
 	heartbeats := w.countHeartbeats()

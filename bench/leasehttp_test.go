@@ -40,6 +40,9 @@ const (
 
 // BenchmarkLeaseHTTP measures acquire/release pairs over HTTP with a bbolt journal. The baseline ("floor") is a
 // pair of trivial handlers on the same server, with the same middleware and similar bodies.
+//
+// of-floor is the throughput ratio, and x-floor-p99 the p99 latency ratio. ms-fsync is the cost of a 16 KiB synced
+// append on that disk; each request waits for two, batched with concurrent requests.
 func BenchmarkLeaseHTTP(b *testing.B) {
 	w := newWorld(b)
 	url, token := w.serveLeases(b)

@@ -35,7 +35,7 @@ const (
 )
 
 // BenchmarkPoolImport5000 times an import until the API can lease every proxy. The baseline is a bare client
-// that only writes the same objects.
+// that only writes the same objects, and x-bare is the ratio of the two times.
 //
 // To show that the import does not starve other work, it also times a new managed Proxy and a new Addon: once
 // when a third of the proxies are leasable, and again while the workflows of the pool's members catch up.

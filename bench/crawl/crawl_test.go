@@ -1,5 +1,16 @@
 // Package crawl benchmarks whole crawls: real clients fetch a site through unequal proxies, with HAProxy or the
 // gateway in front. docs/benchmarks.md describes the method.
+//
+// The sub-benchmarks are named Crawl/SCENARIO/CLIENT/FRONT:
+//
+//   - The scenario is open or limited. With the prefix two-, it has two gateways or HAProxies behind a TCP balancer.
+//     wide- fetches 100 pages at a time, and many- has 100 exits, 33 of them faulty. rotated is open with
+//     requestsPerTunnel: 10.
+//   - The client is curl, scrapy, aiohttp, httpx, or node for its fetch. chromium and multiplex, which is curl without
+//     --http1.1, use HTTP/2 in tunnels.
+//   - The front is haproxy, tunnel or intercept.
+//
+// The metric repeated counts the pages that needed Scrapy's own retries.
 package crawl
 
 import (
