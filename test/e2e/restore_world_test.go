@@ -200,6 +200,7 @@ func (w *site) checkInstances(t *testing.T) {
 // checkRestored verifies that no instance or password has changed, no hook has run, and the ban holds.
 func (w *site) checkRestored(s *stack, want installation) {
 	s.t.Helper()
+
 	if diff := cmp.Diff(want, w.settled(s)); diff != "" {
 		s.t.Errorf("state (-original +restored):\n%s", diff)
 	}
