@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,12 +32,17 @@ func TestSoakBroadCrawlKeepsUpWithSquid(t *testing.T) {
 	for range 200 {
 		shops = append(shops, w.serve(t, &shop{limit: pages}))
 	}
-	// The order of the runs cancels out a steady change in background load.
+
+	// One crawl's time varies by more than the bound allows, so each front gets several. Their order cancels out a steady
+	// change in background load.
+	const crawls = 6
+
 	var took [2]time.Duration
-	for _, i := range []int{0, 1, 1, 0} {
+
+	for _, i := range slices.Repeat([]int{0, 1, 1, 0}, crawls/2) {
 		start := time.Now()
 		scrapyProject{proxy: proxies[i]}.wantPages(t, pages, shops...)
-		took[i] += time.Since(start) / 2
+		took[i] += time.Since(start) / crawls
 	}
 	ratio := took[0].Seconds() / took[1].Seconds()
 	t.Logf("gateway %.1f s, Squid %.1f s: %.2f times Squid's time", took[0].Seconds(), took[1].Seconds(), ratio)
