@@ -73,6 +73,10 @@ func TestSoakArgoCDComparison(t *testing.T) {
 	if !isolated(t) {
 		return
 	}
+
+	// make soak raises GOGC to save time. Both tools would inherit it instead of using their own defaults.
+	t.Setenv("GOGC", "")
+
 	count, runs := numberInEnv(t, "APPS", "100"), numberInEnv(t, "RUNS", "1")
 	setups := []setup{tuned, defaults}
 	if one := setup(os.Getenv("SETUP")); one != "" {
