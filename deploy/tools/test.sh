@@ -20,6 +20,7 @@ cores=$(nproc)
 race_packages='internal/proxies/gateway
 internal/proxies/gateway/slots
 internal/proxies/connect
+internal/proxies/connect/capture
 internal/proxies/wait
 api/client
 api/lease

@@ -71,8 +71,12 @@ func (c *Capture) startOnThisThread(child *exec.Cmd) error {
 		return err
 	}
 
-	c.replacements.Limit = maxReplacements
+	// The listener already accepts connections, and calls Origin for each.
+	c.mu.Lock()
 	c.origins = map[netip.AddrPort]Call{}
+	c.mu.Unlock()
+
+	c.replacements.Limit = maxReplacements
 	stopReaping := reapOrphans(child.Process.Pid, inherited)
 
 	var serving sync.WaitGroup
