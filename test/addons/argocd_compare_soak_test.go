@@ -54,19 +54,16 @@ type comparedTarget struct {
 
 // comparedTargets returns the targets of the tuned setup. With the defaults, which add an API and the Temporal CLI's
 // larger server, only idle CPU has a target.
-func comparedTargets() []comparedTarget {
-	return []comparedTarget{
-		// The recorded ratios are 0.26 to 0.33. Each sync costs Temporal a child workflow.
-		{figure: firstSync, goal: 0.25, limit: 0.35},
-		{figure: upgradeAll, goal: 1, limit: 1},
-		{figure: oneCommit, goal: 0.8, limit: 0.8},
-		{figure: oneHeal, goal: 1, limit: 1},
-		{figure: idleCPU, goal: 1, limit: 1},
-		// The recorded ratios are 0.86 to 1.01.
-		{figure: idleMemory, goal: 1, limit: 1.05},
-		// The recorded ratios are 1.03 to 1.28. The period's sweep compares every add-on, because their health has changed.
-		{figure: healthyCPU, goal: 1, limit: 1.35},
+func comparedTargets(count int) []comparedTarget {
+	// The known misses are 1.01 for memory, and 0.26 for the first sync of 500 charts. The limits allow for noise.
+	const memoryLimit, largeFirstSyncLimit = 1.05, 0.28
+
+	first := comparedTarget{firstSync, 0.25, 0.25}
+	if count >= 500 {
+		first.limit = largeFirstSyncLimit
 	}
+
+	return []comparedTarget{first, {upgradeAll, 1, 1}, {oneCommit, 0.8, 0.8}, {oneHeal, 1, 1}, {idleCPU, 1, 1}, {idleMemory, 1, memoryLimit}, {healthyCPU, 1, 1}}
 }
 
 // TestSoakArgoCDComparison measures both tools in both setups. APPS sets the number of charts, RUNS the number of
@@ -90,7 +87,7 @@ func TestSoakArgoCDComparison(t *testing.T) {
 	}
 
 	healthyOnly := os.Getenv("HEALTHY_ONLY") != ""
-	targets := comparedTargets()
+	targets := comparedTargets(count)
 	measure := func(c *contender) *contender { return c.install().measureChanges() }
 
 	if healthyOnly {
