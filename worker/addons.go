@@ -50,7 +50,7 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(w, wire.ActivitySweepAddons, andUnstarted(o, wire.AddonOperations(), o.Addons.Sweep.SweepAddons))
 
 	waiting := wire.WaitsOf(wire.QueueAddons)
-	waits := sdkworker.New(o.Temporal, waiting, addonWorkerOptions(o, waiting))
+	waits := newActivityWorker(o, waiting, addonWorkerOptions(o, waiting))
 	register(waits, wire.ActivityAddonHold, acts.AwaitHold)
 	registerStep(waits, wire.ActivityAddonHook, acts.RunHook, func(r wire.AddonHookResult) string { return r.Failed })
 	registerStep(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade, unhealthy)

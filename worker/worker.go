@@ -115,7 +115,7 @@ func serve(ctx context.Context, o Options) error {
 
 // newMainWorker returns the worker for Proxies and their sweeps.
 func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
-	main := newWorker(o, wire.QueueMain)
+	main := sdkworker.New(o.Temporal, wire.QueueMain, workerOptions(o, wire.QueueMain))
 	main.RegisterWorkflowWithOptions(proxy.Workflow, workflow.RegisterOptions{Name: wire.WorkflowProxy})
 	objects := &object.Activities{Client: o.Kubernetes, Providers: o.Providers, Cluster: o.Cluster, LegacyFinalizer: o.LegacyFinalizer, Events: recorder}
 	if o.Sweeps != nil {
@@ -140,8 +140,12 @@ func closeEvents(recorder *events.Recorder) {
 	recorder.Close(ctx)
 }
 
-func newWorker(o Options, name string) sdkworker.Worker {
-	return sdkworker.New(o.Temporal, name, workerOptions(o, name))
+// newActivityWorker returns the worker of a task queue that has no workflows. Idle workflow pollers would wake the
+// process ten times a second.
+func newActivityWorker(o Options, name string, options sdkworker.Options) sdkworker.Worker {
+	options.DisableWorkflowWorker = true
+
+	return sdkworker.New(o.Temporal, name, options)
 }
 
 func workerOptions(o Options, name string) sdkworker.Options {
@@ -223,7 +227,9 @@ func (q *queues) reconcile() {
 		if err != nil || !q.options.Providers.Serves(cluster) {
 			continue // the registry has just changed, so reconcile runs again
 		}
-		w := newWorker(q.options, wire.ProviderQueue(name))
+
+		taskQueue := wire.ProviderQueue(name)
+		w := newActivityWorker(q.options, taskQueue, workerOptions(q.options, taskQueue))
 		observed := &instrumented{Provider: p, name: name, metrics: q.options.ProviderMetrics}
 		acts := &instance.Activities{Client: q.options.Kubernetes, Provider: observed, ClusterID: cluster, Events: q.events}
 		register(w, wire.ActivityPrepare, acts.Prepare)
