@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/cache"
 	"github.com/go-git/go-git/v5/plumbing/storer"
 )
 
@@ -16,11 +17,17 @@ type objects struct {
 	storer.EncodedObjectStorer
 
 	mu sync.Mutex
+	// recent is the store's own cache of objects.
+	recent cache.Object
 	// damaged is set once an object that a tree refers to cannot be read.
 	damaged atomic.Bool
 }
 
-func newObjects(dir string) *objects { return &objects{EncodedObjectStorer: store(dir)} }
+func newObjects(dir string) *objects {
+	recent := cache.NewObjectLRU(cache.MiByte)
+
+	return &objects{EncodedObjectStorer: storeWithCache(dir, recent), recent: recent}
+}
 
 // EncodedObject returns an object that is fully loaded into memory. go-git returns a large object as a lazy
 // reader, which would use the store's shared state after o.mu is released. Loading the whole object is safe,
@@ -28,7 +35,7 @@ func newObjects(dir string) *objects { return &objects{EncodedObjectStorer: stor
 func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plumbing.EncodedObject, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	found, err := o.EncodedObjectStorer.EncodedObject(kind, id)
+	found, err := o.find(kind, id)
 	if _, inMemory := found.(*plumbing.MemoryObject); err != nil || inMemory {
 		return found, err
 	}
@@ -47,10 +54,20 @@ func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plu
 func (o *objects) EncodedObjectSize(id plumbing.Hash) (int64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	found, err := o.EncodedObjectStorer.EncodedObject(plumbing.AnyObject, id)
+	found, err := o.find(plumbing.AnyObject, id)
 	if err != nil {
 		o.damaged.Store(true)
 		return 0, err
 	}
 	return found.Size(), nil
+}
+
+// find checks the cache first, because go-git opens the pack even for a cached object. The caller must hold o.mu.
+func (o *objects) find(kind plumbing.ObjectType, id plumbing.Hash) (plumbing.EncodedObject, error) {
+	found, cached := o.recent.Get(id)
+	if cached && (kind == plumbing.AnyObject || kind == found.Type()) {
+		return found, nil
+	}
+
+	return o.EncodedObjectStorer.EncodedObject(kind, id)
 }

@@ -34,7 +34,11 @@ const (
 )
 
 func store(dir string) *filesystem.Storage {
-	return filesystem.NewStorageWithOptions(osfs.New(dir, osfs.WithBoundOS()), cache.NewObjectLRU(cache.MiByte),
+	return storeWithCache(dir, cache.NewObjectLRU(cache.MiByte))
+}
+
+func storeWithCache(dir string, recent cache.Object) *filesystem.Storage {
+	return filesystem.NewStorageWithOptions(osfs.New(dir, osfs.WithBoundOS()), recent,
 		filesystem.Options{LargeObjectThreshold: largeObject})
 }
 

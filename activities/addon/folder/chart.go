@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/ignore"
@@ -61,10 +62,17 @@ func (c ChartFiles) Digest() string {
 	return fmt.Sprintf("sha256:%x", sum.Sum(nil))
 }
 
+// gzipWriters holds idle writers. Each allocates about 1 MiB, and a sweep packages every chart in git.
+var gzipWriters = sync.Pool{New: func() any { return gzip.NewWriter(nil) }}
+
 // Archive packages the chart.
 func (c ChartFiles) Archive() ([]byte, error) {
+	zipped := gzipWriters.Get().(*gzip.Writer)
+	defer gzipWriters.Put(zipped)
+
 	var out bytes.Buffer
-	zipped := gzip.NewWriter(&out)
+	zipped.Reset(&out)
+
 	archive := tar.NewWriter(zipped)
 	for _, name := range slices.Sorted(maps.Keys(c)) {
 		if err := archive.WriteHeader(&tar.Header{Name: "chart/" + name, Mode: 0o644, Size: int64(len(c[name]))}); err != nil {
