@@ -26,6 +26,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/snapshot"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -123,10 +124,12 @@ type cachedInventory struct {
 // as `before`, so that an unchanged inventory is not read again.
 func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
-	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+	if err := w.Cache.List(ctx, &all, snapshot.Shared); err != nil {
 		return before // the cache is starting or stopping
 	}
-	now, wanted := inventories{}, sets.New[schema.GroupKind]()
+
+	now := make(inventories, len(all.Items))
+	wanted := sets.New[schema.GroupKind]()
 	for i := range all.Items {
 		a := &all.Items[i]
 		now[a.Name] = w.inventory(ctx, a, before[a.Name])

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/time/rate"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
@@ -18,6 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/snapshot"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -67,10 +67,10 @@ func (a *Activities) watchHealth(ctx context.Context) {
 	messages := rate.NewLimiter(messageChecks, messageBurst)
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		var all addons.AddonList
-		if err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
+		if err := a.Look.Neighbours.Cache.List(ctx, &all, snapshot.Shared); err != nil {
 			return // the cache is starting or stopping
 		}
-		current := map[healthPeriod]*healthPoll{}
+		current := make(map[healthPeriod]*healthPoll, len(polls))
 		for i := range all.Items {
 			o := &all.Items[i]
 			if !awaitsHealth(o) {

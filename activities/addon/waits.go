@@ -11,10 +11,10 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/wait"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/internal/gate"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/snapshot"
 )
 
 const (
@@ -39,7 +39,7 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 	watch := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
-			listErr := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)
+			listErr := a.Look.Neighbours.Cache.List(ctx, &all, snapshot.Shared)
 			found, err := check(ctx, all.Items)
 			for _, due := range found {
 				cause := cmp.Or(due.details, due.addon.ResourceVersion)

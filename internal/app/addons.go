@@ -31,6 +31,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/snapshot"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -121,9 +122,11 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		return nil, err
 	}
 	r.sources.Store(sources)
-	neighbours := &neighbour.Directory{Live: r.live, Cache: r.mgr.GetClient(), Store: store, Sources: sources}
+
+	cached := &snapshot.Reader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
+	neighbours := &neighbour.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
 	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now}
-	drift := &addon.DriftWatcher{Cache: r.mgr.GetClient(), Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}
+	drift := &addon.DriftWatcher{Cache: cached, Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		drift.Events = events.NewRecorder(r.live, r.log)
 		defer drift.Events.Close(ctx)
