@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	enumspb "go.temporal.io/api/enums/v1"
 	"go.temporal.io/api/workflowservice/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	"google.golang.org/grpc"
@@ -43,4 +44,26 @@ func TestNormalQueueIsPolledDespiteAStaleBacklogHint(t *testing.T) {
 	}
 	// The wait must end before a long poll expires, which would reset the hint.
 	eventually.Within(t, "the normal queue is polled", 45*time.Second, func() bool { return normalPolls.Load() > 0 })
+}
+
+func TestQueueOfWaitsIsPolledOnlyForActivities(t *testing.T) {
+	t.Parallel()
+
+	w := newAddonWorld(t)
+	w.run()
+	w.await(w.create(configMapManifest("shop", "blue")), "it is Synced", synced)
+
+	pollers := func(kind enumspb.TaskQueueType) int {
+		queue, err := w.temporal.DescribeTaskQueue(t.Context(), wire.WaitsOf(wire.QueueAddons), kind)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		return len(queue.GetPollers())
+	}
+	eventually.Until(t, "the queue is polled for activities", func() bool { return pollers(enumspb.TASK_QUEUE_TYPE_ACTIVITY) > 0 })
+
+	if got := pollers(enumspb.TASK_QUEUE_TYPE_WORKFLOW); got != 0 {
+		t.Errorf("workflow pollers = %d, want 0", got)
+	}
 }
