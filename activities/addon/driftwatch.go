@@ -130,6 +130,7 @@ func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, be
 
 	now := make(inventories, len(all.Items))
 	wanted := sets.New[schema.GroupKind]()
+
 	for i := range all.Items {
 		a := &all.Items[i]
 		now[a.Name] = w.inventory(ctx, a, before[a.Name])

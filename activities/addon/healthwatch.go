@@ -70,6 +70,7 @@ func (a *Activities) watchHealth(ctx context.Context) {
 		if err := a.Look.Neighbours.Cache.List(ctx, &all, snapshot.Shared); err != nil {
 			return // the cache is starting or stopping
 		}
+
 		current := make(map[healthPeriod]*healthPoll, len(polls))
 		for i := range all.Items {
 			o := &all.Items[i]

@@ -35,6 +35,7 @@ func newObjects(dir string) *objects {
 func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plumbing.EncodedObject, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	found, err := o.find(kind, id)
 	if _, inMemory := found.(*plumbing.MemoryObject); err != nil || inMemory {
 		return found, err
@@ -54,6 +55,7 @@ func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plu
 func (o *objects) EncodedObjectSize(id plumbing.Hash) (int64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	found, err := o.find(plumbing.AnyObject, id)
 	if err != nil {
 		o.damaged.Store(true)

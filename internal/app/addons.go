@@ -126,6 +126,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	cached := &snapshot.Reader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
 	neighbours := &neighbour.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
 	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now}
+
 	drift := &addon.DriftWatcher{Cache: cached, Live: r.live, Look: looker, Signal: workflows.AddonDrifted, Log: r.log}
 	if err := r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		drift.Events = events.NewRecorder(r.live, r.log)
