@@ -49,6 +49,8 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 	}
 
 	trace := newTrace(fields, sources, inputs)
+	trace.countUnseenChanges()
+
 	inputsDecide := len(fields.edits) == 0
 	inputsObject := slices.ContainsFunc(inputs, func(f finding) bool { return f.Kind == VersionField })
 

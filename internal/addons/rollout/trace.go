@@ -100,16 +100,26 @@ func (t trace) changes(name uint32, i int) bool {
 // diverges reports whether one of the versions from first to last changed a field for a reason that this cluster does
 // not share, such as an override, and the last one still has that reason.
 func (t trace) diverges(name uint32, first, last int) bool {
-	differences := t.content(t.steps[last].to).SymmetricDifference(t.sources.proposed)
+	differences := t.differences(last)
 
 	for i := first; i <= last; i++ {
-		reasons := t.content(t.steps[i].from).SymmetricDifference(t.content(t.steps[i].to))
+		reasons := t.reasons(i)
 		if t.changes(name, i) && (len(reasons) == 0 || len(reasons.Intersection(differences)) > 0) {
 			return true
 		}
 	}
 
 	return false
+}
+
+// reasons returns the changes of the sources that led to a rendered version.
+func (t trace) reasons(i int) Content {
+	return t.content(t.steps[i].from).SymmetricDifference(t.content(t.steps[i].to))
+}
+
+// differences returns the digests in which the sources of a rendered version differ from the proposed ones.
+func (t trace) differences(i int) Content {
+	return t.content(t.steps[i].to).SymmetricDifference(t.sources.proposed)
 }
 
 func (t trace) content(source int) Content {
