@@ -370,16 +370,36 @@ func (s *settingsRun) notArrived() string {
 }
 
 // mayBeFixedOnlyInStaging reports whether a changed value was part of a release that staging rejected, and staging now
-// runs it with an override.
+// runs it with an override, or recovered only when its own setting changed. Fairlead cannot know that this setting is
+// harmless; see TestAWorkaroundBesideARevertHoldsTheChange.
 func (s *settingsRun) mayBeFixedOnlyInStaging(want knobs) bool {
 	staged, ran := s.runs()
 	running := parseSettings(tip(ran).tag)
 
-	rejectedWithIt := func(r tagRun) bool {
-		hasChange := func(name string) bool { return want[name] != running[name] && want[name] == parseSettings(r.tag)[name] }
-		return (!r.healthy || slices.Contains(s.undone, r.tag)) && slices.ContainsFunc(sharedSettings, hasChange)
+	hasChange := func(r tagRun) bool {
+		changes := func(name string) bool { return want[name] != running[name] && want[name] == parseSettings(r.tag)[name] }
+
+		return slices.ContainsFunc(sharedSettings, changes)
 	}
+	rejectedWithIt := func(r tagRun) bool { return (!r.healthy || slices.Contains(s.undone, r.tag)) && hasChange(r) }
 	overrides := slices.ContainsFunc(slices.Collect(maps.Keys(s.values["staging"])), func(name string) bool { return isOverride(name, "") })
+
+	var failed knobs
+
+	for i, r := range staged {
+		settings := parseSettings(r.tag)
+		isRollback := s.remediation && i > 0 && !staged[i-1].healthy
+
+		switch {
+		case rejectedWithIt(r):
+			failed = settings
+		case failed == nil, isRollback, !hasChange(r):
+		case settings["own"] != failed["own"]:
+			return true
+		default:
+			failed = nil
+		}
+	}
 
 	return overrides && slices.ContainsFunc(staged, rejectedWithIt)
 }
