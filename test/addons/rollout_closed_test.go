@@ -371,7 +371,7 @@ func (s *settingsRun) notArrived() string {
 
 // mayBeFixedOnlyInStaging reports whether a changed value was part of a release that staging rejected, and staging now
 // runs it with an override, or recovered only when its own setting changed. Fairlead cannot know that this setting is
-// harmless; see TestAWorkaroundBesideARevertHoldsTheChange.
+// harmless; see "a workaround beside a revert" in likenessCases.
 func (s *settingsRun) mayBeFixedOnlyInStaging(want knobs) bool {
 	staged, ran := s.runs()
 	running := parseSettings(tip(ran).tag)
@@ -386,6 +386,8 @@ func (s *settingsRun) mayBeFixedOnlyInStaging(want knobs) bool {
 
 	var failed knobs
 
+	own := parseSettings(tip(staged).tag)["own"]
+
 	for i, r := range staged {
 		settings := parseSettings(r.tag)
 		isRollback := s.remediation && i > 0 && !staged[i-1].healthy
@@ -394,7 +396,7 @@ func (s *settingsRun) mayBeFixedOnlyInStaging(want knobs) bool {
 		case rejectedWithIt(r):
 			failed = settings
 		case failed == nil, isRollback, !hasChange(r):
-		case settings["own"] != failed["own"]:
+		case settings["own"] != failed["own"] && own != failed["own"] && own != want["own"]:
 			return true
 		default:
 			failed = nil

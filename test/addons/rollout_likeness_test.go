@@ -1,91 +1,133 @@
 package addons_test
 
 import (
+	"strings"
 	"testing"
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// These tests are about which of staging's releases decides, when a value was in one that failed and one that soaked.
+// likenessCase is a history in which staging has a value both in a release that fails and in one that soaks.
+type likenessCase struct {
+	// commits has the edits of each commit, as FILE.NAME=VALUE. An empty value removes the setting.
+	commits []string
+	// fatal, if it is set, is a combination of settings that fails. Production would get it, and so must wait.
+	fatal knobs
+	// slow lets the first commit be healthy despite that.
+	slow bool
+}
 
-// forEachSetting runs a test for each name, with texts and lists that are the same in both clusters and that differ.
-func forEachSetting(t *testing.T, names []string, test func(s *settingsRun, name string)) {
-	t.Helper()
+var likenessCases = map[string]likenessCase{
+	"a bad repeated line is reverted": {
+		commits: []string{"common.workers=v1", "common.ldap=true", "staging.own=v2", "common.ldap=false"},
+	},
+	"a bad order is reverted": {
+		commits: []string{"common.workers=v1", "common.denyFirst=true", "staging.own=v2", "common.denyFirst="},
+	},
+	"a bad joined value is reverted": {
+		commits: []string{"common.workers=v1", "common.scheme=bad", "staging.own=v2", "common.scheme="},
+	},
+	"staging tries an order in vain before a revert": {
+		commits: []string{"common.workers=v1 common.ldap=true", "staging.quietFirst=true", "common.ldap="},
+	},
+	"staging changes an order beside a revert": {
+		commits: []string{"common.workers=v1 common.ldap=true", "staging.quietFirst=true common.ldap="},
+	},
+	"a workaround in a repeated line": {
+		commits: []string{"common.workers=v1", "staging.smtp=true"},
+		fatal:   knobs{"workers": "v1", "smtp": "false"},
+	},
+	"a workaround in an order": {
+		commits: []string{"common.workers=v1", "staging.quietFirst=true"},
+		fatal:   knobs{"workers": "v1", "quietFirst": "false"},
+	},
+	"a workaround in a joined value": {
+		commits: []string{"common.workers=v1", "staging.port=v2"},
+		fatal:   knobs{"workers": "v1", "port": "v0"},
+	},
+	"a workaround beside a revert": {
+		commits: []string{"common.tag=v1", "common.smtp=true", "staging.own=v2 common.smtp=false"},
+		fatal:   knobs{"tag": "v1", "own": "same"},
+		slow:    true,
+	},
+	"a workaround before a revert": {
+		commits: []string{"common.workers=v1", "common.smtp=true", "staging.own=v2", "common.smtp=false"},
+		fatal:   knobs{"workers": "v1", "own": "same"},
+		slow:    true,
+	},
+	"a workaround before the harmless half of a commit is reverted": {
+		commits: []string{"common.port=v1 common.smtp=true", "staging.own=v2", "common.smtp=false"},
+		fatal:   knobs{"port": "v1", "own": "same"},
+	},
+	"a workaround before an older one is removed": {
+		commits: []string{"common.ldap=true", "common.ldap= staging.quietFirst=true", "common.tag=v1", "staging.own=v2", "staging.quietFirst="},
+		fatal:   knobs{"tag": "v1", "own": "same"},
+	},
+}
+
+func TestTheMostSimilarReleaseDecides(t *testing.T) {
+	t.Parallel()
 
 	// Both seeds give the clusters one branch, and staging no remediation.
-	for texts, seed := range map[string]uint64{"same texts": 257, "different texts": 230} {
-		for _, name := range names {
-			t.Run(texts+"/"+name, func(t *testing.T) { test(newSettingsRun(t, seed, &tally{}), name) })
+	const sameTexts, differentTexts = 257, 230
+
+	for name, c := range likenessCases {
+		t.Run(name+"/same texts", func(t *testing.T) { c.run(newSettingsRun(t, sameTexts, &tally{})) })
+		t.Run(name+"/different texts", func(t *testing.T) { c.run(newSettingsRun(t, differentTexts, &tally{})) })
+	}
+}
+
+func (c likenessCase) run(s *settingsRun) {
+	for i, edits := range c.commits {
+		if c.fatal != nil && (i > 0 || !c.slow) {
+			s.pair.staging.describe = c.describe
+		}
+
+		s.push(s.values.edited(edits))
+		s.pass(0.5)
+	}
+
+	s.pass(2)
+
+	production := s.pair.production
+	got, hold := tip(production.ran).tag, production.status.Hold
+
+	if want := s.values.effective("production").String(); c.fatal == nil && got != want {
+		s.Errorf("production runs %s, want %s: %s", got, want, hold.Message)
+	}
+
+	if c.fatal != nil && (len(production.ran) != 1 || hold.Cause != string(addons.HoldRejected)) {
+		s.Errorf("production runs %s with the hold %+v, want its first release and the cause Rejected", got, hold)
+	}
+}
+
+// describe is settingsOf, except that the fatal combination fails too.
+func (c likenessCase) describe(set manifest.Set) (text string, healthy bool) {
+	text, healthy = settingsOf(set)
+
+	for name, value := range c.fatal {
+		if parseSettings(text)[name] != value {
+			return text, healthy
 		}
 	}
+
+	return text, false
 }
 
-// The settings are a repeated line, an order, and a value that is joined with each cluster's own.
-func TestARevertedFailureDoesNotHoldAnEarlierChange(t *testing.T) {
-	t.Parallel()
+// edited returns the files after one of a likenessCase's commits.
+func (f valuesFiles) edited(edits string) valuesFiles {
+	next := f.clone()
 
-	forEachSetting(t, []string{"ldap", "denyFirst", "scheme"}, func(s *settingsRun, name string) {
-		s.editAndWait("common", "workers", "v1")
-		s.editAndWait("common", name, s.draw(name, true))
-		s.editAndWait("staging", "own", "v2")
-		s.editAndWait("common", name, defaultSettings()[name])
-		s.pass(2)
+	for edit := range strings.FieldsSeq(edits) {
+		file, setting, _ := strings.Cut(edit, ".")
+		name, value, _ := strings.Cut(setting, "=")
 
-		if got, want := tip(s.pair.production.ran).tag, s.values.effective("production").String(); got != want {
-			s.Errorf("production runs %s, want %s: %s", got, want, s.pair.production.status.Hold.Message)
+		next[file][name] = value
+		if value == "" {
+			delete(next[file], name)
 		}
-	})
-}
-
-func TestAWorkaroundInsideATextOrListHoldsTheChange(t *testing.T) {
-	t.Parallel()
-
-	forEachSetting(t, goodSwitches, func(s *settingsRun, name string) {
-		s.failsIf(func(k knobs) bool { return k["workers"] == "v1" && k[name] == "false" })
-		s.editAndWait("common", "workers", "v1")
-		s.editAndWait("staging", name, "true")
-		s.pass(2)
-
-		s.wantRejected()
-	})
-}
-
-// The revert may not be what cured staging. Here the first change needs the new setting, and was slow to fail without it.
-func TestAWorkaroundBesideARevertHoldsTheChange(t *testing.T) {
-	t.Parallel()
-
-	forEachSetting(t, []string{"tag", "workers"}, func(s *settingsRun, name string) {
-		s.editAndWait("common", name, "v1")
-		s.failsIf(func(k knobs) bool { return k[name] == "v1" && k["own"] == "same" })
-		s.editAndWait("common", "smtp", "true")
-		s.edit("common", "smtp", "false")
-		s.editAndWait("staging", "own", "v2")
-		s.pass(2)
-
-		s.wantRejected()
-	})
-}
-
-// editAndWait commits a value, and waits until staging has applied it but not soaked it.
-func (s *settingsRun) editAndWait(file, name, value string) {
-	s.edit(file, name, value)
-	s.pass(0.5)
-}
-
-// failsIf decides which of staging's releases fail from now on.
-func (s *settingsRun) failsIf(fails func(knobs) bool) {
-	s.pair.staging.describe = func(set manifest.Set) (string, bool) {
-		text, _ := settingsOf(set)
-
-		return text, !fails(parseSettings(text))
 	}
-}
 
-func (s *settingsRun) wantRejected() {
-	s.Helper()
-
-	if c := s.pair.production; len(c.ran) != 1 || c.status.Hold.Cause != string(addons.HoldRejected) {
-		s.Errorf("production runs %s with the hold %+v, want its first release and the cause Rejected", tip(c.ran).tag, c.status.Hold)
-	}
+	return next
 }

@@ -49,7 +49,7 @@ func judgeFields(c Change, fields *evidence, sources sourceEvidence, inputs []fi
 	}
 
 	trace := newTrace(fields, sources, inputs)
-	trace.countUnseenChanges()
+	fields.unseen = trace.unseenChanges()
 
 	inputsDecide := len(fields.edits) == 0
 	inputsObject := slices.ContainsFunc(inputs, func(f finding) bool { return f.Kind == VersionField })

@@ -26,6 +26,8 @@ type evidence struct {
 	counted sets.Set[uint32]
 	// distances has, for each version, the number of varying digests in which it differs from the proposed content.
 	distances []int
+	// unseen has the changes of the render that distances miss.
+	unseen []unseenChange
 	// values has, for each version, the sum of the varying digests of each name.
 	values []map[uint32]Digest
 	// paired maps this cluster's parts to those of the followed cluster.
@@ -128,7 +130,7 @@ func (d *evidence) judgeBy(e edit, has presence) (f finding, found bool) {
 		// Of two that failed, the later one has the commit to revert.
 		candidate := d.requireRun(d.findingOf(e, has, i), i)
 
-		rank := []int{1, d.distances[i], int(min(candidate.standing, rejected))}
+		rank := []int{1, d.distance(has, i), int(min(candidate.standing, rejected))}
 		if candidate.standing.hasVerdict() {
 			rank[0] = 0
 		}
