@@ -24,6 +24,9 @@ import (
 
 func TestSoakSimulatedSequences(t *testing.T) { simulateSequences(t, 0, 100) }
 
+// With this seed, both clusters have the same texts and lists.
+func TestSoakTheMostSimilarReleaseDecides(t *testing.T) { playLikeness(t, 257) }
+
 // TestSoakPromotionFailsClosed runs 300 sequences, from the seed in $FIRST_SEED.
 func TestSoakPromotionFailsClosed(t *testing.T) {
 	const sequences, maxNeedlessPercent = 300, 5

@@ -66,15 +66,17 @@ var likenessCases = map[string]likenessCase{
 	},
 }
 
+// With this seed, the clusters share a branch, their texts and lists differ, and staging has no remediation.
 func TestTheMostSimilarReleaseDecides(t *testing.T) {
 	t.Parallel()
+	playLikeness(t, 230)
+}
 
-	// Both seeds give the clusters one branch, and staging no remediation.
-	const sameTexts, differentTexts = 257, 230
+func playLikeness(t *testing.T, seed uint64) {
+	t.Helper()
 
 	for name, c := range likenessCases {
-		t.Run(name+"/same texts", func(t *testing.T) { c.run(newSettingsRun(t, sameTexts, &tally{})) })
-		t.Run(name+"/different texts", func(t *testing.T) { c.run(newSettingsRun(t, differentTexts, &tally{})) })
+		t.Run(name, func(t *testing.T) { c.run(newSettingsRun(t, seed, &tally{})) })
 	}
 }
 
