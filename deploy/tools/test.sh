@@ -110,9 +110,10 @@ stage_node() {
   stage=node-concurrent test_on_fewer_threads -p 3 -parallel 6 -run '^TestNode' <<< "$concurrent_node_packages" && return $code
 }
 
+# The timeout only ends a package that hangs. On two cores, a third of the tests in test/addons need 90 minutes.
 stage_soak() {
   "$here/build.sh" temporal-server &&
-    containing TestSoak | TEST_NAMESPACES=96 tags=verify,soak go_test -p 1 -run '^TestSoak' -skip '^TestSoakCompat' -timeout 2h
+    containing TestSoak | TEST_NAMESPACES=96 tags=verify,soak go_test -p 1 -run '^TestSoak' -skip '^TestSoakCompat' -timeout 4h
 }
 stage_soak-devserver() (cd temporal/devserver && tags=soak go_test -run '^TestSoak' <<< '...')
 stage_soak-node() {
