@@ -93,7 +93,8 @@ func (c likenessCase) run(s *settingsRun) {
 	s.pass(2)
 
 	production := s.pair.production
-	got, hold := tip(production.ran).tag, production.status.Hold
+	got := tip(production.ran).tag
+	hold := production.status.Hold
 
 	if want := s.values.effective("production").String(); c.fatal == nil && got != want {
 		s.Errorf("production runs %s, want %s: %s", got, want, hold.Message)
