@@ -323,7 +323,7 @@ linters:
         text: production-code
       - linters: [depguard] # these only parse a field of a definition
         path: ^api/addons/definition/
-        text: internal/addons/(giturl|window)'
+        text: internal/addons/(giturl|promotion/window)'
       - linters: [depguard] # the workflows' own helpers follow the same rules as they do
         path: ^workflows/
         text: import 'example.com/fairlead/workflows/internal/

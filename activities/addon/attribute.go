@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/pkg/extension"
 	"example.com/fairlead/temporal/wire"
 )

@@ -2,8 +2,8 @@ package addon
 
 import (
 	"example.com/fairlead/activities/addon/look"
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/temporal/wire"
 )
 

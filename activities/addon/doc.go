@@ -11,8 +11,8 @@ package addon
 //   - Judges each object's health. See health, pods.
 //   - AwaitHold: Waits for a freeze, window or followed cluster. WatchWaits, a loop in each worker, signals when a
 //     freeze, a window or the wait of an uninstall changes. See internal/gate, internal/order.
-//     activities/internal/follow computes the digests of the rendered fields and of the sources, and
-//     internal/addons/rollout decides.
+//     internal/addons/promotion/follow computes the digests of the rendered fields and of the sources, and
+//     internal/addons/promotion/rollout decides.
 //   - RunHook, RunTests: Run hooks in Helm's order. See hooks.
 //   - Apply: Writes and prunes the objects that still match the plan. See apply, internal/whole.
 //   - VerifyUpgrade: Waits until an upgrade is healthy. See health.

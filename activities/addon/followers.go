@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion/follow"
 )
 
 // recordForFollowers adds to a new status what the clusters that follow this one judge a change by. previewed is the

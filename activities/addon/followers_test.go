@@ -14,9 +14,9 @@ import (
 	"example.com/fairlead/activities/addon/render/rendertest"
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // reportWorld is an add-on whose chart gets the key P of the Secret input.

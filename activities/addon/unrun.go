@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/addons/promotion/workload"
 )
 
 // This file maintains status.unrun. A release can be healthy although no pod has its changes.

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/addons/promotion/workload"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/activities/addon/internal/gate"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion/gate"
 	"example.com/fairlead/internal/addons/snapshot"
 )
 

@@ -17,7 +17,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // The statuses in this test never change, and their messages match no hold.

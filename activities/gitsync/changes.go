@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // maxChanges is how far back an add-on's changes are read. maxSkipped bounds addons.AnnotationSkipped.

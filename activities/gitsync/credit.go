@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/promotion/credit"
 )
 
 // creditTimeout limits the time that one sync spends on finding the commits that changed its Addons.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/imposed"
+	"example.com/fairlead/internal/addons/promotion/imposed"
 )
 
 // This file keeps a GitSync from releasing a change that waits.

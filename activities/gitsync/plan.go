@@ -13,12 +13,12 @@ import (
 	"k8s.io/utils/lru"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/addons/dropped"
-	"example.com/fairlead/internal/addons/imposed"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/promotion/imposed"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/gitops/checkout"
 )
 

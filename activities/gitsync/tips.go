@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // This file finds the commits that a cluster has seen as the tip of a branch. Git does not record them, and any other

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // followedReports returns a function that asks the followed clusters for their reports on its first call.

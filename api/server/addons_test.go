@@ -18,7 +18,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/promotion/credit"
 )
 
 const planHash = "0123456789abcdefghijklmnopqrstuv0123456789abcdefghij"

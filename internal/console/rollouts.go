@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // freezeTimeout bounds the read of the freeze. Every page waits for it, even one that works without Kubernetes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/promotion/credit"
 )
 
 // mergeStyles are the ways in which several commits reach a branch at once. A rebase is also a plain push.

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/pods"
-	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/addons/promotion/workload"
 )
 
 // recentRestart is how long after a restart the preceding crash can still explain an unhealthy workload.

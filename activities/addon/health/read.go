@@ -18,7 +18,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/healthcheck"
-	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/addons/promotion/workload"
 )
 
 // kindMapping is the REST mapping of a kind, or the error from resolving it.

@@ -11,7 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/workload"
+	"example.com/fairlead/internal/addons/promotion/workload"
 	"example.com/fairlead/internal/pkg/text"
 )
 

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/addons/promotion/follow"
 )
 
 // This file compares the source with earlier releases: the one that a rollback undid, and those that a revert

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/healthcheck"
-	"example.com/fairlead/internal/addons/window"
+	"example.com/fairlead/internal/addons/promotion/window"
 )
 
 // planning holds the state of one call of Looker.Look, which compares an add-on with the cluster and plans a sync.

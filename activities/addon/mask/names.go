@@ -7,7 +7,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 // ForSet returns a Mask for `set`, the output of one render. The Mask hides the given secrets, set.Sensitive, the

@@ -8,9 +8,9 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/derived"
-	"example.com/fairlead/internal/addons/imposed"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/derived"
+	"example.com/fairlead/internal/addons/promotion/imposed"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // processStart has the precision of the times in a status.

@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/derived"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/promotion/derived"
 	"example.com/fairlead/internal/pkg/text"
 )
 

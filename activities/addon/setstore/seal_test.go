@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/setstore"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 func TestRenderWithOnlyShortSecretsIsEncrypted(t *testing.T) {

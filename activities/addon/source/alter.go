@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 // This file repeats the stages of a render with altered secrets. trace.go compares the results.

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 // ownWords are public words that a render has without any input naming them.

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 func withSecretValues(s *addons.AddonSpec) {

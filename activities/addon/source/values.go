@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/derived"
 	"example.com/fairlead/internal/addons/helmvalues"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 // maxValuesFiles bounds the total size of spec.valuesFiles, in bytes.

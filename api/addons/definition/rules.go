@@ -11,7 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/window"
+	"example.com/fairlead/internal/addons/promotion/window"
 )
 
 var (

@@ -15,8 +15,8 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/pkg/text"
 )
 

@@ -21,8 +21,8 @@ import (
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/credit"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/gitops/checkout"
 	"example.com/fairlead/internal/pkg/text"
 )

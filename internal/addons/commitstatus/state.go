@@ -7,8 +7,8 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // The states of a commit. They quote no message from the cluster, because the repository may be public.

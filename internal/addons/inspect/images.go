@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 // imageForm tells an image from a pattern, such as the "!*:latest" of an admission policy.

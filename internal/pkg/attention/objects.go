@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/promotion/credit"
 )
 
 // Objects selects the Kubernetes objects to observe.

@@ -5,7 +5,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/addons/credit"
+	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/pkg/temporalui"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // maxFreezeReason limits the reason of a freeze, in bytes. It appears in the status of every waiting add-on.

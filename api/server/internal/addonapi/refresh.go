@@ -12,7 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server/internal/httpapi"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/gitops"
 )
 

@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/derived"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/derived"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // A longer text, such as a dashboard, is one field instead of one for each line.

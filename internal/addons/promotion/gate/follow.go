@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // Follow returns the hold that the clusters that sync follows put on a plan of a. If there is none, note says what those

@@ -14,11 +14,11 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/internal/follow"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/imposed"
-	"example.com/fairlead/internal/addons/rollout"
-	"example.com/fairlead/internal/addons/window"
+	"example.com/fairlead/internal/addons/promotion/follow"
+	"example.com/fairlead/internal/addons/promotion/imposed"
+	"example.com/fairlead/internal/addons/promotion/rollout"
+	"example.com/fairlead/internal/addons/promotion/window"
 	"example.com/fairlead/internal/pkg/text"
 )
 

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // predictionTTL is how long a predicted render is reused. A referenced ConfigMap or Secret may change meanwhile.

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"example.com/fairlead/api/addons/definition"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 const web = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 1, containers: [{name: app, image: 'web:TAG'}]}}"

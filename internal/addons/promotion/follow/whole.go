@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // This file adds the fields for what the digests of single values do not show: order, repetition, grouping and type.

@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/credit"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/credit"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // Record waits longer for git if the add-on is Synced, because that status may be the last one for a long time.

@@ -24,7 +24,7 @@ import (
 
 	"example.com/fairlead/activities/addon/folder"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/rollout"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // The digests are stored, and compared between clusters. The same inputs must give the same digests in every version.

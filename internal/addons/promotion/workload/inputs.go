@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/derived"
+	"example.com/fairlead/internal/addons/promotion/derived"
 )
 
 // templatePaths locates the pod templates. Jobs and Pods are missing, because they are healthy only once they run.
