@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/gitops/editor"
+	"example.com/fairlead/internal/addons/proposals/editor"
 	"example.com/fairlead/starter"
 )
 

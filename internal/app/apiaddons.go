@@ -20,8 +20,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/addons/proposals/editor"
 	"example.com/fairlead/internal/gitops"
-	"example.com/fairlead/internal/gitops/editor"
 	"example.com/fairlead/internal/pkg/extension"
 )
 

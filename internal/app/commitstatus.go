@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease/desk"
-	"example.com/fairlead/internal/addons/commitstatus"
+	"example.com/fairlead/internal/addons/proposals/commitstatus"
 )
 
 // reportCommits posts commit statuses from the API's leader, which has the Addons in its cache and already reaches the

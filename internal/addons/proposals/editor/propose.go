@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/addons/commitstatus"
+	"example.com/fairlead/internal/addons/proposals/commitstatus"
 	"example.com/fairlead/internal/gitops"
 	"example.com/fairlead/internal/gitops/checkout"
 )

@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/addons/commitstatus"
 	"example.com/fairlead/internal/addons/giturl"
+	"example.com/fairlead/internal/addons/proposals/commitstatus"
 	"example.com/fairlead/internal/gitops"
 )
 
