@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probestate"
-	"example.com/fairlead/internal/proxies/probeusage"
+	"example.com/fairlead/internal/proxies/probes/probestate"
+	"example.com/fairlead/internal/proxies/probes/probeusage"
 	"example.com/fairlead/internal/proxies/providertype"
 	"example.com/fairlead/temporal/wire"
 )

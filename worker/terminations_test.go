@@ -28,7 +28,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
 )

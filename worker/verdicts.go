@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
 // writeVerdicts stores probe results in one Secret per pool, and deletes the Secrets that are no longer needed. It

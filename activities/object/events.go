@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/billing"
+	"example.com/fairlead/internal/proxies/pools/billing"
 	"example.com/fairlead/temporal/wire"
 )
 

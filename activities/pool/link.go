@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/listlink"
+	"example.com/fairlead/internal/proxies/pools/listlink"
 )
 
 // link says where a list is downloaded from.

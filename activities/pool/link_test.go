@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/listlink"
+	"example.com/fairlead/internal/proxies/pools/listlink"
 )
 
 func TestOnlyAnApprovedLinkNeedsNoAllowedHost(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/poolmembers"
+	"example.com/fairlead/internal/proxies/pools/poolmembers"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 	"example.com/fairlead/internal/proxies/providertype"
-	"example.com/fairlead/internal/proxies/proxylist"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
 // managed builds the snapshot of a Managed pool. members is a space-separated list of member names. Each name

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
 const (

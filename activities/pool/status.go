@@ -13,8 +13,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/billing"
-	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/pools/billing"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
 // Reasons of a pool's conditions.

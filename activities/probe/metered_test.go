@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/probeplan"
+	"example.com/fairlead/internal/proxies/probes/probeplan"
 )
 
 const (

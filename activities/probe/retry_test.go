@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/probe"
-	"example.com/fairlead/internal/proxies/probeplan"
+	"example.com/fairlead/internal/proxies/probes/probeplan"
 )
 
 func daily(t *probe.Target) { t.Check.Interval = day }

@@ -15,7 +15,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxies/placeholder"
-	"example.com/fairlead/internal/proxies/probeplan"
+	"example.com/fairlead/internal/proxies/probes/probeplan"
 )
 
 // Health check defaults. They match those of the CRD, which leaves the interval unset.

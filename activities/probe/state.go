@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"example.com/fairlead/internal/proxies/probeplan"
+	"example.com/fairlead/internal/proxies/probes/probeplan"
 )
 
 const (

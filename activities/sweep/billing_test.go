@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/proxies/billing"
+	"example.com/fairlead/internal/proxies/pools/billing"
 )
 
 func TestAgeTakesTheInstanceNearestTheEndOfItsHour(t *testing.T) {

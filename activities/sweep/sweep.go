@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/billing"
+	"example.com/fairlead/internal/proxies/pools/billing"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )

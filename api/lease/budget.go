@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 
 	"k8s.io/utils/clock"
 
+	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/recent"
-	"example.com/fairlead/internal/proxies/shares"
 )
 
 // Default values for Options.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // feedLength is the minimum number of changes that the feed retains for its readers, the gateways. A reader that

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // shareRecord is the site name of the kindUsage records that hold the gateways' shares. No host has that name. An

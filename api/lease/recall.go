@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // site enforces the limits of one host, or of all hosts that a "*.domain" budget matches. It exists only while it

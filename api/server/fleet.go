@@ -17,7 +17,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 	"example.com/fairlead/internal/proxies/recent"
 )
 

@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/internal/pkg/expiry"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (

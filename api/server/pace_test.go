@@ -11,8 +11,8 @@ import (
 
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/classify"
-	"example.com/fairlead/internal/proxies/wait"
+	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 )
 
 // findingIn returns the body that publishes one finding for shop.example.

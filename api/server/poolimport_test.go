@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
 // importing returns a function that imports into the pool crawl/vendor, requires a part of the response, and returns

@@ -11,7 +11,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
 // wantLeased acquires and releases one lease per name, and compares the proxies.

@@ -15,7 +15,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
 // usage returns the rows and the limits that a token sees.

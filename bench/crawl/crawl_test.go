@@ -26,7 +26,7 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 var (

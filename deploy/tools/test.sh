@@ -21,7 +21,7 @@ race_packages='internal/proxies/gateway
 internal/proxies/gateway/slots
 internal/proxies/connect
 internal/proxies/connect/capture
-internal/proxies/wait
+internal/proxies/pacing/wait
 api/client
 api/lease
 api/lease/bolt

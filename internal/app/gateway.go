@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/proxies/gateway"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 const (

@@ -22,7 +22,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/pkg/health"
 	"example.com/fairlead/internal/pkg/reload"
-	"example.com/fairlead/internal/proxies/probeusage"
+	"example.com/fairlead/internal/proxies/probes/probeusage"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/internal/dev"
 	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/internal/proxies/connect"
-	"example.com/fairlead/internal/proxies/poolcli"
+	"example.com/fairlead/internal/proxies/pools/poolcli"
 	"example.com/fairlead/internal/server"
 )
 

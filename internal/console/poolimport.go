@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/proxies/poolimport"
-	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
 const (

@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/proxies/probestate"
+	"example.com/fairlead/internal/proxies/probes/probestate"
 )
 
 func TestDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {

@@ -26,7 +26,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/proxies/probeplan"
+	"example.com/fairlead/internal/proxies/probes/probeplan"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/text"
-	"example.com/fairlead/internal/proxies/probeplan"
+	"example.com/fairlead/internal/proxies/probes/probeplan"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/pkg/team"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/shares"
 )
 
 // The routes, all POST.

@@ -13,7 +13,7 @@ import (
 
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 // AnnotationScaledBy holds "<generation> <replicas> <caller>" on a ProxyPool. The API writes it in the same

@@ -23,7 +23,7 @@ import (
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/timeline"
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)

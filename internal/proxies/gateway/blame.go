@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/pace"
+	"example.com/fairlead/internal/proxies/pacing/pace"
 )
 
 // An attempt that gets no response may have failed through the fault of its proxy or of the target. The next attempts

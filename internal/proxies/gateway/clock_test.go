@@ -11,7 +11,7 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // advanceWhileWaiting advances a gateway's fake clock for as long as a request waits for a proxy. The clock stands

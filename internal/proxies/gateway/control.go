@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 // A control repeats a GET that the site has just served, through an address that has just refused another page. If the

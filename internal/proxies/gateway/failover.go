@@ -11,10 +11,10 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
-	"example.com/fairlead/internal/proxies/hold"
+	"example.com/fairlead/internal/proxies/pacing/hold"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 	"example.com/fairlead/internal/proxies/placeholder"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/wait"
 )
 
 // maxAttempts limits the attempts for one request that fail. Each uses a different proxy. The exception is a

@@ -24,8 +24,8 @@ import (
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 	"example.com/fairlead/internal/proxies/traffic"
-	"example.com/fairlead/internal/proxies/wait"
 	"example.com/fairlead/internal/proxies/warm"
 )
 

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"example.com/fairlead/internal/proxies/classify"
-	"example.com/fairlead/internal/proxies/hold"
+	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing/hold"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 	"example.com/fairlead/internal/proxies/recent"
-	"example.com/fairlead/internal/proxies/wait"
 )
 
 const (

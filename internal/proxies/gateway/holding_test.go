@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/proxies/hold"
+	"example.com/fairlead/internal/proxies/pacing/hold"
 )
 
 // promptly is how soon a client gets a refusal that there is no reason to hold.

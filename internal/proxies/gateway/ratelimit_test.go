@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
+	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 func TestRateLimitHeadersAreRead(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/internal/proxies/gateway/http1"
-	"example.com/fairlead/internal/proxies/wait"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 )
 
 // sectionsOf returns the parts of a host that a limit may single out, and that a request belongs to.

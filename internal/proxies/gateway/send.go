@@ -12,10 +12,10 @@ import (
 	"strconv"
 	"time"
 
-	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/http1"
 	"example.com/fairlead/internal/proxies/gateway/slots"
 	"example.com/fairlead/internal/proxies/gateway/upstream"
+	"example.com/fairlead/internal/proxies/pacing/classify"
 )
 
 // uploadGrace is how long the gateway waits for the upload goroutine's result before it treats the upload as

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/gateway/slots"
-	"example.com/fairlead/internal/proxies/wait"
+	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 )
 
 // An attempt needs a turn at its site (see package wait), and a slot on a proxy. Usually it gets the slot first, and the

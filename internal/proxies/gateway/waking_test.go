@@ -20,8 +20,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/classify"
-	"example.com/fairlead/internal/proxies/wait"
+	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 )
 
 const bootTime = time.Minute

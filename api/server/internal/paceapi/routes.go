@@ -16,10 +16,10 @@ import (
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/classify"
 	"example.com/fairlead/internal/proxies/hostname"
+	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 	"example.com/fairlead/internal/proxies/recent"
-	"example.com/fairlead/internal/proxies/wait"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/timeline"
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 func (s Routes) deletePool(r *http.Request) (result apiclient.PoolDeletion, err error) {

@@ -14,8 +14,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server/internal/httpapi"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/poolimport"
-	"example.com/fairlead/internal/proxies/proxylist"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
+	"example.com/fairlead/internal/proxies/pools/proxylist"
 )
 
 const previewedProxies = 100

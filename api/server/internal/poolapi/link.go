@@ -7,7 +7,7 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 // importLink stores a download link. It leaves the download to the pool, because vendors limit how often a list is fetched.

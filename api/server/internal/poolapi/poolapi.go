@@ -28,7 +28,7 @@ import (
 	"example.com/fairlead/internal/pkg/team"
 	"example.com/fairlead/internal/pkg/timeline"
 	"example.com/fairlead/internal/pkg/userinput"
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 const (

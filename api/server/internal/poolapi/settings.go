@@ -10,7 +10,7 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxies/poolimport"
+	"example.com/fairlead/internal/proxies/pools/poolimport"
 )
 
 // settingsOf returns the settings that spec has. Its result shares no memory with spec.

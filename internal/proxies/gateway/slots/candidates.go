@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/team"
-	"example.com/fairlead/internal/proxies/wait"
+	"example.com/fairlead/internal/proxies/pacing/wait"
 )
 
 // maxCandidates bounds the proxies that one wait for a turn compares.

@@ -56,7 +56,7 @@
 //
 // # Shares and outages
 //
-// internal/proxies/shares holds the accounting of both sides, without I/O, locks or clocks: the gateway's Spender and
+// internal/proxies/pacing/shares holds the accounting of both sides, without I/O, locks or clocks: the gateway's Spender and
 // the engine's Dealer.
 //
 //   - share: A gateway's fraction of every site limit, including those of hosts that it has not seen. It is a set of

@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/proxies/pace"
+	"example.com/fairlead/internal/proxies/pacing/pace"
 	"example.com/fairlead/internal/proxies/recent"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // A host is limited if it has a budget. Each request to it is paid from the gateway's share, or else

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 	"example.com/fairlead/internal/proxies/selector"
-	"example.com/fairlead/internal/proxies/shares"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // spillAfter is how long the share of a site must have been too small before requests are ordered from the API.

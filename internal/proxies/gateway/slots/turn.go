@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
-	"example.com/fairlead/internal/proxies/shares"
+	"example.com/fairlead/internal/proxies/pacing/shares"
 )
 
 // MaxTurnWait is the default of Options.TurnWait. A request in an open tunnel always waits that long, because the tunnel

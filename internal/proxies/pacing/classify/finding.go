@@ -1,0 +1,83 @@
+package classify
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/proxies/pacing/pace"
+)
+
+// currentFor is how long after its latest request a limit or a refusal still describes a crawl.
+const currentFor = 30 * time.Second
+
+// The scopes of a Finding.
+const (
+	ScopeAddress = "address"
+	ScopeSite    = "site"
+)
+
+// Finding says what limits the crawl of a site now, and on what evidence.
+type Finding struct {
+	// Scope is empty if nothing does. Otherwise the site is Paused, or has one of the two limits.
+	Scope      string  `json:"scope,omitempty"`
+	Paused     bool    `json:"paused,omitempty"`
+	PerMinute  float64 `json:"perMinute,omitempty"`
+	Concurrent int     `json:"concurrent,omitempty"`
+	// Next is the time until the next probe of a paused site.
+	Next time.Duration `json:"next,omitempty"`
+	// Refusals counts the refused attempts, of which the latest had Status. Pages counts the refusals that were delivered
+	// because they concern their page.
+	Refusals int `json:"refusals"`
+	Status   int `json:"status"`
+	Pages    int `json:"pages,omitempty"`
+}
+
+// finding is a Finding with the times at which it was last true.
+type finding struct {
+	Finding
+
+	bound, refused time.Time
+}
+
+// Finding returns the site's current finding. ok is false if there is nothing to say.
+func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
+	f = s.finding.Finding
+	bound := now.Sub(s.finding.bound) < currentFor
+	next := s.whole.Next(&s.all.Lane, now).Sub(now)
+
+	switch {
+	case s.all.Paused() && next > -currentFor:
+		return Finding{Scope: ScopeSite, Paused: true, Next: max(next, 0), Refusals: f.Refusals, Status: f.Status}, true
+	case !bound:
+		f = Finding{Refusals: f.Refusals, Status: f.Status, Pages: f.Pages}
+	}
+
+	return f, bound || now.Sub(s.finding.refused) < currentFor
+}
+
+// recordBinding records the limit that a turn was held to, if any.
+func (s *Site) recordBinding(t Ticket) {
+	record := func(scope string, c *pace.Controller, turn pace.Turn) {
+		if perMinute, concurrent := c.Binding(turn); perMinute > 0 || concurrent > 0 {
+			s.finding.Scope = scope
+			s.finding.PerMinute = perMinute
+			s.finding.Concurrent = concurrent
+			s.finding.bound = turn.Sent
+		}
+	}
+
+	record(ScopeAddress, &s.each, t.own)
+	record(ScopeSite, &s.whole, t.whole)
+}
+
+func (s *Site) recordRefusal(o Outcome, now time.Time) {
+	s.finding.Refusals++
+	s.finding.Status = o.Status
+	s.finding.refused = now
+}
+
+// recordForbidden counts a refusal that was delivered. It is the page's own only if the site serves others.
+func (s *Site) recordForbidden() {
+	if s.works() {
+		s.finding.Pages++
+	}
+}

@@ -1,0 +1,133 @@
+package hold
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"example.com/fairlead/internal/proxies/pacing/classify"
+)
+
+var start = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func TestDecide(t *testing.T) {
+	var (
+		forbidden = Refusal{Outcome: classify.Outcome{Status: http.StatusForbidden}}
+		tooMany   = Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests}}
+		announced = Refusal{Outcome: classify.Outcome{Status: http.StatusTooManyRequests, Wait: time.Minute}}
+		challenge = Refusal{Outcome: forbidden.Outcome, SetsCookie: true}
+	)
+
+	for name, tt := range map[string]struct {
+		request Request
+		refusal Refusal
+		// earlier is how many pages were refused and delivered before, one in each second.
+		earlier int
+		want    Decision
+	}{
+		"with a control":               {Request{Comparable: true}, forbidden, 0, Decision{Unbounded, Testable}},
+		"a banned address":             {Request{Key: 1}, Refusal{Outcome: forbidden.Outcome, Banned: true}, 0, Decision{Unbounded, Address}},
+		"a lone page":                  {Request{}, forbidden, 0, Decision{Prompt, Unexplained}},
+		"five pages":                   {Request{}, forbidden, 4, Decision{Unbounded, Block}},
+		"five in a new directory":      {Request{Directory: 1}, forbidden, 4, Decision{4 * Prompt, Block}},
+		"a block without end":          {Request{}, forbidden, 610, Decision{Prompt, Lasting}},
+		"a long block":                 {Request{}, forbidden, 80, Decision{Unbounded, Block}},
+		"the same, in a new directory": {Request{Directory: 1}, forbidden, 80, Decision{Prompt, Lasting}},
+		"a challenge":                  {Request{Comparable: true}, challenge, 0, Decision{Prompt, Unseen}},
+		"a login":                      {Request{Cookie: 1}, forbidden, 0, Decision{Prompt, Unseen}},
+		"a visitor's cookie":           {Request{Cookie: 1}, tooMany, 0, Decision{Unbounded, Temporary}},
+		"a cookie that stays in use":   {Request{Cookie: 1}, forbidden, 80, Decision{Unbounded, Block}},
+		"a key":                        {Request{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, Unseen}},
+		"a key that stays in use":      {Request{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, Temporary}},
+		"a key that stays refused":     {Request{Key: 1, Reads: true}, tooMany, 80, Decision{0, Lasting}},
+		"a second POST":                {Request{Key: 1, Directory: 1}, tooMany, 1, Decision{0, Unpaid}},
+		"a POST that was served":       {Request{Key: 1}, tooMany, 1, Decision{Unbounded, Temporary}},
+		"Retry-After":                  {Request{Key: 1}, announced, 0, Decision{Unbounded, Announced}},
+		"a second image":               {Request{Directory: 1, Comparable: true}, forbidden, 1, Decision{0, ProbablyClosed}},
+		"a sixth image":                {Request{Directory: 1, Comparable: true}, forbidden, 5, Decision{0, Closed}},
+	} {
+		var (
+			s   Site
+			got Decision
+		)
+
+		s.Served(&Request{}, false, 0, start)
+
+		for page := range tt.earlier + 1 {
+			now := start.Add(time.Duration(page+1) * time.Second)
+			tt.request.Page++
+			tt.refusal.At = now
+
+			r := tt.request
+			r.FirstSent = now
+
+			s.Arrived(&r, now)
+			s.Refused(&r, tt.refusal)
+			got = s.Decide(&r, now)
+			s.Delivered(r, true, now)
+		}
+
+		if got != tt.want {
+			t.Errorf("%s: decision = %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestTimeoutIsLearnedOnlyFromAClientThatReturns(t *testing.T) {
+	for name, tt := range map[string]struct {
+		ages        []time.Duration
+		pause, want time.Duration
+	}{
+		"a timeout":      {[]time.Duration{9500 * time.Millisecond}, time.Second, 10 * time.Second},
+		"an interrupt":   {[]time.Duration{7 * time.Second}, time.Second, 0},
+		"a cancellation": {[]time.Duration{time.Second}, time.Second, 0},
+		"a stop":         {[]time.Duration{10 * time.Second}, time.Minute, 0},
+		"a restart":      {[]time.Duration{time.Minute, 3 * time.Second}, time.Second, time.Minute},
+	} {
+		var c Client
+
+		for _, age := range tt.ages {
+			c.HungUp(age, false, start)
+		}
+
+		if got := c.Timeout(start.Add(tt.pause), start.Add(tt.pause)); got != tt.want {
+			t.Errorf("%s: timeout = %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestStatusOfAForbiddenPageIsNotTakenForAnOutage(t *testing.T) {
+	var s Site
+
+	for _, want := range []Decision{{Unbounded, Temporary}, {Prompt, Unexplained}} {
+		r := Request{Cookie: 1, Page: 1, FirstSent: start}
+
+		s.Served(&Request{}, false, 0, start)
+		s.Refused(&r, Refusal{Outcome: classify.Outcome{Status: http.StatusServiceUnavailable}, At: start})
+
+		if got := s.Decide(&r, start); got != want {
+			t.Errorf("decision = %v, want %v", got, want)
+		}
+
+		s.Delivered(r, true, start)
+	}
+}
+
+func TestResponseOnItsWayDoesNotHideABlock(t *testing.T) {
+	var s Site
+
+	pages := []*Request{{Page: 1}, {Page: 2}, {Page: 3}}
+	refuseAll := func(at time.Time) {
+		for _, r := range pages {
+			s.Refused(r, Refusal{Outcome: classify.Outcome{Status: http.StatusForbidden}, At: at})
+		}
+	}
+
+	refuseAll(start)
+	s.Served(&Request{}, false, 2*time.Second, start.Add(time.Second))
+	refuseAll(start.Add(2 * time.Second))
+
+	if got, want := s.Decide(pages[0], start.Add(2*time.Second)), (Decision{Unbounded, Block}); got != want {
+		t.Errorf("decision = %v, want %v", got, want)
+	}
+}

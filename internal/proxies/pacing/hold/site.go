@@ -1,0 +1,263 @@
+// Package hold decides how long the gateway may withhold a refusal from its client. It has no I/O, no lock and no clock.
+//
+// A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
+// request is therefore held only with a reason to expect that waiting cures it (Site.Decide), and only while its client
+// is still there (Client).
+package hold
+
+import (
+	"cmp"
+	"time"
+
+	"example.com/fairlead/internal/proxies/pacing/classify"
+	"example.com/fairlead/internal/proxies/pacing/pace"
+	"example.com/fairlead/internal/proxies/recent"
+)
+
+const (
+	// maxStreaks bounds the keys and directories that a Site follows.
+	maxStreaks = 64
+	// renewWithin is how soon a client must repeat a refused page for that to count as its reaction.
+	renewWithin = 10 * time.Second
+	// forgetAfter ends a streak that has had no further refusal.
+	forgetAfter = 5 * time.Minute
+)
+
+// Request describes a client's request. The numbers are hashes, and 0 is none.
+type Request struct {
+	Key, Cookie, Page uint32
+	// Directory is the first level of the path.
+	Directory uint32
+	// Reads is true for GET and HEAD. Comparable is true if the gateway has a control for the request.
+	Reads, Comparable bool
+	// Redirected is true if a redirect has led to this page, which matches a ban rule.
+	Redirected bool
+	// FirstSent is the start of the first attempt. Refusals counts the refused attempts, of which the latest got Refusal.
+	FirstSent time.Time
+	Refusals  int
+	Refusal   Refusal
+
+	// overtaken counts how often a like request was served between two of those.
+	overtaken int
+	// exitsDiffer is true if the latest came through a rotating proxy, and another exit has cured such a refusal before.
+	exitsDiffer bool
+}
+
+// Refusal is a response that refuses a request.
+type Refusal struct {
+	classify.Outcome
+
+	At         time.Time
+	SetsCookie bool
+	// Banned is true for the early trial of a banned address.
+	Banned bool
+	// Rotating is true if the proxy has another address for each attempt.
+	Rotating bool
+}
+
+// Site is what one host has shown to one token. The zero value is ready for use.
+type Site struct {
+	// directories is a Bloom filter of those in which a page was served.
+	directories [4]uint64
+	// setsCookies is true if the latest response that was served has set one.
+	setsCookies bool
+	// Latency is the longest time to a recent response.
+	Latency time.Duration
+
+	// streaks stays empty until the first refusal.
+	streaks recent.Map[subject, *streak]
+	// forbidden counts the pages that were found to be refused for their own sake.
+	forbidden recent.Map[closure, int]
+	// forbids is the status of the latest.
+	forbids int
+	// passed is the longest wait that has cured a refusal, and passedStatus that refusal's status.
+	passed       time.Duration
+	passedStatus int
+	// curedStatus is that of the latest refusal whose page was then served, with or without a wait.
+	curedStatus int
+	// delivered is the latest request that got its refusal. The client has cured refusals with the status `renews`
+	// by changing its credential.
+	delivered *Request
+	renews    int
+	// doubted is true while that request's page may yet prove forbidden.
+	doubted bool
+	// unexplained is true if nothing has shown that the latest refusal is due to a limit.
+	unexplained bool
+}
+
+// subject is the requests with one key, either in one directory or in all.
+type subject struct{ key, directory uint32 }
+
+type closure struct {
+	directory uint32
+	status    int
+}
+
+// streak is a subject's refusals since it was last served.
+type streak struct {
+	served, first, latest time.Time
+	// delivered is when a client first got one of the refusals.
+	delivered time.Time
+	// ignored is true if the client has then sent a further request.
+	ignored bool
+	// pages counts the refused requests, and bypasses those before which the site had served another subject again.
+	pages, bypasses int
+	// page and cookie are those of the latest refusal, which outlasts the streak.
+	page, cookie uint32
+}
+
+// Served records a response that is not a refusal.
+func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.Time) {
+	s.setsCookies = setsCookie
+	s.Latency = max(took, s.Latency-s.Latency/32)
+	s.directories[r.Directory/64%4] |= 1 << (r.Directory % 64)
+
+	if s.streaks.Limit == 0 {
+		return
+	}
+
+	if s.repeatsDelivered(r) && r.Refusals == 0 && r.credential() != s.delivered.credential() {
+		s.renews = s.delivered.Refusal.Status
+	}
+
+	if s.doubted && r.Page != s.delivered.Page && r.Refusals == 0 && now.Sub(s.delivered.Refusal.At) < renewWithin {
+		s.countForbidden()
+	}
+
+	s.doubted = false
+	s.curedStatus = cmp.Or(r.Refusal.Status, s.curedStatus)
+
+	// A refusal that another address has cured at once says nothing about waiting.
+	streaks := s.streaksOf(r)
+	waited := now.Sub(pace.Later(r.FirstSent, streaks[1].first)) - took
+
+	if r.Refusals > 0 && streaks[1].pages > 0 && waited > max(s.passed, time.Second) {
+		s.unexplained = false
+		s.passed = waited
+		s.passedStatus = r.Refusal.Status
+	}
+
+	for _, k := range streaks {
+		*k = streak{served: pace.Later(k.served, now.Add(-took)), latest: k.latest, cookie: k.cookie}
+	}
+}
+
+// Refused adds a refusal to r and to the site. It reports whether a like request was served since r's previous one.
+func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
+	s.streaks.Limit = maxStreaks
+	s.forbidden.Limit = maxStreaks
+	streaks := s.streaksOf(r)
+
+	overtaken = r.Refusals > 0 && streaks[1].served.After(r.Refusal.At)
+	if overtaken {
+		r.overtaken++
+	}
+
+	// A closed directory's pages are no sign of a block.
+	if !s.isClosed(r, refusal.Outcome) {
+		s.unexplained = !r.Comparable && !refusal.Explicit() && s.passedStatus != refusal.Status
+
+		if streaks[0].pages == 0 {
+			streaks[1].bypasses++
+		}
+
+		streaks[0].add(r, refusal.At)
+		streaks[1].add(r, refusal.At)
+	}
+
+	// The client's reaction has not helped.
+	if s.repeatsDelivered(r) && r.Refusals > 0 {
+		s.renews = 0
+	}
+
+	r.Refusals++
+	r.Refusal = refusal
+	r.exitsDiffer = refusal.Rotating && s.curedStatus == refusal.Status
+
+	return overtaken
+}
+
+// Delivers records that r's client is about to get its refusal, so that other requests wait for its reaction.
+func (s *Site) Delivers(r *Request, now time.Time) {
+	for _, k := range s.streaksOf(r) {
+		if k.delivered.IsZero() {
+			k.delivered = now
+		}
+	}
+}
+
+// Delivered records that the client gets r's refusal. forbidden is true if that seems to concern the page.
+func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
+	r.Refusal.At = now
+	s.delivered = &r
+
+	s.Delivers(&r, now)
+
+	// Unless a control or a later response shows otherwise, a block may have begun at this page.
+	s.doubted = forbidden && !r.Comparable && r.overtaken == 0 && !s.isBypassed(&r)
+	if forbidden && !s.doubted {
+		s.countForbidden()
+	}
+}
+
+// Arrived records that the client has sent r at the given time.
+func (s *Site) Arrived(r *Request, at time.Time) {
+	if s.delivered == nil {
+		return
+	}
+
+	for _, k := range s.streaksOf(r) {
+		k.ignored = k.ignored || !k.delivered.IsZero() && !at.Before(k.delivered)
+	}
+}
+
+func (s *Site) countForbidden() {
+	key := closure{s.delivered.Directory, s.delivered.Refusal.Status}
+	s.forbidden.Set(key, s.forbidden.Peek(key)+1)
+	s.forbids = key.status
+}
+
+// Works reports whether the site has served any request.
+func (s *Site) Works() bool { return s.directories != [4]uint64{} }
+
+// ServesDirectory reports whether the site has served a page in r's top directory. It rarely errs, and only towards true.
+func (s *Site) ServesDirectory(r *Request) bool {
+	return s.directories[r.Directory/64%4]&(1<<(r.Directory%64)) != 0
+}
+
+func (s *Site) repeatsDelivered(r *Request) bool {
+	return s.delivered != nil && s.delivered.Page == r.Page && r.FirstSent.Sub(s.delivered.Refusal.At) < renewWithin
+}
+
+// streaksOf returns the streaks of r's key on the whole site, and in r's top directory.
+func (s *Site) streaksOf(r *Request) (streaks [2]*streak) {
+	for i, of := range []subject{{key: r.Key}, {r.Key, r.Directory}} {
+		streaks[i], _ = s.streaks.Get(of)
+		if streaks[i] == nil {
+			streaks[i] = &streak{}
+			s.streaks.Set(of, streaks[i])
+		}
+	}
+
+	return streaks
+}
+
+// add records a refusal of r, which does not include it yet.
+func (k *streak) add(r *Request, at time.Time) {
+	if k.pages == 0 || at.Sub(k.latest) > forgetAfter {
+		*k = streak{served: k.served, first: at}
+	}
+
+	// A page that was refused while others were served is no sign of a block. But a response that was already on its way
+	// has only restarted the count.
+	uncounted := r.Refusals == 0 || r.Refusal.At.Before(k.first) && !k.served.After(r.Refusal.At)
+	if k.pages == 0 || uncounted && r.Page != k.page {
+		k.pages++
+	}
+
+	k.latest = at
+	k.page = r.Page
+	k.cookie = r.Cookie
+}
+
+func (r *Request) credential() [2]uint32 { return [2]uint32{r.Key, r.Cookie} }
