@@ -19,8 +19,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 var (

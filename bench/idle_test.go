@@ -18,7 +18,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"

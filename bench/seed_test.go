@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/activities/provider/process/life"
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/proxy"
 )

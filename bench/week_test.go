@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
 )

@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }

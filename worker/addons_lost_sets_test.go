@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // deleteSets deletes the Secrets that store an add-on's sets of one kind, and returns them.

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/shorttest"
+	"example.com/fairlead/internal/testutil/shorttest"
 )
 
 // push commits a file to the repository in dir, which it initializes if necessary.

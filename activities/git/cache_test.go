@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // cacheEntries returns the names in the reader's cache directory.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/pkg/shorttest"
+	"example.com/fairlead/internal/testutil/shorttest"
 )
 
 // repo is a repository created and served with the git CLI.

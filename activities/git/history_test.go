@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 func TestLogMarksAFileThatIsOlderThanTheHistory(t *testing.T) {

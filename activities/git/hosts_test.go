@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/activities/internal/ratelimit"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // inProcess serves the requests for every host, without a network.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // noise returns random lines that are still at least size bytes long after compression.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestCredentials(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 type secret = map[string][]byte

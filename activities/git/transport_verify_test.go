@@ -23,7 +23,7 @@ import (
 	certutil "k8s.io/client-go/util/cert"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 func keyPair(t *testing.T, kind string) (file string, private, public []byte) {

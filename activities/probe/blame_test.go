@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func serve(t *testing.T, h http.HandlerFunc) string {

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/probe"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/proxies/probes/probeplan"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const (

@@ -18,7 +18,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const squidConf = `http_port %[1]s

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/api/client/clienttest"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const exitAddress = "127.64.11.1"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // With commits blocked, every operation that observed uncommitted state must wait.

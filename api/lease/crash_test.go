@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // The test repeatedly takes over the journal of an engine under load. The next engine must have every

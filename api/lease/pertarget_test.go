@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestEachTargetRotatesThroughAllProxies(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // The test acquires, waits, cancels, reports and changes the fleet concurrently on the real clock. No proxy may

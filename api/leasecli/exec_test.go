@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/api/client/clienttest"
 	"example.com/fairlead/api/leasecli"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // envLines returns the lines of printed that set one of the variables.

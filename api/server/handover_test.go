@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // watchedPlace counts the lookups of the leader. A request makes one for each attempt.

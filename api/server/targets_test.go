@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func containsLine(text, line string) bool { return strings.Contains(text, line+"\n") }

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const settleTimeout = 30 * time.Second

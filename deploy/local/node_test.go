@@ -26,7 +26,7 @@ import (
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const squidConf = `http_port 3128

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestStack shares one stack between its steps, which depend on their order.

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestMissingAddonPrerequisitesNameTheRemedy(t *testing.T) {

@@ -20,10 +20,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/localcert"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/proxies/gateway"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestTemporalKeyAndCAAreReloaded(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/lastrun"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func (w *world) reloadsSecrets(t *testing.T) {

@@ -21,8 +21,8 @@ import (
 
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/gitops/gittest"
 	"example.com/fairlead/internal/signin"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 const stale = "has expired, was already used, or was started in another browser"

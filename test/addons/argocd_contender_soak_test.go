@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 const comparedTemplate = `

@@ -18,7 +18,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 var (

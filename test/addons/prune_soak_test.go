@@ -15,8 +15,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/gitops/gittest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 func TestSoakNothingIsLostInAMoveOrADeletion(t *testing.T) {

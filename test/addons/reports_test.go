@@ -19,8 +19,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/gitops/gittest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // syncedRepo is a repository with a GitSync.

@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply

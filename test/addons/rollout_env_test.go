@@ -28,7 +28,7 @@ import (
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // A release of the staged chart never becomes ready if its tag starts with crashTag, and fails its test if it

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // The ways in which a change reaches production.

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/gitops/gittest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 type giteaStatus struct {

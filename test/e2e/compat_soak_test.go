@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/temporal"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // contents is a kubectl output format that prints the name, UID and data of each object in a list.

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfFilesAndOwnAddresses is the upgrade test for the data that release b3c5607e began to store:

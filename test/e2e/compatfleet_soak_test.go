@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1

@@ -16,7 +16,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeDuringReplacement upgrades while one replacement drains, and another has created a server

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfServerBansAndPrices is the upgrade test for the data that release d1edd719 began to store.

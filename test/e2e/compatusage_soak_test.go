@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfUsageFreezeAndBackup is the upgrade test for the data that release 9be99fe7 began to store.

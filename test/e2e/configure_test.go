@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // configure runs a command with the given input, and requires its outcome and a part of its output. It returns its

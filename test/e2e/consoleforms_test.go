@@ -19,7 +19,7 @@ import (
 
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestFormsManageAServer does each ordinary job in a browser, starting with an empty `fairlead server`.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestSoakTerminatedPoolWorkflowFinishesItsDrain(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestSoakRealCrawlsFinish(t *testing.T) {

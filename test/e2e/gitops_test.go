@@ -17,8 +17,8 @@ import (
 
 	"example.com/fairlead/activities/addon/render/rendertest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/gitops/gittest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/gittest"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -17,8 +17,8 @@ import (
 
 	"example.com/fairlead/api/crawl/ref"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/pkg/operationtest"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/operationtest"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // checkPoolCommands creates, changes and deletes pools without kubectl. It leaves nothing behind.

@@ -12,7 +12,7 @@ import (
 
 	"go.temporal.io/api/workflowservice/v1"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/historytest"
 )
 

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestComponentsWorkWithShippedRBAC runs every component with only the permissions in

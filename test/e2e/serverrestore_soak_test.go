@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestSoakServerReturnsFromItsNewestBackupAlone(t *testing.T) {

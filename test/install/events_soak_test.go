@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // This file holds the routine events that must cause no outage.

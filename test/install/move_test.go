@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // The test follows "Move to a cluster" in docs/operations/server.md. Squid pods take the place of virtual machines,

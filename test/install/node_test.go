@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/samples"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestNodeHelmInstallAndUpgrade(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/settingstore"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestReplicasShareTheSettingsWithPermissionForOneSecret(t *testing.T) {

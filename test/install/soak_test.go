@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // Each round creates a batch of Proxies and deletes the previous batch. While both are in

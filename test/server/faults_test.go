@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestSoakNodeCrawlOutlivesEveryFault(t *testing.T) {

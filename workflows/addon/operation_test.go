@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.temporal.io/sdk/activity"
 
-	"example.com/fairlead/internal/pkg/eventually"
-	"example.com/fairlead/internal/pkg/operationtest"
+	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/operationtest"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/internal/operation"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/fetch"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestArchiveComesFromTheCache(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestAt(t *testing.T) {

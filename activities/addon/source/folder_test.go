@@ -14,7 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/shorttest"
+	"example.com/fairlead/internal/testutil/shorttest"
 )
 
 // repo is a repository created with the git CLI.

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // random is a template that depends on a random value, the API list, a chart value and a lookup.

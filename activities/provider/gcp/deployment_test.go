@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/internal/dev/gce"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestDefaultScriptIsAStartupScriptOnEveryImage(t *testing.T) {

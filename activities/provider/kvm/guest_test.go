@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/dev/kvmhost"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // BenchmarkTinyGuestServes measures from Create to the first proxied request.

@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/internal/dev/kvmhost"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestSoakNodeDebianGuestRunsTheDefaultUserData(t *testing.T) {

@@ -26,8 +26,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/internal/exit"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/proxies/exitrefusal"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const exitHosts = `

@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // The arguments that make this test program a proxy; a stubborn one ignores SIGTERM.

@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/activities/provider/process/life"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/extension"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const routedExits = "2001:db8:64::/64"

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // timeouts lists the deadlines with which the tests interrupt a call. They range from zero to about the time that

@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // The test simulates a crash after each transaction by opening a copy of the file.

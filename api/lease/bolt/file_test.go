@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // An unusable file is left unchanged, and the error names the remedy.

@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestNodeAFullDiskLosesNothing(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // A lock on a file that is no longer at its path does not exclude other processes.

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func candidate(name string, edits ...func(*lease.Candidate)) lease.Candidate {

@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk/desktest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func withBanLimit(c *lease.Candidate) { c.Bans = lease.BanLimit{Count: 1, Window: time.Hour} }

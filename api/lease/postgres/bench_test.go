@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/api/lease"
 	local "example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // recordSize is about the size of a lease record.

@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/api/lease/postgres"
 	local "example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func itoa(port uint16) string { return strconv.Itoa(int(port)) }

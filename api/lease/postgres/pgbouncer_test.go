@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestLeadershipPassesThroughPgBouncer(t *testing.T) {

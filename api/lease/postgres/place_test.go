@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // elected is the result of Lead.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func newProgram(t *testing.T, script string) *Program {

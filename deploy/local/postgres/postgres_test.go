@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // envOwned makes the test binary start a server in that directory and wait to be killed.

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/source"
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/addons/checker"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 func configMap(name, data string) string {

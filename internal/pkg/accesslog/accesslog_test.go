@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestLinesFollowARotatedFile(t *testing.T) {

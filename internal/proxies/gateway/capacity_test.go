@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestNextPlaceInAFullPoolGoesToTheTokenThatHoldsTheFewest(t *testing.T) {

@@ -20,8 +20,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/proxies/traffic"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // brokenProxies lists the ways in which a proxy fails to carry a tunnel.

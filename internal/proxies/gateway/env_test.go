@@ -38,9 +38,9 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/proxies/gateway/slots"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const (

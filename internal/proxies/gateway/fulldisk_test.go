@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestRefusalIncludesTheAPIsExplanation(t *testing.T) {

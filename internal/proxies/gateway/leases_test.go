@@ -20,8 +20,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	engine "example.com/fairlead/api/lease"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func ignoreNotice(context.Context, engine.Notice) error { return nil }

@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // billingEnv is a gateway in front of an API that stores usage in a lease file. The value of each token is its name.

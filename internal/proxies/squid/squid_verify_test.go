@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/proxies/squid"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // Squid asks an allowed client to log in and refuses all others. Logins and denied

@@ -16,8 +16,8 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/retention"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }

@@ -14,7 +14,7 @@ import (
 	"go.temporal.io/sdk/client"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker/internal/unstarted"
 )

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // blockedRender is a render that is waiting for a lookup.

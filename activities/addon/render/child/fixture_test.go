@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // asChild is the argument that makes the test binary run as a child.

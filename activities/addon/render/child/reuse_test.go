@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/addon/render/child"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestChildrenAreReusedAndNotLeaked(t *testing.T) {

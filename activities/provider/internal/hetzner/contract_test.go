@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	fake "example.com/fairlead/internal/fakes/hetzner"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestContract(t *testing.T) {

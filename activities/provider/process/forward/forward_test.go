@@ -22,7 +22,7 @@ import (
 
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/deploy/local/ports/porttest"
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 const exitAddress = "127.64.9.1"

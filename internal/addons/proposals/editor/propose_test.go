@@ -26,7 +26,7 @@ import (
 	"example.com/fairlead/internal/addons/proposals/editor"
 	"example.com/fairlead/internal/gitops"
 	"example.com/fairlead/internal/gitops/checkout"
-	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/testutil/gittest"
 )
 
 const web = "name: web\nnamespace: default\ngit: {path: v1}\n"

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"example.com/fairlead/internal/pkg/shorttest"
+	"example.com/fairlead/internal/testutil/shorttest"
 )
 
 // Repo is a remote repository and a clone of it.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // failing is a testing.TB that records its failure message.
