@@ -1,0 +1,31 @@
+// Package testinput declares the inputs of a test that Go's result cache cannot see.
+//
+// The go command records the files in the module that a test opens, and reruns the test when one of them changes.
+// It sees neither what a subprocess reads, nor what is read before TestMain calls m.Run.
+package testinput
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+// Declare makes a file, or a directory with all that it contains, an input of the package's tests. It returns path.
+func Declare(t testing.TB, path string) string {
+	t.Helper()
+
+	// Listing a directory records the size and modification time of each entry. Stat adds the targets of links.
+	err := filepath.WalkDir(path, func(name string, _ fs.DirEntry, err error) error {
+		if err == nil {
+			_, err = os.Stat(name)
+		}
+
+		return err
+	})
+	if err != nil {
+		t.Fatalf("declare the input %s: %v", path, err)
+	}
+
+	return path
+}
