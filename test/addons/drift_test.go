@@ -1,3 +1,5 @@
+//go:build verify
+
 package addons_test
 
 import (
