@@ -4,16 +4,38 @@
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root"
-releases=${RELEASES:-34f633d 775fbc1 8e9e853 9be99fe7 d1edd719 b3c5607e c43d644b}
+releases=${RELEASES:-34f633d 775fbc1 8e9e853 9be99fe7 d1edd719 b3c5607e c43d644b a8378ae4}
 module=example.com/fairlead
 # The first two releases pin Helm v3.22.0, which is not approved and must never be downloaded.
 helm=helm.sh/helm/v3@v3.22.1
+# Internal types in released signatures whose packages have moved. No other module can import either path.
+declare -A moved=(
+  [internal/proxies/probeplan.Plan]=internal/proxies/probes/probeplan.Plan
+  [internal/proxies/probeusage.Meter]=internal/proxies/probes/probeusage.Meter
+)
 
 # modules_of RELEASE: prints the commit whose modules the release builds with. The first two share theirs, so that
 # the dependencies compile only once.
 modules_of() { echo "${1/34f633d/775fbc1}"; }
 
 apidiff() { "$bin/apidiff" "$@" 2> >(grep -v "^Ignoring internal package" >&2); }
+
+# without_moves: filters out the lines of apidiff whose two types differ only as $moved lists.
+without_moves() {
+  local line old new type
+  while IFS= read -r line; do
+    if [[ $line =~ ': changed from '(.+)' to '(.+)$ ]]; then
+      old=${BASH_REMATCH[1]}
+      new=${BASH_REMATCH[2]}
+      for type in "${!moved[@]}"; do
+        old=$(sed "s|$module/${type//./\\.}\b|$module/${moved[$type]}|g" <<< "$old")
+      done
+      # apidiff can print two different types alike, so a move must have applied.
+      if [ "$old" = "$new" ] && [ "$old" != "${BASH_REMATCH[1]}" ]; then continue; fi
+    fi
+    printf '%s\n' "$line"
+  done
+}
 
 # build RELEASE BINARY API: compiles the release and exports its Go API.
 build() (
@@ -47,7 +69,7 @@ done
 apidiff -m -w "$bin/api-current" "$module"
 code=0
 for release in $releases; do
-  changes=$(apidiff -m -incompatible "${api[$release]}" "$bin/api-current")
+  changes=$(apidiff -m -incompatible "${api[$release]}" "$bin/api-current" | without_moves)
   # Raising a plan version is how a workflow stays compatible with its recorded histories.
   if grep -vE '^$|^- \./workflows/[a-z]+\.Version: value changed' <<< "$changes"; then
     echo "FAIL the changes above break programs written against $release" >&2
