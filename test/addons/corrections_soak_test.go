@@ -19,6 +19,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -50,11 +51,13 @@ var corrections = map[string]correction{
 
 // TestSoakCompatCorrectionsWait installs add-ons whose values 8e9e853 altered. The current binary must not correct
 // them without approval, and must not make the others wait.
-func TestSoakCompatCorrectionsWait(t *testing.T) { t.Run("8e9e853", checkCorrections) }
+func TestSoakCompatCorrectionsWait(t *testing.T) {
+	compat.Only(compat.V030).Run(t, checkCorrections)
+}
 
-func checkCorrections(t *testing.T) {
+func checkCorrections(t *testing.T, release compat.Release) {
 	root := newEnv(t).subtest(t, "corrections")
-	stop := root.start(localtest.Program(t, "fairlead-8e9e853"))
+	stop := root.start(localtest.Program(t, release.Program()))
 	dir, all := root.correctionsRepository(), map[string]env{}
 	for name := range corrections {
 		all[name] = root.subtest(t, "corrected-"+name)

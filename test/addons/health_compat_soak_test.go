@@ -11,6 +11,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 )
 
 const (
@@ -31,9 +32,14 @@ const (
 // TestSoakCompatNewHealthRulesApplyNothing upgrades from 0.7.0 beside a refused route, an unbound claim with a dependent,
 // and an outage. The CRD lacks status.unrun and status.health.pods throughout.
 func TestSoakCompatNewHealthRulesApplyNothing(t *testing.T) {
+	t.Parallel()
+	compat.Only(compat.V070).Run(t, checkNewHealthRules)
+}
+
+func checkNewHealthRules(t *testing.T, release compat.Release) {
 	const status = "/spec/versions/0/schema/openAPIV3Schema/properties/status/properties/"
 
-	s := newStage(t, localtest.Program(t, "fairlead-c43d644b"), "5s")
+	s := newStage(t, localtest.Program(t, release.Program()), "5s")
 	s.run("kubectl", "patch", "crd/addons.rendimiento.ai", "--type=json", "-p",
 		fmt.Sprintf(`[{"op":"remove","path":"%sunrun"},{"op":"remove","path":"%[1]shealth/properties/pods"}]`, status))
 

@@ -3,6 +3,7 @@
 package addons_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,38 +13,40 @@ import (
 	temporalclient "go.temporal.io/sdk/client"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakCompatUpgradeDuringHookAndApproval upgrades the worker while one add-on runs a hook, and another waits for
-// approval.
+// TestSoakCompatUpgradeDuringHookAndApproval upgrades the worker while one add-on runs a hook, another waits for
+// approval, and a third is being uninstalled.
 func TestSoakCompatUpgradeDuringHookAndApproval(t *testing.T) {
-	for _, release := range []string{"c43d644b"} {
-		t.Run(release, func(t *testing.T) {
-			address, namespace := localtest.Temporal(t)
-			temporal := localtest.DialTemporal(t, address, namespace)
-			root := clusterEnv(t, localtest.ControlPlane(t)).withTemporal(address, namespace)
-			stop := root.start(localtest.Program(t, "fairlead-"+release))
+	compat.Since(compat.V070).ByDefault(compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
+		address, namespace := localtest.Temporal(t)
+		temporal := localtest.DialTemporal(t, address, namespace)
+		root := clusterEnv(t, localtest.ControlPlane(t)).withTemporal(address, namespace)
+		stop := root.start(localtest.Program(t, release.Program()))
 
-			finishApproval := root.subtest(t, "approval-"+release).beginApproval(temporal)
-			finishHook := root.subtest(t, "hook-"+release).beginHook(temporal)
+		finishApproval := root.subtest(t, "approval-"+string(release)).beginApproval(temporal)
+		finishHook := root.subtest(t, "hook-"+string(release)).beginHook(temporal, release)
+		finishUninstall := root.subtest(t, "uninstall-"+string(release)).beginUninstall(temporal, release)
 
-			stop()
-			root.start(localtest.Fairlead(t))
+		stop()
+		root.start(localtest.Fairlead(t))
 
-			finishApproval()
-			finishHook()
-		})
-	}
+		finishApproval()
+		finishHook()
+		finishUninstall()
+	})
 }
 
 // beginHook leaves an add-on waiting for its hook. finish checks that this Job is the only one of that sync.
-func (e env) beginHook(temporal temporalclient.Client) (finish func()) {
+func (e env) beginHook(temporal temporalclient.Client, release compat.Release) (finish func()) {
 	spec := e.repository("argo-hooks")
 	created := e.create(spec)
 	key := client.ObjectKey{Namespace: e.name, Name: "migrate"}
@@ -51,6 +54,7 @@ func (e env) beginHook(temporal temporalclient.Client) (finish func()) {
 	var job batchv1.Job
 
 	eventually.Within(e, "the hook runs", timeout, func() bool { return e.client.Get(e.Context(), key, &job) == nil })
+	wantCompleted := e.trackOperation(temporal, release, wire.WorkflowAddonSync)
 
 	return func() {
 		var now batchv1.Job
@@ -67,6 +71,8 @@ func (e env) beginHook(temporal temporalclient.Client) (finish func()) {
 		if jobs := ran(); jobs != "migrate" || len(s.HookRuns) != 1 || len(s.History) != 1 {
 			e.Errorf("Jobs = %q, hooks = %v, history = %v; want one of each", jobs, s.HookRuns, s.History)
 		}
+
+		wantCompleted()
 
 		e.commitValue(spec, "next")
 		e.wantSyncChild(temporal, e.refresh(addons.PhaseSynced))
@@ -108,6 +114,55 @@ func (e env) beginApproval(temporal temporalclient.Client) (finish func()) {
 		e.wantSyncChild(temporal, e.await("the plan is applied", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced }))
 		e.wantFields(snapshot{"ConfigMap added .data.value": "unread"})
 		e.remove(false)
+	}
+}
+
+// beginUninstall leaves an uninstall waiting for an object's finalizer. finish removes the finalizer.
+func (e env) beginUninstall(temporal temporalclient.Client, release compat.Release) (finish func()) {
+	spec := e.repository("web")
+	e.commitValue(spec, "blocking")
+	e.install(spec)
+
+	blocker := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: e.name, Name: "added"}}
+	e.must(e.client.Patch(e.Context(), blocker, mergePatch(`{"metadata":{"finalizers":["example.com/test"]}}`)))
+	e.must(e.client.Patch(e.Context(), e.addon(), mergePatch(`{"metadata":{"annotations":{%q:"true"}}}`, addons.AnnotationUninstall)))
+	e.must(e.client.Delete(e.Context(), e.addon()))
+	eventually.Within(e, "the uninstall reaches the finalizer", timeout, func() bool {
+		e.must(e.client.Get(e.Context(), client.ObjectKeyFromObject(blocker), blocker))
+		return blocker.DeletionTimestamp != nil
+	})
+
+	wantCompleted := e.trackOperation(temporal, release, wire.WorkflowAddonUninstall)
+
+	return func() {
+		e.must(e.client.Patch(e.Context(), blocker, mergePatch(`{"metadata":{"finalizers":null}}`)))
+		e.delete(e.addon())
+		e.equal("after the uninstall", snapshot{}, e.versions(nil))
+		wantCompleted()
+	}
+}
+
+// trackOperation finds the add-on's running child workflow. wantCompleted checks that this very run completes.
+// Releases before 0.8.0 ran no child workflows.
+func (e env) trackOperation(temporal temporalclient.Client, release compat.Release, workflowType string) (wantCompleted func()) {
+	if !release.AtLeast(compat.V080) {
+		return func() {}
+	}
+
+	id := e.await("the status names the operation", func(s addons.AddonStatus) bool { return s.Operation != "" }).Operation
+	described, err := temporal.DescribeWorkflow(e.Context(), id, "")
+	e.must(err)
+
+	info := described.RawResponse.GetWorkflowExecutionInfo()
+	if info.GetType().GetName() != workflowType || info.GetCloseTime() != nil {
+		e.Fatalf("workflow %s is a %s %s, want a running %s", id, info.GetStatus(), info.GetType().GetName(), workflowType)
+	}
+
+	return func() {
+		ctx, cancel := context.WithTimeout(e.Context(), timeout)
+		defer cancel()
+
+		e.must(temporal.GetWorkflow(ctx, id, info.GetExecution().GetRunId()).Get(ctx, nil))
 	}
 }
 

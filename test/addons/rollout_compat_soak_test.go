@@ -12,21 +12,34 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 // TestSoakCompatFollowAcrossVersions upgrades one of two clusters, or both, during a hold. The upgrade must apply
 // nothing, and production must then read the report of a staging cluster that is newer, or older, than itself.
 func TestSoakCompatFollowAcrossVersions(t *testing.T) {
-	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
-		for _, upgraded := range []string{"staging", "production", "both"} {
-			t.Run(release+"/"+upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
+	t.Parallel()
+	compat.Since(compat.V040).ByDefault(compat.V040, compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
+		t.Parallel()
+
+		// TestSoakCompatStalledAndRejectedHolds covers a production cluster that is upgraded first.
+		byDefault := "staging"
+		if release == compat.Newest {
+			byDefault = "both"
 		}
-	}
+
+		for _, upgraded := range testsize.Pick([]string{byDefault}, []string{"staging", "production", "both"}) {
+			t.Run(upgraded, func(t *testing.T) { checkFollowAcrossVersions(t, release, upgraded) })
+		}
+	})
 }
 
-func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
-	released := localtest.Program(t, "fairlead-"+release)
+func checkFollowAcrossVersions(t *testing.T, release compat.Release, upgraded string) {
+	t.Parallel()
+
+	released := localtest.Program(t, release.Program())
 	p := connect(t, newStage(t, released, "24h"), newStage(t, released, "24h"), 2*time.Second, time.Second)
 	p.define("shop", "60s", "staging", "production")
 	p.setTag("shop", "one")
@@ -36,17 +49,28 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 	p.commit()
 	p.production.awaitHold("shop", "has rolled back")
 
-	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Content; release != "9be99fe7" && (stored == nil || len(stored.Records) != 2) {
+	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Content; release.AtLeast(compat.V050) && (stored == nil || len(stored.Records) != 2) {
 		t.Fatalf("staging's status.content = %+v, want a record for each tag", stored)
 	}
 
-	hasRendered := release != "9be99fe7" && release != "d1edd719"
+	hasRendered := release.AtLeast(compat.V060)
 	if stored := p.staging.awaitAddon("shop", "idle", isIdle).Status.Rendered; hasRendered && (stored == nil || len(stored.Records) != 2) {
 		t.Fatalf("staging's status.rendered = %+v, want a record for each tag", stored)
 	}
 
-	for _, s := range map[string][]*stage{"staging": {p.staging}, "production": {p.production}, "both": {p.staging, p.production}}[upgraded] {
+	stages := map[string][]*stage{"staging": {p.staging}, "production": {p.production}, "both": {p.staging, p.production}}[upgraded]
+
+	var afterUpgrade []func()
+	if release.AtLeast(compat.V080) {
+		afterUpgrade = []func(){stages[0].beginStoredSettings(), p.beginUnrunChangeAndUninstall()}
+	}
+
+	for _, s := range stages {
 		s.upgradeWithoutChanges("shop")
+	}
+
+	for _, finish := range afterUpgrade {
+		finish()
 	}
 
 	// Staging has recorded the images of its earlier releases, although it has applied nothing since the upgrade.
@@ -74,15 +98,16 @@ func checkFollowAcrossVersions(t *testing.T, release, upgraded string) {
 // TestSoakCompatStalledAndRejectedHolds upgrades production, and then staging, during the holds whose causes release
 // c43d644b began to store.
 func TestSoakCompatStalledAndRejectedHolds(t *testing.T) {
-	for _, release := range []string{"c43d644b"} {
-		t.Run(release, func(t *testing.T) { checkHoldCausesFrom(t, release) })
-	}
+	t.Parallel()
+	compat.Since(compat.V070).Run(t, checkHoldCausesFrom)
 }
 
-func checkHoldCausesFrom(t *testing.T, release string) {
+func checkHoldCausesFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
 	const input = "staging-override-hides-rejection"
 
-	released := localtest.Program(t, "fairlead-"+release)
+	released := localtest.Program(t, release.Program())
 	p := connect(t, newStage(t, released, "24h"), newStage(t, released, "24h"), time.Second, time.Minute)
 	rejected := p.install(t, "rejected", readCase(t, input, "rejected"))
 	stalled := p.install(t, "stalled", readCase(t, input, "stalled"))
@@ -119,10 +144,7 @@ func checkHoldCausesFrom(t *testing.T, release string) {
 
 	for i, s := range []*stage{p.production, p.staging} {
 		s.upgrade()
-		eventually.Within(t, "the API answers", timeout, func() bool {
-			_, err := s.tryFairlead("addon", "list")
-			return err == nil
-		})
+		s.awaitAPIAnswers()
 
 		if diff := cmp.Diff(before, held()); diff != "" {
 			t.Errorf("upgrade %d changed the holds (-before +after):\n%s", i+1, diff)
@@ -169,6 +191,14 @@ func (s *stage) upgradeWithoutChanges(name string) {
 	if diff := cmp.Diff(evidence(before.Status.Rendered), evidence(after.Status.Rendered)); diff != "" {
 		s.Errorf("the upgrade changed status.rendered of %s (-before +after):\n%s", name, diff)
 	}
+}
+
+func (s *stage) awaitAPIAnswers() {
+	s.Helper()
+	eventually.Sees(s, "the API answers", timeout, func() (bool, string) {
+		out, err := s.tryFairlead("addon", "list")
+		return err == nil, out
+	})
 }
 
 // upgrade stops all components, and then starts them with the current binary.

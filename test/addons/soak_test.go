@@ -3,7 +3,6 @@
 package addons_test
 
 import (
-	"cmp"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -17,18 +16,29 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
+	"example.com/fairlead/internal/testutil/testsize"
 )
+
+// defaultCharts have custom resources, a generated Secret and a lookup. A long run compares every chart in testdata.
+var defaultCharts = []string{"testdata/charts/own-kinds", "testdata/charts/random-secret", "testdata/charts/lookup-flip-flop"}
 
 // TestSoakChartsMatchHelm runs the differential test on each chart folder in $CHARTS, one at a
 // time so that all cluster-scoped objects can be compared. A folder may have an upgrade.yaml of values. After
 // `make tools`, run:
 //
-//	CHARTS=/path/to/charts go test -tags soak -timeout 30m -run TestSoakChartsMatchHelm ./test/addons
+//	CHARTS=/path/to/charts go test -tags verify,soak -timeout 30m -run TestSoakChartsMatchHelm ./test/addons
 func TestSoakChartsMatchHelm(t *testing.T) {
 	e := newEnv(t)
 	e.kinds = nil
 	e.start(localtest.Fairlead(t))
-	for _, chart := range e.charts(cmp.Or(os.Getenv("CHARTS"), "testdata/charts")) {
+
+	charts := testsize.Pick(defaultCharts, e.charts("testdata/charts"))
+	if dir := os.Getenv("CHARTS"); dir != "" {
+		charts = e.charts(dir)
+	}
+
+	for _, chart := range charts {
 		t.Run(filepath.Base(chart), func(t *testing.T) {
 			e := e.subtest(t, filepath.Base(chart))
 			existing := sets.New[types.UID]()
@@ -40,12 +50,14 @@ func TestSoakChartsMatchHelm(t *testing.T) {
 	}
 }
 
-// TestSoakSequencesMatchHelm runs 200 sequences of operator actions on a small chart. If $CHARTS is set, it
+// TestSoakSequencesMatchHelm runs sequences of operator actions on a small chart. If $CHARTS is set, it
 // runs 6 sequences on each chart in that directory instead. Each chart needs an entry in profiles.
 func TestSoakSequencesMatchHelm(t *testing.T) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
-	charts, count := []string{"testdata/charts/shop"}, 200
+	charts := []string{"testdata/charts/shop"}
+	count := testsize.Pick(3, 200) // three seeds have each kind of one-way change
+
 	if dir := os.Getenv("CHARTS"); dir != "" {
 		charts, count = e.charts(dir), 6
 	}
@@ -58,20 +70,18 @@ func TestSoakSequencesMatchHelm(t *testing.T) {
 	}
 }
 
-// TestSoakCompatAddonsAreNotTouched installs add-ons with each released binary, and checks that the current
+// TestSoakCompatAddonsAreNotTouched installs add-ons with a released binary, and checks that the current
 // binary takes them over without changing their objects.
 func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
-	for _, release := range []string{"34f633d", "775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
-		t.Run(release, func(t *testing.T) { checkUpgradeFrom(t, release) })
-	}
+	compat.Since(compat.V010).Run(t, checkUpgradeFrom)
 }
 
-func checkUpgradeFrom(t *testing.T, release string) {
+func checkUpgradeFrom(t *testing.T, release compat.Release) {
 	root := newEnv(t)
-	stop := root.start(localtest.Program(t, "fairlead-"+release))
+	stop := root.start(localtest.Program(t, release.Program()))
 	all, before, hooks := map[string]env{}, map[string]snapshot{}, map[string]int{}
 	for _, name := range []string{"is-upgrade", "random-secret", "second-look-restart", "lookup-flip-flop", "final-newline", "argo-hooks"} {
-		e := root.subtest(t, "old-"+release+"-"+name)
+		e := root.subtest(t, "old-"+string(release)+"-"+name)
 		if name == "argo-hooks" {
 			finishJobs := e.completeJobs()
 			hooks[name] = len(e.install(e.repository(name)).HookRuns)

@@ -14,34 +14,37 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/temporal"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // contents is a kubectl output format that prints the name, UID and data of each object in a list.
 const contents = `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.data}{"\n"}{end}`
 
-// TestSoakCompatUpgrade creates proxies, add-ons and leases with each released binary, and checks that the
+// TestSoakCompatUpgrade creates proxies, add-ons and leases with a released binary, and checks that the
 // current binary takes them over unchanged. `make compat` builds the releases and runs this test.
 func TestSoakCompatUpgrade(t *testing.T) {
-	for _, release := range []string{"34f633d", "775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
-		t.Run(release, func(t *testing.T) { upgradeFrom(t, release) })
-	}
+	t.Parallel()
+	compat.Since(compat.V010).ByDefault(compat.V010, compat.Newest).Run(t, upgradeFrom)
 }
 
-func upgradeFrom(t *testing.T, release string) {
+func upgradeFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
 	create := newStack
 	// The first release can start only the compiled Temporal server.
-	if release == "34f633d" && temporal.ProgramIn(localtest.Dir(t)) == temporal.CLI {
+	if release == compat.V010 && temporal.ProgramIn(localtest.Dir(t)) == temporal.CLI {
 		create = newStackOnSharedTemporal
 	}
 	s := create(t)
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.kubectl("apply", "-f", s.example("addon-chart.yaml"), "-f", s.example("addon-folder.yaml"))
 	s.apply("test/e2e/testdata/compat-objects.yaml", "CHART_REPOSITORY", serveCompatChart(t))
 	objects := []string{"proxy/demo", "radd/hello", "radd/team", "radd/generated"}
 	s.kubectl(append([]string{"wait", "--for=condition=Ready", "--timeout=2m"}, objects...)...)
+	finishProposal := s.beginProposal(release)
 	leases := s.createLeaseState("demo")
 	before := s.upgradeInvariants()
 	s.stop()
@@ -60,6 +63,8 @@ func upgradeFrom(t *testing.T, release string) {
 	if diff := cmp.Diff(before, s.upgradeInvariants()); diff != "" {
 		t.Errorf("the upgrade changed state (-before +after):\n%s", diff)
 	}
+
+	finishProposal()
 
 	// Restoring the generated password requires the render that the released binary stored.
 	password := func() string {

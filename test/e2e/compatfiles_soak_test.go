@@ -22,29 +22,33 @@ import (
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/fakes/hetzner"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
+
+// ownAddressesEnv is set in the process that withOwnAddresses starts.
+const ownAddressesEnv = "FAIRLEAD_TEST_OWN_ADDRESSES"
 
 // TestSoakCompatUpgradeOfFilesAndOwnAddresses is the upgrade test for the data that release b3c5607e began to store:
 // the files that its commands write, their last valid versions, backups that hold them, and own addresses that share
 // a process.
 func TestSoakCompatUpgradeOfFilesAndOwnAddresses(t *testing.T) {
-	for _, release := range []string{"b3c5607e", "c43d644b"} {
-		t.Run(release, func(t *testing.T) {
-			withOwnAddresses(t, func() { upgradeFilesFrom(t, release) })
-		})
+	// Only the inner process changes its environment, which a parallel test may not do.
+	if os.Getenv(ownAddressesEnv) == "" {
+		t.Parallel()
 	}
+
+	compat.Since(compat.V060).Run(t, func(t *testing.T, release compat.Release) {
+		withOwnAddresses(t, func() { upgradeFilesFrom(t, release) })
+	})
 }
 
 // withOwnAddresses runs test in a process with a network namespace that has the addresses 203.0.113.1 to 4, because
 // an own address cannot be on loopback. The user namespace makes that possible without root.
 func withOwnAddresses(t *testing.T, test func()) {
-	const (
-		inside = "FAIRLEAD_TEST_OWN_ADDRESSES"
-		script = `ip link set lo up; for i in 1 2 3 4; do ip address add 203.0.113.$i/32 dev lo; done; exec "$@"`
-	)
+	const script = `ip link set lo up; for i in 1 2 3 4; do ip address add 203.0.113.$i/32 dev lo; done; exec "$@"`
 
-	if os.Getenv(inside) != "" {
+	if os.Getenv(ownAddressesEnv) != "" {
 		test()
 		return
 	}
@@ -57,14 +61,14 @@ func withOwnAddresses(t *testing.T, test func()) {
 	only := "^" + strings.ReplaceAll(t.Name(), "/", "$/^") + "$"
 	cmd := exec.Command("unshare", "--net", "--map-root-user", "sh", "-ec", script, "sh", self, "-test.run", only, "-test.v")
 	cmd.Dir = "test/e2e"
-	cmd.Env = append(os.Environ(), inside+"=1", "FAIRLEAD_BINARY="+program)
+	cmd.Env = append(os.Environ(), ownAddressesEnv+"=1", "FAIRLEAD_BINARY="+program)
 
 	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()) {
 		t.Fatalf("in the network namespace: %v\n%s", err, out)
 	}
 }
 
-func upgradeFilesFrom(t *testing.T, release string) {
+func upgradeFilesFrom(t *testing.T, release compat.Release) {
 	cloud := hetzner.New(hetzner.Options{})
 	t.Cleanup(cloud.Close)
 	cloudAPI := httptest.NewServer(cloud)
@@ -80,7 +84,7 @@ func upgradeFilesFrom(t *testing.T, release string) {
 	s.flags = slices.Delete(s.flags, providers, providers+2)
 	t.Cleanup(s.stopOwnAddresses)
 
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.configure("", "provider add own --addresses 203.0.113.1-203.0.113.4 --allow-destinations 127.0.0.1", true, "")
 	s.configure(hetzner.Token, "provider add hetzner --allowed-clients 127.0.0.0/8 --endpoint "+cloudAPI.URL+"/v1", true, "")

@@ -13,22 +13,24 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/gittest"
 )
 
 // TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1
 // introduced.
 func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
-	for _, release := range []string{"775fbc1", "8e9e853", "9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
-		t.Run(release, func(t *testing.T) { upgradeFleetFrom(t, release) })
-	}
+	t.Parallel()
+	compat.Since(compat.V020).Run(t, upgradeFleetFrom)
 }
 
-func upgradeFleetFrom(t *testing.T, release string) {
+func upgradeFleetFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
 	s := newStack(t)
 	cloud := s.useExternalEmulator()
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.kubectl("apply", "-f", "test/e2e/testdata/compat-fleet.yaml", "-f", s.example("proxy-gcp.yaml"))
 	vendor := startProxy(t).Host

@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/testutil/compat"
 )
 
 // The limits of the sites in checkGatewayWithAPI, and the size of its pool.
@@ -26,15 +27,17 @@ const (
 
 // TestSoakCompatGatewayAndAPIOneReleaseApart covers both orders of an upgrade. Only the latest release must pass.
 func TestSoakCompatGatewayAndAPIOneReleaseApart(t *testing.T) {
-	const release = "c43d644b"
-	t.Run(release, func(t *testing.T) {
-		released := localtest.Program(t, "fairlead-"+release)
+	t.Parallel()
+	compat.Only(compat.Newest).Run(t, func(t *testing.T, release compat.Release) {
+		released := localtest.Program(t, release.Program())
 		t.Run("released gateway", func(t *testing.T) { checkGatewayWithAPI(t, released, program) })
 		t.Run("released API", func(t *testing.T) { checkGatewayWithAPI(t, program, released) })
 	})
 }
 
 func checkGatewayWithAPI(t *testing.T, gatewayProgram, apiProgram string) {
+	t.Parallel()
+
 	w, dir := newWeb(t), t.TempDir()
 	// Each host has its own limit, so each case below uses a new one.
 	targets := "targets:\n"

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -16,18 +17,17 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/fakes/hetzner"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeDuringReplacement upgrades while one replacement drains, and another has created a server
 // without getting the cloud's response.
 func TestSoakCompatUpgradeDuringReplacement(t *testing.T) {
-	for _, release := range []string{"c43d644b"} {
-		t.Run(release, func(t *testing.T) { upgradeDuringReplacement(t, release) })
-	}
+	compat.Since(compat.V070).ByDefault(compat.Newest).Run(t, upgradeDuringReplacement)
 }
 
-func upgradeDuringReplacement(t *testing.T, release string) {
+func upgradeDuringReplacement(t *testing.T, release compat.Release) {
 	cloud := hetzner.New(hetzner.Options{})
 	t.Cleanup(cloud.Close)
 	front := &createCounter{cloud: cloud}
@@ -38,7 +38,7 @@ func upgradeDuringReplacement(t *testing.T, release string) {
 	s := newServer(t)
 	providers := slices.Index(s.flags, "--providers")
 	s.flags = slices.Delete(s.flags, providers, providers+2)
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 
 	// Each pool has its own provider, whose maxUnavailable allows one replacement at a time.
@@ -58,6 +58,7 @@ func upgradeDuringReplacement(t *testing.T, release string) {
 	s.kubectl("annotate", "proxy", draining, creating, crawl.AnnotationReplace+"=first")
 	s.kubectl("wait", "--for=jsonpath={.status.phase}=Draining", "--timeout=2m", "proxy/"+draining)
 	eventually.Within(t, "the third server is created", 2*time.Minute, func() bool { return front.created.Load() == 3 })
+	operations := []string{s.proxy(draining).Status.Operation, s.proxy(creating).Status.Operation}
 	s.stop()
 
 	front.stalls.Store(false)
@@ -69,8 +70,21 @@ func upgradeDuringReplacement(t *testing.T, release string) {
 	}
 
 	s.release(lease)
-	s.awaitReplaced(draining, "first")
-	s.awaitReplaced(creating, "first")
+
+	for i, name := range []string{draining, creating} {
+		instance := s.awaitReplaced(name, "first")
+
+		// Earlier releases ran no child workflows.
+		if !release.AtLeast(compat.V080) {
+			continue
+		}
+
+		if operations[i] == "" || instance.Workflow != operations[i] {
+			t.Fatalf("%s was replaced by workflow %q, want the release's operation %q", name, instance.Workflow, operations[i])
+		}
+
+		s.awaitOperationCompleted(operations[i])
+	}
 
 	if n := front.created.Load(); n != 4 {
 		t.Errorf("%d servers were created, want 2 and their 2 replacements: %v", n, cloud.Resources())
@@ -101,6 +115,17 @@ func (s *stack) awaitReplaced(name, request string) crawl.InstanceRecord {
 	})
 
 	return status.Instances[0]
+}
+
+func (s *stack) awaitOperationCompleted(id string) {
+	s.t.Helper()
+
+	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
+	defer cancel()
+
+	if err := s.temporal().GetWorkflow(ctx, id, "").Get(ctx, nil); err != nil {
+		s.t.Errorf("operation %s: %v, want it to complete", id, err)
+	}
 }
 
 // createCounter counts the servers that a fake of Hetzner Cloud creates.

@@ -19,20 +19,19 @@ import (
 	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfServerBansAndPrices is the upgrade test for the data that release d1edd719 began to store.
 func TestSoakCompatUpgradeOfServerBansAndPrices(t *testing.T) {
-	for _, release := range []string{"d1edd719", "b3c5607e", "c43d644b"} {
-		t.Run(release, func(t *testing.T) { upgradeServerFrom(t, release) })
-	}
+	compat.Since(compat.V050).Run(t, upgradeServerFrom)
 }
 
-func upgradeServerFrom(t *testing.T, release string) {
+func upgradeServerFrom(t *testing.T, release compat.Release) {
 	const banned = `{"target":"banned.test"}`
 	s := newServer(t)
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.usePricedPool("kept", "EUR")
 	id, _ := s.acquire(banned)

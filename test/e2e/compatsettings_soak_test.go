@@ -13,18 +13,17 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfSitesLinksAndWakeSize is the upgrade test for the data that release c43d644b began to store:
 // site entries that inherit, a list's download link, and the size to which a pool wakes.
 func TestSoakCompatUpgradeOfSitesLinksAndWakeSize(t *testing.T) {
-	for _, release := range []string{"c43d644b"} {
-		t.Run(release, func(t *testing.T) { upgradeSettingsFrom(t, release) })
-	}
+	compat.Since(compat.V070).Run(t, upgradeSettingsFrom)
 }
 
-func upgradeSettingsFrom(t *testing.T, release string) {
+func upgradeSettingsFrom(t *testing.T, release compat.Release) {
 	var added atomic.Int32
 
 	address := startProxy(t).Host
@@ -36,7 +35,7 @@ func upgradeSettingsFrom(t *testing.T, release string) {
 	t.Cleanup(vendor.Close)
 
 	s := newServer(t)
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.configure("", "sites set shop.example --max-concurrent 4", true, "")
 	s.configure("", "sites set alone.example --max-concurrent 3 --inherit=false", true, "")

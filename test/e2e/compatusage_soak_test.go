@@ -16,24 +16,26 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakCompatUpgradeOfUsageFreezeAndBackup is the upgrade test for the data that release 9be99fe7 began to store.
 func TestSoakCompatUpgradeOfUsageFreezeAndBackup(t *testing.T) {
-	for _, release := range []string{"9be99fe7", "d1edd719", "b3c5607e", "c43d644b"} {
-		t.Run(release, func(t *testing.T) { upgradeUsageFrom(t, release) })
-	}
+	t.Parallel()
+	compat.Since(compat.V040).Run(t, upgradeUsageFrom)
 }
 
-func upgradeUsageFrom(t *testing.T, release string) {
+func upgradeUsageFrom(t *testing.T, release compat.Release) {
+	t.Parallel()
+
 	const limited = `{"target":"limited.test"}`
 	dir := t.TempDir()
 	// One grant uses up a proxy's limit for longer than the test runs.
 	write(t, dir, map[string]string{"targets.yaml": "targets: [{target: limited.test, perProxyPerMinute: 0.02}]\n"})
 	s := newStack(t)
 	s.flags = append(s.flags, "--targets", filepath.Join(dir, "targets.yaml"))
-	s.program = localtest.Program(t, "fairlead-"+release)
+	s.program = localtest.Program(t, release.Program())
 	s.start()
 	s.createObject(`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: demo, namespace: default}, spec: {provider: process}}`)
 	lease, _ := s.acquire(limited)

@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/compat"
 )
 
 func TestSoakNodeUpgradeFromRelease(t *testing.T) {
-	const released = "c43d644b"
+	const released = string(compat.Newest)
 
 	r := newRelease(t)
-	loadFairleadImage(t, localtest.Program(t, "fairlead-"+released), released)
+	loadFairleadImage(t, localtest.Program(t, compat.Newest.Program()), released)
 
 	source := t.TempDir()
 	archive := filepath.Join(source, "deploy.tar")
