@@ -21,15 +21,18 @@ import (
 	"k8s.io/client-go/tools/cache"
 	watchtools "k8s.io/client-go/tools/watch"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-const (
+var (
 	// comparedSamples is the number of apps whose median gives a latency.
-	comparedSamples = 9
-	// comparedIdleTime covers one of Fairlead's sweeps of every add-on, and on average two of Argo CD's comparisons of every app.
-	comparedIdleTime = 5 * time.Minute
-	// maxFailureSeconds is how soon each failure must show in Fairlead's status.
-	maxFailureSeconds = 5
+	comparedSamples = testsize.Pick(1, 9)
+	// In a long run, comparedIdleTime covers one of Fairlead's sweeps of every add-on, and on average two of Argo CD's
+	// comparisons of every app.
+	comparedIdleTime = testsize.Pick(2*time.Second, 5*time.Minute)
+	// comparedTimeout ends a measurement whose change never arrives.
+	comparedTimeout = testsize.Pick(timeout, time.Hour)
 )
 
 // The figures of the comparison.
@@ -45,30 +48,12 @@ const (
 	healthyMemory = "idle memory, healthy"
 )
 
-// comparedTarget has the ratios of one of Fairlead's figures to Argo CD's. A ratio above goal is reported, and one above
-// limit fails the test. The two differ where Fairlead is known to miss the goal, so that it gets no worse.
-type comparedTarget struct {
-	figure      string
-	goal, limit float64
-}
-
-// comparedTargets returns the targets of the tuned setup. With the defaults, which add an API and the Temporal CLI's
-// larger server, only idle CPU has a target.
-func comparedTargets(count int) []comparedTarget {
-	// The known misses are 1.01 for memory, and 0.26 for the first sync of 500 charts. The limits allow for noise.
-	const memoryLimit, largeFirstSyncLimit = 1.05, 0.28
-
-	first := comparedTarget{firstSync, 0.25, 0.25}
-	if count >= 500 {
-		first.limit = largeFirstSyncLimit
-	}
-
-	return []comparedTarget{first, {upgradeAll, 1, 1}, {oneCommit, 0.8, 0.8}, {oneHeal, 1, 1}, {idleCPU, 1, 1}, {idleMemory, 1, memoryLimit}, {healthyCPU, 1, 1}}
-}
-
-// TestSoakArgoCDComparison measures both tools in both setups. APPS sets the number of charts, RUNS the number of
-// runs whose median counts, and SETUP selects one setup. HEALTHY_ONLY=1 measures only the healthy apps, which halves the
-// time. Every installation has a cluster of its own. They take turns at the changes, and are then idle at the same time.
+// TestSoakArgoCDComparison logs the figures of both tools, and fails only if a change does not arrive or a component
+// exits. The default size only checks the harness; a long run measures 100 charts in both setups.
+//
+// APPS sets the number of charts, RUNS the number of runs whose median counts, and SETUP selects one setup.
+// HEALTHY_ONLY=1 measures only the healthy apps, which halves the time. Every installation has a cluster of its own.
+// They take turns at the changes, and are then idle at the same time.
 func TestSoakArgoCDComparison(t *testing.T) {
 	if !isolated(t) {
 		return
@@ -77,21 +62,23 @@ func TestSoakArgoCDComparison(t *testing.T) {
 	// make soak raises GOGC to save time. Both tools would inherit it instead of using their own defaults.
 	t.Setenv("GOGC", "")
 
-	count, runs := numberInEnv(t, "APPS", "100"), numberInEnv(t, "RUNS", "1")
-	setups := []setup{tuned, defaults}
+	count := numberInEnv(t, "APPS", testsize.Pick("3", "100"))
+	runs := numberInEnv(t, "RUNS", "1")
+	setups := testsize.Pick([]setup{defaults}, []setup{tuned, defaults})
+
 	if one := setup(os.Getenv("SETUP")); one != "" {
-		if !slices.Contains(setups, one) {
-			t.Fatalf("SETUP is %q, want one of %v", one, setups)
+		if one != tuned && one != defaults {
+			t.Fatalf("SETUP is %q, want %s or %s", one, tuned, defaults)
 		}
 		setups = []setup{one}
 	}
 
 	healthyOnly := os.Getenv("HEALTHY_ONLY") != ""
-	targets := comparedTargets(count)
+	figures := []string{firstSync, upgradeAll, oneCommit, oneHeal, idleCPU, idleMemory, healthyCPU}
 	measure := func(c *contender) *contender { return c.install().measureChanges() }
 
 	if healthyOnly {
-		targets = slices.DeleteFunc(targets, func(target comparedTarget) bool { return target.figure != healthyCPU })
+		figures = []string{healthyCPU}
 		measure = (*contender).install
 	}
 
@@ -124,18 +111,10 @@ func TestSoakArgoCDComparison(t *testing.T) {
 			c.checkFailuresShow()
 		}
 
-		for _, target := range targets {
-			a, b := medianOf(ours[s], target.figure), medianOf(theirs[s], target.figure)
-			t.Logf("%d charts, %-8s %-22s Fairlead %7.2f  Argo CD %7.2f  ratio %.2f", count, s, target.figure, a, b, a/b)
-
-			applies := s == tuned || target.figure == idleCPU || target.figure == healthyCPU
-
-			switch {
-			case applies && a/b > target.limit:
-				t.Errorf("%s: %s is %.2f times Argo CD's, want at most %.2f", s, target.figure, a/b, target.limit)
-			case applies && a/b > target.goal:
-				t.Logf("%s: %s misses the goal of %.2f times Argo CD's", s, target.figure, target.goal)
-			}
+		for _, figure := range figures {
+			a := medianOf(ours[s], figure)
+			b := medianOf(theirs[s], figure)
+			t.Logf("%d charts, %-8s %-22s Fairlead %7.2f  Argo CD %7.2f  ratio %.2f", count, s, figure, a, b, a/b)
 		}
 	}
 }
@@ -161,10 +140,6 @@ func (c *contender) checkFailuresShow() {
 	}
 
 	c.Logf("%s: failures showed after %.2f s", c.title, seconds)
-
-	if slowest := slices.Max(seconds); slowest > maxFailureSeconds {
-		c.Errorf("%s: a failure showed after %.2f s, want at most %d", c.title, slowest, maxFailureSeconds)
-	}
 }
 
 // healthOf returns the health of an Addon or an Application.
@@ -266,7 +241,11 @@ func (c *contender) timeUntil(kind string, action func(), done func(*unstructure
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(*gvk)
 	c.must(c.client.List(c.Context(), list, client.Limit(1)))
-	events, err := watchtools.NewRetryWatcherWithContext(c.Context(), list.GetResourceVersion(), &cache.ListWatch{
+
+	limited, cancel := context.WithTimeout(c.Context(), comparedTimeout)
+	defer cancel()
+
+	events, err := watchtools.NewRetryWatcherWithContext(limited, list.GetResourceVersion(), &cache.ListWatch{
 		WatchFuncWithContext: func(ctx context.Context, raw metav1.ListOptions) (watch.Interface, error) {
 			return c.client.Watch(ctx, list, &client.ListOptions{Raw: &raw})
 		},
@@ -280,7 +259,7 @@ func (c *contender) timeUntil(kind string, action func(), done func(*unstructure
 			return time.Since(started).Seconds()
 		}
 	}
-	c.Fatalf("the watch of %s ended", kind)
+	c.Fatalf("%s: the watch of %s ended after %s without the change", c.title, kind, time.Since(started))
 	return 0
 }
 

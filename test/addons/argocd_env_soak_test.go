@@ -15,7 +15,6 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"example.com/fairlead/deploy"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
@@ -40,6 +39,9 @@ func isolated(t *testing.T) bool {
 	if os.Getenv(variable) != "" {
 		return true
 	}
+
+	parallelUnlessLong(t)
+
 	args := append([]string{"--user", "--map-root-user", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "sh"}, os.Args...)
 	if !strings.Contains(flag.Lookup("test.run").Value.String(), "/") {
 		args = append(args, "-test.run=^"+t.Name()+"$")
@@ -62,9 +64,7 @@ func newArgoCluster(t *testing.T) operator {
 // startClusterForArgoCD starts a cluster that has both tools' CRDs and runs neither.
 func startClusterForArgoCD(t *testing.T) *rest.Config {
 	must := env{T: t}.must
-	plane, err := controlplane.Start(t.Context(), newGroup(t), controlplane.Options{Dir: t.TempDir(), BinDir: localtest.Dir(t), Port: freePort(t), EtcdPort: freePort(t)})
-	must(err)
-	must(controlplane.Apply(t.Context(), plane.Config, deploy.Files, "crds/*.yaml"))
+	plane := startCluster(t)
 	must(controlplane.Apply(t.Context(), plane.Config, os.DirFS("testdata/handover"), "argocd-crds.yaml"))
 	must(plane.StartControllers(append(controlplane.EssentialControllers(), "persistentvolumeclaim-protection-controller")...))
 	return plane.Config

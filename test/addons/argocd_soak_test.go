@@ -17,6 +17,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 // databaseObjects are the objects of the app that is handed over. Argo CD overwrites the Secret's sync options.
@@ -40,7 +41,7 @@ func TestSoakArgoCDHandOver(t *testing.T) {
 			scenario(newMigration(operator{env: cluster.subtest(t, name)}))
 		})
 	}
-	for round := range 3 {
+	for round := range testsize.Pick(1, 3) {
 		run(fmt.Sprint("after-push-", round), resumesAfterThePush)
 		run(fmt.Sprint("before-push-", round), resumesBeforeThePush)
 		run(fmt.Sprint("revert-", round), revertsAndRemovesAgain)

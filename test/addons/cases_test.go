@@ -5,10 +5,14 @@ package addons_test
 import (
 	"encoding/base64"
 	"fmt"
+	"iter"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
+	"sync"
 	"testing"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -19,36 +23,59 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
+// concurrentScenarios keeps two cores busy while some scenarios wait.
+const concurrentScenarios = 3
+
+// byName iterates in the order of the keys, so that scenarios which share a cluster meet the same state in every run.
+func byName[S any](scenarios map[string]S) iter.Seq2[string, S] {
+	return func(yield func(string, S) bool) {
+		for _, name := range slices.Sorted(maps.Keys(scenarios)) {
+			if !yield(name, scenarios[name]) {
+				return
+			}
+		}
+	}
+}
+
+// together runs concurrent subtests in the order of their names, and waits for them. With t.Parallel, they would start
+// in any order, and queue behind other tests while their own servers idle.
+func together[S any](t *testing.T, scenarios map[string]S, run func(t *testing.T, name string, scenario S)) {
+	var running sync.WaitGroup
+
+	slots := make(chan struct{}, concurrentScenarios)
+	for name, scenario := range byName(scenarios) {
+		slots <- struct{}{}
+
+		running.Go(func() {
+			defer func() { <-slots }()
+
+			t.Run(name, func(t *testing.T) { run(t, name, scenario) })
+		})
+	}
+
+	running.Wait()
+}
+
 // runAlone runs scenarios one at a time, because they break their add-on's source. The uninstalls of concurrent
 // scenarios would wait until that add-on renders again.
 func (e env) runAlone(scenarios map[string]func(env)) {
-	for name, scenario := range scenarios {
+	for name, scenario := range byName(scenarios) {
 		e.Run(name, func(t *testing.T) { scenario(e.subtest(t, "s-"+name)) })
 	}
 }
 
 func (e env) runInParallel(scenarios map[string]func(env)) {
-	for name, scenario := range scenarios {
-		e.Run(name, func(t *testing.T) {
-			t.Parallel()
-			scenario(e.subtest(t, "s-"+name))
-		})
-	}
+	together(e.T, scenarios, func(t *testing.T, name string, scenario func(env)) { scenario(e.subtest(t, "s-"+name)) })
 }
 
 // runCases runs, in parallel, scenarios whose input is the folder of the same name in testdata/cases.
 func (e env) runCases(cases map[string]func(env)) {
-	for name, scenario := range cases {
-		e.Run(name, func(t *testing.T) {
-			t.Parallel()
-			scenario(e.subtest(t, name))
-		})
-	}
+	together(e.T, cases, func(t *testing.T, name string, scenario func(env)) { scenario(e.subtest(t, name)) })
 }
 
 // runDisruptiveCases runs, one at a time, cases that would disturb other add-ons or be disturbed by them.
 func (e env) runDisruptiveCases(cases map[string]func(env)) {
-	for name, scenario := range cases {
+	for name, scenario := range byName(cases) {
 		e.Run(name, func(t *testing.T) {
 			e := e.subtest(t, name)
 			scenario(e)

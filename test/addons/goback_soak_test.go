@@ -14,28 +14,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // TestSoakGoingBack covers rollbacks, reverts and ejects that the cluster refuses in whole or in part.
 func TestSoakGoingBack(t *testing.T) {
-	e := newEnv(t)
-	e.start(localtest.Fairlead(t))
-	api := e.withAPI().apiURL
+	parallelUnlessLong(t)
+
+	o := startReleases(ownEnv(t))
 	// The scenarios run one at a time, because new CRDs change the pending plans of other add-ons.
-	for name, scenario := range map[string]func(operator){
+	o.playAlone(map[string]func(operator){
 		"one-way": goesBackPastOneWayChanges, "withdrawn": withdrawsFailedRollbacks, "eject-refused": refusesEjectThatWouldFail,
 		"api":           func(o operator) { rollsBackPastAPIChanges(o, false) },
 		"api-automatic": func(o operator) { rollsBackPastAPIChanges(o, true) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			o := operator{e.subtest(t, "r-"+name), api}
-			t.Cleanup(o.awaitDeleted)
-			o.finishJobs()
-			scenario(o)
-		})
-	}
+	})
 }
 
 // rollsBackPastAPIChanges rolls back an operator whose upgrade has stored a new version of its CRD and removed the

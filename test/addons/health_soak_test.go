@@ -28,6 +28,8 @@ const scaledApp = `{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: web
 
 // TestSoakScalingAndOutageDuringASoak scales staging throughout one soak, and takes it down briefly in the next.
 func TestSoakScalingAndOutageDuringASoak(t *testing.T) {
+	parallelUnlessLong(t)
+
 	const soak = 30 * time.Second
 
 	p := newPipeline(t, soak, 2*time.Second, "2s")

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -142,10 +141,4 @@ func importsRunningApps(o operator) {
 		o.Errorf("the hand-over changed objects (-before +after):\n%s", diff)
 	}
 	o.wantEqual("old records", o.shell("kubectl -n "+o.name+" get -o name applications,kustomizations,helmreleases; kubectl -n "+o.name+" get -o name secrets -l owner=helm"), "")
-
-	o.Run("hand-over", func(t *testing.T) {
-		o := operator{o.subtest(t, "r-hand-over"), o.apiURL}
-		t.Cleanup(o.awaitDeleted)
-		handsOverSafely(o)
-	})
 }

@@ -40,45 +40,27 @@ const timeout = 3 * time.Minute
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// TestAddons runs its scenarios against one worker and starter. TestSoakAddonVariants has further variants of them.
+// TestAddons runs one scenario for each feature against one worker and starter. TestSoakAddonVariants has further
+// variants of them.
 func TestAddons(t *testing.T) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
-	e.runAlone(map[string]func(env){
-		"drift": healsDrift, "argo-flux-keep": retainsAnnotatedObjects, "chart-in-git": rendersChartInGit, "postponed-prune": resumesPostponedPrunes,
-		"teams": confinesTeamFolders, "confined": confinesEveryStep,
-	})
-	e.runDisruptiveCases(map[string]func(env){
-		"broken-api-blocks-its-own-removal": prunesBrokenAPI,
-		"rotated-password-reverted":         followsRotatedPassword,
-		"helm-4-chart":                      statesHelmVersion,
-		"sops-ciphertext-applied":           rejectsSOPSCiphertext,
-	})
+	e.runAlone(map[string]func(env){"chart-in-git": rendersChartInGit, "drift": healsDrift, "teams": confinesTeamFolders})
+	e.runDisruptiveCases(map[string]func(env){"rotated-password-reverted": followsRotatedPassword})
 	e.runCases(map[string]func(env){
-		"added-by-hand":                warnsOfAdditions,
 		"downgrade-strips-cr-fields":   holdsNarrowedCRD,
-		"grown-volume-stops-healing":   skipsRefusedObject,
 		"ignore-rule-matches-nothing":  warnsOfUnmatchedRule,
 		"own-webhook-blocks-fix":       repairsOwnWebhook,
-		"nodeport-rename":              deletesBlockerFirst,
 		"replace-deletes-then-refused": dryRunsReplacement,
-		"unread-file-is-pruned":        holdsPruneBesideUnreadFiles,
 	})
 	e.runInParallel(map[string]func(env){
-		"conflict": backsOffFromConflict, "manual-drift": reportsDriftWhenManual,
-		"argo-hooks": mapsArgoHooks, "adoption": summarizesCleanAdoption, "shared-crd": sharesCRDs,
-		"warnings": warnsOfSloppyCharts, "regenerated": warnsOfRegeneratedSecrets,
-		"flux-layout": rendersFluxLayout, "health-checks": appliesHealthChecks, "shared-namespace": sharesNamespace,
-	})
-	t.Run("sequences", func(t *testing.T) {
-		t.Parallel()
-		e.subtest(t, "sequences").runSequences("testdata/charts/shop", gateSeeds)
-	})
-	// The gate compares only this chart with Helm. TestSoakChartsMatchHelm covers every chart in testdata and
-	// every kind.
-	t.Run("helm-is-upgrade", func(t *testing.T) {
-		t.Parallel()
-		e.subtest(t, "is-upgrade").matchesHelm("testdata/charts/is-upgrade", nil)
+		"argo-hooks":    mapsArgoHooks,
+		"flux-layout":   rendersFluxLayout,
+		"health-checks": appliesHealthChecks,
+		// TestSoakChartsMatchHelm compares further charts, and every kind.
+		"helm-is-upgrade": func(e env) { e.matchesHelm("testdata/charts/is-upgrade", nil) },
+		"sequences":       func(e env) { e.runSequences("testdata/charts/shop", gateSeeds) },
+		"shared-crd":      sharesCRDs,
 	})
 }
 

@@ -60,10 +60,10 @@ func resumesPostponedPrunes(e env) {
 	spec, _ := e.serve("testdata/charts/drift")
 	e.install(spec)
 	spec.Source.Helm.Version = "2.0.0"
-	for remedy, unblock := range map[string]func(env){
+	for remedy, unblock := range byName(map[string]func(env){
 		"deleted":   func(broken env) { broken.delete(broken.addon()) },
 		"suspended": func(broken env) { broken.edit(`{"spec":{"suspend":true}}`, addons.PhaseSuspended) },
-	} {
+	}) {
 		broken := e.subtest(e.T, "broken-"+remedy)
 		broken.reconciled(broken.create(spec), addons.PhaseError)
 		s := e.edit(`{"spec":{"patches":[{"patch":"{kind: ConfigMap, metadata: {name: b}, $patch: delete}"}]}}`, addons.PhaseSynced)

@@ -17,7 +17,18 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
+// TestSoakPendingIsNotRunning checks what may and may not happen while a change waits. No sweep runs.
+func TestSoakPendingIsNotRunning(t *testing.T) {
+	parallelUnlessLong(t)
+
+	runInFolders(t, newStage(t, localtest.Fairlead(t), "24h"), map[string]func(*folder){
+		"dependency": passesHeldDependency, "queued": staysRolledBack, "orphan": outlivesGitSync, "old-window": opensOldWindow,
+	})
+}
+
 func TestSoakPendingVariants(t *testing.T) {
+	parallelUnlessLong(t)
+
 	s := newStage(t, localtest.Fairlead(t), "10s")
 	s.restoresFreeze()
 	runInFolders(t, s, map[string]func(*folder){
@@ -28,6 +39,8 @@ func TestSoakPendingVariants(t *testing.T) {
 
 // Two commits soak at the time of a rollback. The GitSync would move to the earlier one when its soak ends.
 func TestSoakRollbackOutlastsSoakingCommits(t *testing.T) {
+	parallelUnlessLong(t)
+
 	const soak = 10 * time.Second
 	p := newPipeline(t, soak, time.Second, "24h")
 	for _, cluster := range []string{"staging", "production"} {

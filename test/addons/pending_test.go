@@ -19,36 +19,23 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
 )
-
-// TestPendingIsNotRunning checks what may and may not happen while a change waits.
-func TestPendingIsNotRunning(t *testing.T) {
-	t.Parallel()
-
-	runInFolders(t, newStage(t, localtest.Fairlead(t), "24h"), map[string]func(*folder){
-		"dependency": passesHeldDependency, "queued": staysRolledBack, "orphan": outlivesGitSync, "old-window": opensOldWindow,
-	})
-}
 
 func runInFolders(t *testing.T, s *stage, scenarios map[string]func(*folder)) {
 	down := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(down.Close)
-	for name, scenario := range scenarios {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			// The clients and the API are shared, and failures belong to the subtest.
-			own := &stage{env: s.env, apiURL: s.apiURL, binary: s.binary}
-			own.T = t
-			f := &folder{stage: own, name: name, repo: t.TempDir()}
-			f.follow = fmt.Sprintf(`{"follow":[{"name":"staging","url":%q}]}`, down.URL)
-			f.closed = fmt.Sprintf(`{"windows":[{"cron":"0 0 1 %d *","duration":"1h"}]}`, time.Now().AddDate(0, 6, 0).Month())
-			f.run("git", "init", "-b", "main", f.repo)
-			f.must(os.CopyFS(filepath.Join(f.repo, "chart"), os.DirFS("testdata/staged")))
-			scenario(f)
-		})
-	}
+	together(t, scenarios, func(t *testing.T, name string, scenario func(*folder)) {
+		// The clients and the API are shared, and failures belong to the subtest.
+		own := &stage{env: s.env, apiURL: s.apiURL, binary: s.binary}
+		own.T = t
+		f := &folder{stage: own, name: name, repo: t.TempDir()}
+		f.follow = fmt.Sprintf(`{"follow":[{"name":"staging","url":%q}]}`, down.URL)
+		f.closed = fmt.Sprintf(`{"windows":[{"cron":"0 0 1 %d *","duration":"1h"}]}`, time.Now().AddDate(0, 6, 0).Month())
+		f.run("git", "init", "-b", "main", f.repo)
+		f.must(os.CopyFS(filepath.Join(f.repo, "chart"), os.DirFS("testdata/staged")))
+		scenario(f)
+	})
 }
 
 // folder is a repository, with a GitSync, a folder and an add-on that are all named like the test.

@@ -19,6 +19,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 // These tests run Kubernetes' own workload controllers and scheduler. Only the kubelets are stand-ins.
@@ -28,6 +29,8 @@ const podStart = 12 * time.Second
 var nodeNames = []string{"a", "b", "c"}
 
 func TestSoakPodsMoveQuietlyAndFailLoudly(t *testing.T) {
+	parallelUnlessLong(t)
+
 	s := newStage(t, localtest.Fairlead(t), "24h")
 	s.runPods()
 	notified := s.receiveNotifications()
@@ -35,7 +38,7 @@ func TestSoakPodsMoveQuietlyAndFailLoudly(t *testing.T) {
 	s.run("git", "init", "-b", "main", p.repo)
 
 	kinds := map[string]string{"ci": "StatefulSet", "cni": "DaemonSet", "logs": "StatefulSet"}
-	for i := range 13 {
+	for i := range testsize.Pick(3, 13) {
 		kinds[fmt.Sprint("app-", i)] = []string{"Deployment", "Deployment", "StatefulSet"}[i%3]
 	}
 
@@ -96,6 +99,8 @@ func TestSoakPodsMoveQuietlyAndFailLoudly(t *testing.T) {
 }
 
 func TestSoakPodsMustRunAChange(t *testing.T) {
+	parallelUnlessLong(t)
+
 	const (
 		soak    = 10 * time.Second
 		cronJob = `{apiVersion: batch/v1, kind: CronJob, metadata: {name: cron}, spec: {schedule: "* * * * *", suspend: true,

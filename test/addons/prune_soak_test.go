@@ -20,7 +20,9 @@ import (
 )
 
 func TestSoakNothingIsLostInAMoveOrADeletion(t *testing.T) {
-	e := newEnv(t)
+	parallelUnlessLong(t)
+
+	e := ownEnv(t)
 	e.start(localtest.Fairlead(t))
 	t.Run("typo", func(t *testing.T) { retainsAnObjectThatMovesToATypo(e.subtest(t, "web")) })
 	t.Run("rotation", func(t *testing.T) { restoresAPasswordRotatedBeforeADeletion(e.subtest(t, "rotation")) })

@@ -21,43 +21,50 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-// TestReleases covers the release history, rollback and handovers with the real binary. TestSoakReleaseVariants has
-// further variants of its scenarios.
+// TestReleases runs one scenario for each feature that needs the API or the CLI. TestSoakReleaseVariants has further
+// variants of them.
 func TestReleases(t *testing.T) {
-	run := startReleases(t)
-	// This scenario runs alone because it stops its chart repository. The prunes of concurrent scenarios would
-	// wait until its add-on renders again.
-	run("rollback", false, rollsBackWithoutSource)
-	run("commit-statuses", false, reportsOnCommits) // alone for the same reason: it breaks its folder
-	run("import", false, importsRunningApps)        // before the parallel scenarios, because it adds CRDs
-	for name, scenario := range map[string]func(operator){
-		"recreated": resumesRecreatedAddon, "eject": ejectsToHelm, "orphans": adoptsHelmOrphans, "failed-hook": remediatesFailedHook,
-		"rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
-		"git": survivesRevertsInGit, "waits": healsWhileAChangeWaits, "tests": runsChartTests,
-		"protection": protectsFromTheOldToolOnly, "lost-objects": reportsRecreatedObjects, "lost-inventory": refusesUninstallWithoutInventory,
-		"renamed": continuesRenamedRelease, "renamed-in-git": renamesInGit, "on-call": answersOnCall,
-		"health": followsHealth, "additions": reportsAndRemovesAdditions,
-	} {
-		run(name, true, scenario)
+	o := startReleases(newEnv(t))
+
+	// The first two break their add-on's source, for which the prunes of concurrent scenarios would wait. The import
+	// adds CRDs.
+	o.playAlone(map[string]func(operator){"commit-statuses": reportsOnCommits, "rollback": rollsBackWithoutSource, "import": importsRunningApps})
+	together(t, map[string]func(operator){
+		"additions":      reportsAndRemovesAdditions,
+		"dependents":     ordersAndNamesDependents,
+		"eject":          ejectsToHelm,
+		"failed-hook":    remediatesFailedHook,
+		"git":            survivesRevertsInGit,
+		"health":         followsHealth,
+		"on-call":        answersOnCall,
+		"protection":     protectsFromTheOldToolOnly,
+		"range":          gatesRangeDowngrade,
+		"renamed-in-git": renamesInGit,
+		"tests":          runsChartTests,
+		"values-from":    followsValuesFrom,
+	}, o.play)
+}
+
+// startReleases starts Fairlead with its API.
+func startReleases(e env) operator {
+	e.start(localtest.Fairlead(e))
+
+	return e.withAPI()
+}
+
+// playAlone runs scenarios one at a time.
+func (o operator) playAlone(scenarios map[string]func(operator)) {
+	for name, scenario := range byName(scenarios) {
+		o.Run(name, func(t *testing.T) { o.play(t, name, scenario) })
 	}
 }
 
-// startReleases starts Fairlead with its API, and returns a function that runs a scenario as a subtest.
-func startReleases(t *testing.T) func(name string, parallel bool, scenario func(operator)) {
-	e := newEnv(t)
-	e.start(localtest.Fairlead(t))
-	api := e.withAPI().apiURL
-	return func(name string, parallel bool, scenario func(operator)) {
-		t.Run(name, func(t *testing.T) {
-			if parallel {
-				t.Parallel()
-			}
-			o := operator{e.subtest(t, "r-"+name), api}
-			t.Cleanup(o.awaitDeleted)
-			o.finishJobs()
-			scenario(o)
-		})
-	}
+// play runs a scenario in a namespace of its own.
+func (o operator) play(t *testing.T, name string, scenario func(operator)) {
+	own := operator{o.subtest(t, "r-"+name), o.apiURL}
+	t.Cleanup(own.awaitDeleted)
+	own.finishJobs()
+	scenario(own)
 }
 
 func refusesUninstallWithoutInventory(o operator) {

@@ -16,7 +16,9 @@ import (
 // TestSoakRemediationSurvivesWorkerKills kills the worker while it waits for the upgrade to
 // become healthy, and again during the rollback's first hook.
 func TestSoakRemediationSurvivesWorkerKills(t *testing.T) {
-	o := operator{env: newEnv(t).subtest(t, "r-killed")}
+	parallelUnlessLong(t)
+
+	o := operator{env: ownEnv(t).subtest(t, "r-killed")}
 	start := func(args ...string) (kill func()) {
 		cmd := exec.Command(localtest.Fairlead(t), append(args, o.flags...)...)
 		cmd.Stderr = t.Output()

@@ -37,6 +37,8 @@ var ownValues = map[string]string{
 // TestSoakChartBumpsNeedNoApproval bumps each chart through its versions in both clusters' definitions, as Renovate does.
 // Production sets approveUntested, and no plan is approved. $CHART_VERSIONS is a folder of chart archives.
 func TestSoakChartBumpsNeedNoApproval(t *testing.T) {
+	parallelUnlessLong(t)
+
 	p := newPipeline(t, time.Second, time.Minute, "24h")
 	url, versions := serveVersions(t)
 

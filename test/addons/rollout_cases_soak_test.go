@@ -25,19 +25,20 @@ const caseSoak = 10 * time.Second
 
 // TestSoakPromotionCases runs, on two real clusters, the ways in which 0.6.0 misjudged a change.
 func TestSoakPromotionCases(t *testing.T) {
-	p := newPipeline(t, time.Second, time.Minute, "24h")
+	parallelUnlessLong(t)
 
-	for name, c := range map[string]struct {
+	type scenario struct {
 		input string
 		run   func(promotedCase)
-	}{
-		"repeated-line": {"repeated-line-skips-staging", promotedCase.repeatedLine},
+	}
+
+	p := newPipeline(t, time.Second, time.Minute, "24h")
+	together(t, map[string]scenario{
 		"override":      {"staging-override-hides-rejection", promotedCase.override},
+		"repeated-line": {"repeated-line-skips-staging", promotedCase.repeatedLine},
 		"trial":         {"staging-override-hides-rejection", promotedCase.trial},
 		"urgent-fix":    {"staging-override-hides-rejection", promotedCase.urgentFix},
-	} {
-		t.Run(name, func(t *testing.T) { c.run(p.install(t, name, readCase(t, c.input, name))) })
-	}
+	}, func(t *testing.T, name string, c scenario) { c.run(p.install(t, name, readCase(t, c.input, name))) })
 }
 
 func (c promotedCase) repeatedLine() {

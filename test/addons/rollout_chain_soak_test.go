@@ -24,6 +24,8 @@ import (
 
 // TestSoakHoldStaysInOneRun reads the history that the Temporal UI shows.
 func TestSoakHoldStaysInOneRun(t *testing.T) {
+	parallelUnlessLong(t)
+
 	p := newPipeline(t, time.Second, time.Second, "24h")
 	p.define("shop", "60s", "staging", "production")
 	p.setTag("shop", "one")
@@ -56,6 +58,8 @@ func TestSoakHoldStaysInOneRun(t *testing.T) {
 
 // TestSoakVersionRangeThroughThreeStages publishes chart versions to a range that three chained clusters share.
 func TestSoakVersionRangeThroughThreeStages(t *testing.T) {
+	parallelUnlessLong(t)
+
 	p := newPipeline(t, 3*time.Second, time.Second, "5s")
 	edge := p.addFollower("edge")
 	charts := t.TempDir()

@@ -15,30 +15,30 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestPromotionFailsClosed runs two random sequences that 0.6.0 fails. TestSoakPromotionFailsClosed runs 300.
+// TestPromotionFailsClosed runs a random sequence that 0.6.0 fails. TestSoakPromotionFailsClosed runs more.
 func TestPromotionFailsClosed(t *testing.T) {
 	t.Parallel()
-	playSettings(t, 16, 18)
+	playSettings(t, []uint64{16})
 }
 
 // In this sequence, staging overrides a bad value under another name, and later fails for another reason.
 func TestASecondFailureDoesNotHideAWorkaround(t *testing.T) {
 	t.Parallel()
-	playSettings(t, 600056, 600057)
+	playSettings(t, []uint64{600056})
 }
 
-// In these sequences, staging's pod does not get every change. There is one for each podPolicy.
+// In this sequence, staging's pod does not get every change. TestSoakPromotionNeedsARun has one for each podPolicy.
 func TestAChangeThatNeverRanIsUntested(t *testing.T) {
 	t.Parallel()
-	playSettings(t, 0, 3, (*settingsRun).idleWorkload)
+	playSettings(t, []uint64{0}, (*settingsRun).idleWorkload)
 }
 
 // tally counts the commits that changed what production should run, and the questions to a person.
 type tally struct{ changes, questions, needless int }
 
-// playSettings runs the sequences whose seeds are in [from, to).
-func playSettings(t *testing.T, from, to uint64, variants ...func(*settingsRun, uint64)) (sum tally) {
-	for seed := from; seed < to; seed++ {
+// playSettings runs one sequence for each seed.
+func playSettings(t *testing.T, seeds []uint64, variants ...func(*settingsRun, uint64)) (sum tally) {
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			s := newSettingsRun(t, seed, &sum)
 			for _, vary := range variants {

@@ -20,20 +20,31 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-func TestSoakSimulatedSequences(t *testing.T) { simulateSequences(t, 0, 100) }
+// By default, this runs the layouts that TestSimulatedSequences omits, and the recorded score.
+func TestSoakSimulatedSequences(t *testing.T) {
+	parallelUnlessLong(t)
+
+	simulateSequences(t, testsize.Pick([]uint64{3, 4, 5, undecidableSeed}, seedsFrom(0, 100)))
+}
 
 // With this seed, both clusters have the same texts and lists.
-func TestSoakTheMostSimilarReleaseDecides(t *testing.T) { playLikeness(t, 257) }
+func TestSoakTheMostSimilarReleaseDecides(t *testing.T) {
+	parallelUnlessLong(t)
 
-// TestSoakPromotionFailsClosed runs 300 sequences, from the seed in $FIRST_SEED.
+	playLikeness(t, 257)
+}
+
+// TestSoakPromotionFailsClosed runs random sequences, and bounds the needless questions.
 func TestSoakPromotionFailsClosed(t *testing.T) {
-	const sequences, maxNeedlessPercent = 300, 5
-	first, err := strconv.ParseUint(cmp.Or(os.Getenv("FIRST_SEED"), "0"), 10, 64)
-	env{T: t}.must(err)
+	parallelUnlessLong(t)
 
-	sum := playSettings(t, first, first+sequences)
+	const maxNeedlessPercent = 5
+
+	// The last four seeds once found a fault.
+	sum := playSettings(t, settingsSeeds(t, 0, 1, 2, 3, 17, 230, 246, 257))
 	percent := 100 * float64(sum.needless) / float64(sum.changes)
 	t.Logf("%d changes, %d questions, %d of them needless: %.1f %% of the changes", sum.changes, sum.questions, sum.needless, percent)
 
@@ -44,16 +55,38 @@ func TestSoakPromotionFailsClosed(t *testing.T) {
 
 // TestSoakPromotionNeedsARun is TestSoakPromotionFailsClosed with workloads that do not run every change.
 func TestSoakPromotionNeedsARun(t *testing.T) {
-	first, err := strconv.ParseUint(cmp.Or(os.Getenv("FIRST_SEED"), "0"), 10, 64)
+	parallelUnlessLong(t)
+
+	sum := playSettings(t, settingsSeeds(t, 1, 2, 3), (*settingsRun).idleWorkload)
+	t.Logf("%d changes, %d questions, %d of them needless", sum.changes, sum.questions, sum.needless)
+}
+
+// settingsSeeds returns the given seeds. In a long run, or if $FIRST_SEED is set, it returns 300 from that seed on.
+func settingsSeeds(t *testing.T, small ...uint64) []uint64 {
+	text := os.Getenv("FIRST_SEED")
+	if text == "" && !testsize.Long() {
+		return small
+	}
+
+	first, err := strconv.ParseUint(cmp.Or(text, "0"), 10, 64)
 	env{T: t}.must(err)
 
-	sum := playSettings(t, first, first+300, (*settingsRun).idleWorkload)
-	t.Logf("%d changes, %d questions, %d of them needless", sum.changes, sum.questions, sum.needless)
+	return seedsFrom(first, 300)
+}
+
+func seedsFrom(first, count uint64) (seeds []uint64) {
+	for i := range count {
+		seeds = append(seeds, first+i)
+	}
+
+	return seeds
 }
 
 // A report of 0.5.0 is judged by its sources. The sequences must be hard enough to make that fail often.
 func TestSoakSequencesDefeatSources(t *testing.T) {
-	const sequences = 32
+	parallelUnlessLong(t)
+
+	sequences := testsize.Pick(8, 32)
 	repository := serveParts(t, 5*sequenceSteps)
 	faults := 0
 	for seed := range uint64(sequences) {
@@ -71,9 +104,11 @@ func TestSoakSequencesDefeatSources(t *testing.T) {
 	}
 }
 
-// TestSoakPromotionOnRealClusters runs the cases about rendered fields, and then a chart and a kustomization in each
-// layout. Each has its own add-on, repository and GitSyncs in the same two clusters.
+// TestSoakPromotionOnRealClusters runs the cases about rendered fields, and then random sequences: in a long run, a
+// chart and a kustomization in each layout. Each has its own add-on, repository and GitSyncs in the same two clusters.
 func TestSoakPromotionOnRealClusters(t *testing.T) {
+	parallelUnlessLong(t)
+
 	p := newPipeline(t, time.Second, time.Minute, "24h")
 	charts := serveParts(t, 5*sequenceSteps)
 	var running sync.WaitGroup
@@ -82,15 +117,18 @@ func TestSoakPromotionOnRealClusters(t *testing.T) {
 			t.Run(name, func(t *testing.T) { run(p.sequence(t, site{name: name, charts: charts}, dependency, seed)) })
 		})
 	}
-	for names := range slices.Chunk(slices.Sorted(maps.Keys(renderedCases)), 4) {
+	// The default cases end in a hold, however slow the clusters are. Like seed 5, they have a kustomization, whose
+	// soak is short.
+	cases := testsize.Pick([]string{"moved-into-base", "patch"}, slices.Sorted(maps.Keys(renderedCases)))
+	for names := range slices.Chunk(cases, 4) {
 		for _, name := range names {
 			start(name, "", renderedCases[name].seed(), renderedCases[name].checkOnRealClusters)
 		}
 		running.Wait() // more at once would slow the clusters by a soak
 	}
-	for seed := range 2 * uint64(len(layouts)) {
+	for _, seed := range testsize.Pick([]uint64{5}, seedsFrom(0, 2*uint64(len(layouts)))) {
 		start(fmt.Sprint("sequence-", seed), "d0", seed, func(s *stagedRun) {
-			s.play(sequenceSteps)
+			s.play(testsize.Pick(3, sequenceSteps))
 			want := s.fix()
 			s.clusterPair.(*realPair).production.awaitTag(s.name, want.tag())
 			s.check(s.unsafe())

@@ -9,12 +9,18 @@ import (
 	"time"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-// TestSoakStagedSequences runs 100 random sequences, one per add-on, in batches that share two clusters and their
+// TestSoakStagedSequences runs random sequences, one per add-on, in batches that share two clusters and their
 // faults. The simulated nodes record what ran, so the verdict does not rest on Fairlead's own status.
 func TestSoakStagedSequences(t *testing.T) {
-	const batches, perBatch, rounds = 4, 25, 7
+	parallelUnlessLong(t)
+
+	batches := testsize.Pick(1, 4)
+	perBatch := testsize.Pick(5, 25)
+	rounds := testsize.Pick(2, 7)
+
 	for batch := range uint64(batches) {
 		t.Run(fmt.Sprint(batch), func(t *testing.T) {
 			s := &stagedSequences{pipeline: newPipeline(t, 6*time.Second, 2*time.Second, "5s"), tags: map[string][]string{}}

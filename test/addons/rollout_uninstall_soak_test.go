@@ -17,6 +17,8 @@ import (
 
 // TestSoakASuccessorSoaksBeforeTheUninstall replaces one add-on with another in a single commit, on real clusters.
 func TestSoakASuccessorSoaksBeforeTheUninstall(t *testing.T) {
+	parallelUnlessLong(t)
+
 	p := newPipeline(t, 5*time.Second, time.Second, "24h")
 	names := []string{"shop", "approved", "requested"}
 

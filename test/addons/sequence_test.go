@@ -34,7 +34,7 @@ const (
 	parallelSequences  = 8
 )
 
-// gateSeeds are the seeds that `make verify` runs. `make soak` runs enough to include every action.
+// gateSeeds are the seeds that `make verify` runs. `make soak LONG=1` runs enough to include every action.
 var gateSeeds = []uint64{16}
 
 // profile tells the actions how to configure a chart. The release is named after the chart.

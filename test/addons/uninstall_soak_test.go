@@ -26,22 +26,26 @@ import (
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
-
-const removalSeeds = 8
 
 // TestSoakUninstallRandomGraphs removes random dependency graphs in one commit each. A finalizer is removed only while
 // everything that its add-on needs still runs.
 func TestSoakUninstallRandomGraphs(t *testing.T) {
+	parallelUnlessLong(t)
+
 	s := newStage(t, localtest.Fairlead(t), "24h")
-	for seed := range uint64(removalSeeds) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			g := newGraph(s, s.subtest(t, fmt.Sprint("g", seed)))
-			g.installRandom(rand.New(rand.NewPCG(seed, 51)))
-			g.removeAll()
-		})
+
+	seeds := map[string]uint64{}
+	for seed := range testsize.Pick[uint64](2, 8) {
+		seeds[fmt.Sprint(seed)] = seed
 	}
+
+	together(t, seeds, func(t *testing.T, _ string, seed uint64) {
+		g := newGraph(s, s.subtest(t, fmt.Sprint("g", seed)))
+		g.installRandom(rand.New(rand.NewPCG(seed, 51)))
+		g.removeAll()
+	})
 }
 
 // graph is a set of add-ons with their own GitSync and namespace.

@@ -24,11 +24,13 @@ import (
 
 // TestSoakWaits runs its scenarios one after another, because a freeze and a restart affect the whole cluster.
 func TestSoakWaits(t *testing.T) {
+	parallelUnlessLong(t)
+
 	s := newStage(t, localtest.Fairlead(t), "24h")
-	for name, play := range map[string]func(*graph){
+	for name, play := range byName(map[string]func(*graph){
 		"freeze": rechecksAfterFreeze, "window": endsWindowWait, "dependency": judgesRolledBackDependency,
 		"tests": resumesRandomTest, "order": ordersSeparateDeletions, "own-account": retainsOwnAccount, "nested": uninstallsContainedAddons,
-	} {
+	}) {
 		t.Run(name, func(t *testing.T) { play(newGraph(s, s.subtest(t, name))) })
 	}
 }
