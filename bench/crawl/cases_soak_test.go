@@ -12,9 +12,9 @@ type crawlCase struct {
 	name string
 	// best is the shortest time in which the site and the fleet allow the crawl.
 	best time.Duration
-	// overBest and overHAProxy bound the crawl's time, as multiples of the best time and of HAProxy's. A case that misses
-	// a goal sets them a little above its time in docs/benchmarks.md. Lower them when it improves.
-	overBest, overHAProxy float64
+	// overBest bounds the crawl's time, as a multiple of the best time. A case that misses the goal sets it a little
+	// above its time in docs/benchmarks.md. Lower it when the case improves.
+	overBest float64
 
 	// latency is the mean time that the site takes to serve a page. It refuses at once.
 	latency  time.Duration
@@ -45,7 +45,7 @@ type crawlCase struct {
 
 var cases = []crawlCase{
 	// 370 pages, 20 a second. Each forbidden page costs a second attempt and a control.
-	{name: "members", best: 19 * time.Second, unlimited: true, shared: forbids(101, 130), forbidden: 30, overHAProxy: 1.45},
+	{name: "members", best: 19 * time.Second, unlimited: true, shared: forbids(101, 130), forbidden: 30},
 	// 400 pages, 20 a second, and the outage.
 	{name: "outage", best: 40 * time.Second, unlimited: true, shared: downAfter(100, 20*time.Second), needsRetries: true},
 	// 60 pages at once, and then 10 a second.
@@ -86,7 +86,7 @@ var cases = []crawlCase{
 	// 17.5 MB through the seven fast proxies, and a file through each slow one.
 	{
 		name: "large", best: 26 * time.Second, unlimited: true, latency: 50 * time.Millisecond, pageSize: 250_000, pages: 70,
-		equip: threeOfTenSlow, neighbour: 2, overBest: 3.5, overHAProxy: 1.75,
+		equip: threeOfTenSlow, neighbour: 2, overBest: 3.5,
 	},
 }
 

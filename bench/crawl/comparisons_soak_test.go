@@ -5,6 +5,8 @@ package crawl
 import (
 	"net/http"
 	"slices"
+
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 const limiterPython = "python-limiters/python"
@@ -80,10 +82,17 @@ var refusalComparisons = []comparison{
 	},
 }
 
+// defaultComparisons are those that run unless the run is long. None waits for a limiter's window of a minute.
+var defaultComparisons = []string{"nginx", "login", "credit", "cursor"}
+
 // comparisons lists each crawl with a shortTimeout twice. In NAME, the gateway must learn the timeout, which may cost
 // the requests that are waiting when it first expires. NAME-stated passes --client-timeout, and may lose nothing.
 func comparisons() (all []comparison) {
 	for _, c := range slices.Concat(limiterComparisons, refusalComparisons) {
+		if !testsize.Long() && !slices.Contains(defaultComparisons, c.name) {
+			continue
+		}
+
 		all = append(all, c)
 
 		if c.shortTimeout != "" {

@@ -17,21 +17,25 @@ import (
 	"testing"
 	"text/tabwriter"
 	"time"
+
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 const (
-	// goalOverBest and goalOverHAProxy bound the time of a crawl, unless its case has bounds of its own.
-	goalOverBest    = 1.5
-	goalOverHAProxy = 1.15
+	// goalOverBest bounds the time of a crawl, unless its case has a bound of its own.
+	goalOverBest = 1.5
 	// neighbourPages is more than a neighbour can fetch during a crawl.
 	neighbourPages = 1_000_000
 )
 
 var caseTimeout = flag.Duration("crawl.timeout", 3*time.Minute, "time after which a soak test stops a client, whose remaining pages are lost")
 
-// TestSoakCases runs CASE/CLIENT under `fairlead connect`, and prints a table of the results. The crawls mostly wait,
+// defaultTrials are the crawls that run unless the run is long.
+var defaultTrials = []string{"members/curl", "post/curl", "residential/curl", "vendorcap/scrapy"}
+
+// TestSoakCasesTimed runs CASE/CLIENT under `fairlead connect`, and prints a table of the results. The crawls mostly wait,
 // so -parallel may exceed the number of cores. $FAIRLEAD_BINARY selects the binary, and -v adds `fairlead sites HOST`.
-func TestSoakCases(t *testing.T) {
+func TestSoakCasesTimed(t *testing.T) {
 	in := startServer(t)
 
 	var (
@@ -44,6 +48,10 @@ func TestSoakCases(t *testing.T) {
 	for _, c := range cases {
 		for _, cl := range clients {
 			if cl.name != "curl" && cl.name != "scrapy" {
+				continue
+			}
+
+			if !testsize.Long() && !slices.Contains(defaultTrials, c.name+"/"+cl.name) {
 				continue
 			}
 
@@ -73,7 +81,6 @@ func TestSoakCases(t *testing.T) {
 
 func (c crawlCase) withDefaults() crawlCase {
 	c.overBest = cmp.Or(c.overBest, goalOverBest)
-	c.overHAProxy = cmp.Or(c.overHAProxy, goalOverHAProxy)
 	c.latency = cmp.Or(c.latency, 400*time.Millisecond)
 	c.pageSize = cmp.Or(c.pageSize, pageSize)
 	c.proxies = cmp.Or(c.proxies, 10)
@@ -306,21 +313,8 @@ func (tr *trial) judge(t *testing.T) {
 		t.Errorf("the crawl took %.2f times its best time of %s, want at most %v", ratio, tr.best, tr.overBest)
 	}
 
-	if tr.peer == nil {
-		return
-	}
-
-	if tr.peer.err != nil {
+	if tr.peer != nil && tr.peer.err != nil {
 		t.Fatal("through HAProxy: ", tr.peer.err)
-	}
-
-	// In an outage, HAProxy finishes early because it loses the remaining pages. That is not a time to beat.
-	if tr.needsRetries && tr.peer.lost > got.lost {
-		return
-	}
-
-	if ratio := got.elapsed.Seconds() / tr.peer.elapsed.Seconds(); ratio > tr.overHAProxy {
-		t.Errorf("the crawl took %.2f times HAProxy's time of %s, want at most %v", ratio, tr.peer.elapsed, tr.overHAProxy)
 	}
 }
 

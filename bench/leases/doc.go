@@ -20,8 +20,8 @@
 // with TTLs of 2 to 40 s. After a failure they switch replicas.
 //
 // Two gateways meanwhile ask for more than two limited sites allow, through three proxies that count the requests.
-// Every few seconds, one of them is cut off from the API for up to 20 s. TestSoakCrawlOutlivesTheAPI uses the same
-// setup to check that a steady crawl loses no request while the API is suspended for 90 s or restarts.
+// Every few seconds, one of them is cut off from the API for up to 20 s. TestSoakCrawlOutlivesTheAPITimed uses the same
+// setup to check that a steady crawl loses no request while the API is suspended or restarts.
 //
 // # Invariants
 //

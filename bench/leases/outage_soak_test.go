@@ -12,10 +12,12 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-// Two gateways carry 20 requests a second while the API is suspended for 90 s, and later killed and started again.
-func TestSoakCrawlOutlivesTheAPI(t *testing.T) {
+// Two gateways carry 20 requests a second while the API is suspended, and later killed and started again. Even the
+// default suspension outlasts a gateway's timeout for the API.
+func TestSoakCrawlOutlivesTheAPITimed(t *testing.T) {
 	ctx, stop := context.WithCancelCause(t.Context())
 	r := &run{options: options{dir: t.TempDir(), binDir: localtest.Dir(t), out: t.Output()}, start: time.Now(), stop: stop}
 	var err error
@@ -64,9 +66,12 @@ func TestSoakCrawlOutlivesTheAPI(t *testing.T) {
 		pause := func(seconds time.Duration) error { return sleep(ctx, seconds*time.Second) }
 		serving := func() error { _, err := p.waitServing(ctx, api.url); return err }
 		kill := func() error { api.Kill(); return nil }
+		suspended := testsize.Pick[time.Duration](15, 90)
+		brief := testsize.Pick[time.Duration](3, 10)
+
 		return errors.Join(
-			pause(10), api.Pause(ctx), pause(90), api.Resume(), recovered(crawlerName(0)),
-			pause(10), kill(), pause(10), api.Start(), serving(), recovered(crawlerName(1)), pause(10),
+			pause(10), api.Pause(ctx), pause(suspended), api.Resume(), recovered(crawlerName(0)),
+			pause(10), kill(), pause(brief), api.Start(), serving(), recovered(crawlerName(1)), pause(brief),
 		)
 	})
 	summary, v := r.stack.web.check()
