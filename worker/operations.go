@@ -56,7 +56,7 @@ func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activiti
 func andUnstarted[Result wire.ObjectSweepResult | wire.AddonSweepResult](
 	o Options, types []string, sweep func(context.Context) (Result, error),
 ) func(context.Context) (Result, error) {
-	sweeper := &unstarted.Sweeper{Temporal: o.Temporal, Types: types}
+	sweeper := &unstarted.UnstartedSweeper{Temporal: o.Temporal, Types: types}
 
 	return func(ctx context.Context) (Result, error) {
 		limited, cancel := context.WithTimeout(ctx, 10*time.Second)

@@ -36,7 +36,7 @@ type dueSignal struct {
 // ends. A wait therefore costs no Temporal actions. It compares statuses with the facts, so an outage loses no signal.
 func (a *Activities) WatchWaits(ctx context.Context) {
 	signalled := cache.NewExpiring()
-	watch := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
+	repeat := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
 			listErr := a.Look.Neighbours.Cache.List(ctx, &all, snapshot.Shared)
@@ -58,8 +58,8 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 		}, every)
 	}
 	var running sync.WaitGroup
-	running.Go(func() { watch(checkDeletionsEvery, a.checkDeletions) })
-	running.Go(func() { watch(checkSchedulesEvery, a.checkSchedules) })
+	running.Go(func() { repeat(checkDeletionsEvery, a.checkDeletions) })
+	running.Go(func() { repeat(checkSchedulesEvery, a.checkSchedules) })
 	running.Go(func() { a.watchHealth(ctx) })
 	running.Wait()
 }

@@ -198,7 +198,7 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 			return fmt.Errorf("%s: Addon %s exists and was not created from git; to hand it over, label it %s=true", f.Path, f.Name, addons.LabelGitOps)
 		case owner != p.sync.Name && p.syncs[owner] != nil:
 			return fmt.Errorf("%s: Addon %s is managed by GitSync %s", f.Path, f.Name, owner)
-		case owner != p.sync.Name && imposed.Bypasses(p.sync, current):
+		case owner != p.sync.Name && imposed.BypassesHolds(p.sync, current):
 			return bypassError(f.Path, current, p.sync)
 		}
 	}
@@ -266,8 +266,8 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 			delete(a.Annotations, key)
 		}
 	}
-	imposed.Record(a, p.sync)
-	dropped.Record(a, base)
+	imposed.RecordImposedHolds(a, p.sync)
+	dropped.RecordDroppedDependencies(a, base)
 	if w.suspension != "" {
 		a.Annotations[credit.SuspensionAnnotation] = w.suspension
 	}

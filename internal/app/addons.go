@@ -123,7 +123,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}
 	r.sources.Store(sources)
 
-	cached := &snapshot.Reader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
+	cached := &snapshot.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
 	neighbours := &neighbour.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
 	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now}
 

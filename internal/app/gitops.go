@@ -78,7 +78,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
 		Local: r.gatewayOptions.APIURL != "", GatewayCA: ca, NoProxies: !r.manager.managesProxies(),
 		TemporalUI: r.temporalUI(), ClusterName: s.ClusterName,
-		LastRun:   func(ctx context.Context, id string) (string, string) { return lastrun.Find(ctx, r.temporal, id) },
+		LastRun:   func(ctx context.Context, id string) (string, string) { return lastrun.LastRun(ctx, r.temporal, id) },
 		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
 	})
 }

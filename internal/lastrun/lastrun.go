@@ -14,10 +14,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The search ends after maxRuns runs or the timeout, because a user is waiting for a page.
+// The search ends after maxSearchedRuns runs or the timeout, because a user is waiting for a page.
 const (
-	maxRuns = 200
-	timeout = 3 * time.Second
+	maxSearchedRuns = 200
+	searchTimeout   = 3 * time.Second
 )
 
 // routine lists the activities that a reconcile runs even if it changes nothing but the status.
@@ -27,17 +27,17 @@ var routine = []string{
 	wire.ActivityPlanPool, wire.ActivityGitFetch, wire.ActivityGitAwait,
 }
 
-// Find returns the newest run that changed something or had a failed activity. If that run started operations, Find
+// LastRun returns the newest run that changed something or had a failed activity. If that run started operations, LastRun
 // returns the last of them instead. If there is no such run, it returns the last finished run. The run ID is "" for a
 // workflow's current run, and if Temporal is unavailable.
-func Find(ctx context.Context, c client.Client, workflowID string) (id, runID string) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func LastRun(ctx context.Context, c client.Client, workflowID string) (id, runID string) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
 
 	var finished string
 
-	for range maxRuns {
-		r, err := read(ctx, c, workflowID, runID)
+	for range maxSearchedRuns {
+		r, err := readRun(ctx, c, workflowID, runID)
 		if err != nil { // the run may be past the namespace's retention
 			break
 		}
@@ -62,20 +62,20 @@ func Find(ctx context.Context, c client.Client, workflowID string) (id, runID st
 	return workflowID, finished
 }
 
-// run summarizes the history of a run.
-type run struct {
+// runSummary summarizes the history of a run.
+type runSummary struct {
 	// acted is true if the run itself did more than routine work.
 	acted bool
 	// operation is the workflow ID of its last child, and previous the ID of the run before it.
 	operation, previous string
 }
 
-func read(ctx context.Context, c client.Client, workflowID, runID string) (r run, err error) {
+func readRun(ctx context.Context, c client.Client, workflowID, runID string) (r runSummary, err error) {
 	events := c.GetWorkflowHistory(ctx, workflowID, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for events.HasNext() {
 		e, err := events.Next()
 		if err != nil {
-			return run{}, err
+			return runSummary{}, err
 		}
 
 		r.previous = cmp.Or(r.previous, e.GetWorkflowExecutionStartedEventAttributes().GetContinuedExecutionRunId())

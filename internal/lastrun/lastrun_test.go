@@ -43,7 +43,7 @@ func TestFindOpensTheLatestWork(t *testing.T) {
 
 		// Find has a timeout, which a stalled machine can exceed.
 		eventually.Sees(t, runs+" opens "+want, time.Minute, func() (bool, string) {
-			id, runID := lastrun.Find(t.Context(), c, "object")
+			id, runID := lastrun.LastRun(t.Context(), c, "object")
 
 			return id == want && (runID != "") == (want == "object"), id + " " + runID
 		})

@@ -55,7 +55,7 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 
 func (d *Directory) behind(ctx context.Context, a, b *addons.Addon) (bool, error) {
 	switch {
-	case waitedForUndone(a, b) && rollout.MayNeed(a, b, slices.Contains(imposed.On(b), string(addons.HoldFollow))):
+	case waitedForUndone(a, b) && rollout.MayNeed(a, b, slices.Contains(imposed.ImposedHolds(b), string(addons.HoldFollow))):
 		return true, nil
 	case !sameBranch(a, b), b.ChangeWaits() && !b.RolledBack(): // the caller decides about a change that waits
 		return false, nil

@@ -36,7 +36,7 @@ func (d *Directory) DeletionWaits(ctx context.Context, all []addons.Addon, now t
 			waits[name] = "waits for the uninstall of " + listNames(users[name])
 		case a.Uninstalls() && len(g.Lagging(name)) > 0:
 			waits[name] = fmt.Sprintf("waits for the change of %s, whose running release depends on this add-on; approve that change, or remove the annotation %s there",
-				listNames(g.Lagging(name)), dropped.Annotation)
+				listNames(g.Lagging(name)), dropped.AnnotationDroppedDependencies)
 		case a.Uninstalls() && now.Sub(a.DeletionTimestamp.Time).Abs() < order.SameRemoval:
 			waits[name] = mayFollow(g, name)
 		}

@@ -22,11 +22,11 @@ const (
 
 var waiting atomic.Int32
 
-// Until calls check until its error is not an *outcome.NotYet, and returns that error.
+// Poll calls check until its error is not an *outcome.NotYet, and returns that error.
 //
 // Only the first attempt of an activity with a heartbeat timeout waits. Shortly before its deadline, or if the worker
-// is full or stops, Until returns the NotYet. Temporal's retries then continue the poll, which is cheaper for a long wait.
-func Until(ctx context.Context, check func(context.Context) error) error {
+// is full or stops, Poll returns the NotYet. Temporal's retries then continue the poll, which is cheaper for a long wait.
+func Poll(ctx context.Context, check func(context.Context) error) error {
 	if !activity.IsActivity(ctx) || activity.GetInfo(ctx).HeartbeatTimeout == 0 {
 		return check(ctx)
 	}

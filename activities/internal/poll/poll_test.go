@@ -37,7 +37,7 @@ func TestHealthyWaitNeedsNoRetry(t *testing.T) {
 
 		env := new(testsuite.WorkflowTestSuite).NewTestWorkflowEnvironment()
 		env.SetTestTimeout(time.Minute).SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
-		env.RegisterActivityWithOptions(func(ctx context.Context) error { return Until(ctx, check) }, activity.RegisterOptions{Name: "wait"})
+		env.RegisterActivityWithOptions(func(ctx context.Context) error { return Poll(ctx, check) }, activity.RegisterOptions{Name: "wait"})
 		env.ExecuteWorkflow(func(ctx workflow.Context) error {
 			return workflow.ExecuteActivity(workflow.WithActivityOptions(ctx, tt.options), "wait").Get(ctx, nil)
 		})

@@ -11,25 +11,25 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Annotation on an Addon has the dependencies and status.appliedHash of that release, as name,name@hash.
-const Annotation = "rendimiento.ai/dropped-dependencies"
+// AnnotationDroppedDependencies on an Addon has the dependencies and status.appliedHash of that release, as name,name@hash.
+const AnnotationDroppedDependencies = "rendimiento.ai/dropped-dependencies"
 
-// Record sets or removes the annotation on next, which is about to replace current.
-func Record(next, current *addons.Addon) {
-	names := By(current)
+// RecordDroppedDependencies sets or removes the annotation on next, which is about to replace current.
+func RecordDroppedDependencies(next, current *addons.Addon) {
+	names := DroppedDependencies(current)
 	for _, d := range current.Spec.DependsOn {
 		names = append(names, d.Name)
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(next.Spec.DependsOn, addons.Dependency{Name: name}) })
-	delete(next.Annotations, Annotation)
+	delete(next.Annotations, AnnotationDroppedDependencies)
 	if len(names) > 0 && current.Status.Adopted {
-		metav1.SetMetaDataAnnotation(&next.ObjectMeta, Annotation, strings.Join(names, ",")+"@"+current.Status.AppliedHash)
+		metav1.SetMetaDataAnnotation(&next.ObjectMeta, AnnotationDroppedDependencies, strings.Join(names, ",")+"@"+current.Status.AppliedHash)
 	}
 }
 
-// By returns the add-ons that the running release of a depends on, although its spec does not.
-func By(a *addons.Addon) []string {
-	names, hash, found := strings.Cut(a.Annotations[Annotation], "@")
+// DroppedDependencies returns the add-ons that the running release of a depends on, although its spec does not.
+func DroppedDependencies(a *addons.Addon) []string {
+	names, hash, found := strings.Cut(a.Annotations[AnnotationDroppedDependencies], "@")
 	s := &a.Status
 	replaced := hash != s.AppliedHash || s.Phase == addons.PhaseSynced && s.ObservedGeneration == a.Generation
 	// The content of an earlier commit runs with the dependsOn of the newest.

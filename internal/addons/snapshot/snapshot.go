@@ -20,8 +20,8 @@ var Shared client.ListOption = shared{client.UnsafeDisableDeepCopy}
 
 type shared struct{ client.ListOption }
 
-// Reader adds the snapshot to a cached reader. It is safe for concurrent use.
-type Reader struct {
+// SnapshotReader adds the snapshot to a cached reader. It is safe for concurrent use.
+type SnapshotReader struct {
 	client.Reader
 
 	// Informers is the cache behind the embedded reader.
@@ -39,7 +39,7 @@ type listing struct {
 }
 
 // List returns the snapshot if list is an AddonList and Shared is the only option. Otherwise it calls the embedded reader.
-func (r *Reader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+func (r *SnapshotReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	all, ofAddons := list.(*addons.AddonList)
 	if !ofAddons || len(options) != 1 || options[0] != Shared {
 		return r.Reader.List(ctx, list, options...)
@@ -66,7 +66,7 @@ func (r *Reader) List(ctx context.Context, list client.ObjectList, options ...cl
 }
 
 // subscribe starts counting the informer's events. Concurrent first calls add a handler each, which is harmless.
-func (r *Reader) subscribe(ctx context.Context) error {
+func (r *SnapshotReader) subscribe(ctx context.Context) error {
 	if r.subscribed.Load() {
 		return nil
 	}

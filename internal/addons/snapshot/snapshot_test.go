@@ -26,7 +26,7 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 	cached, err := cache.New(config, cache.Options{Scheme: live.Scheme(), DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}})
 	must(t, err)
 
-	reader := &snapshot.Reader{Reader: cached, Informers: cached}
+	reader := &snapshot.SnapshotReader{Reader: cached, Informers: cached}
 	if err := reader.List(t.Context(), &addons.AddonList{}, snapshot.Shared); err == nil {
 		t.Error("List succeeded before the cache started, want an error")
 	}

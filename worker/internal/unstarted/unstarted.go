@@ -19,12 +19,12 @@ import (
 	"example.com/fairlead/internal/pkg/temporalui"
 )
 
-// minAge is how long Temporal may take to schedule a first task, which needs no worker. If it was merely slow, the
+// minUnstartedAge is how long Temporal may take to schedule a first task, which needs no worker. If it was merely slow, the
 // parent starts another operation.
-const minAge = time.Minute
+const minUnstartedAge = time.Minute
 
-// Sweeper is safe for concurrent use.
-type Sweeper struct {
+// UnstartedSweeper is safe for concurrent use.
+type UnstartedSweeper struct {
 	Temporal client.Client
 	// Types are the workflow types to check.
 	Types []string
@@ -34,9 +34,9 @@ type Sweeper struct {
 }
 
 // Sweep terminates the open workflows that have had no task since their start.
-func (s *Sweeper) Sweep(ctx context.Context, now time.Time) error {
+func (s *UnstartedSweeper) Sweep(ctx context.Context, now time.Time) error {
 	from := time.Unix(s.checkedUntil.Load(), 0)
-	until := now.Add(-minAge)
+	until := now.Add(-minUnstartedAge)
 	request := &workflowservice.ListWorkflowExecutionsRequest{Query: fmt.Sprintf(
 		"WorkflowType IN %s AND ExecutionStatus = 'Running' AND StartTime BETWEEN %q AND %q",
 		temporalui.List(s.Types), from.UTC().Format(time.RFC3339), until.UTC().Format(time.RFC3339),
@@ -66,7 +66,7 @@ func (s *Sweeper) Sweep(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-func (s *Sweeper) terminateIfUnstarted(ctx context.Context, run *commonpb.WorkflowExecution) error {
+func (s *UnstartedSweeper) terminateIfUnstarted(ctx context.Context, run *commonpb.WorkflowExecution) error {
 	described, err := s.Temporal.DescribeWorkflow(ctx, run.WorkflowId, run.RunId)
 	if err != nil || described.RawResponse.GetWorkflowExecutionInfo().GetHistoryLength() != 1 {
 		return err

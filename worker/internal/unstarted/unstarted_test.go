@@ -48,7 +48,7 @@ func TestOnlyAnOldOperationWithoutATaskIsTerminated(t *testing.T) {
 		return len(list.GetExecutions()) == len(want)
 	})
 
-	sweeper := &unstarted.Sweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
+	sweeper := &unstarted.UnstartedSweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
 	expectAfterSweep := func(now time.Time) {
 		if err := sweeper.Sweep(t.Context(), now); err != nil {
 			t.Fatal(err)

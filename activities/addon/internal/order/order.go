@@ -88,7 +88,7 @@ func (g Graph) declaredNeeds(user string) map[string]bool { return reach(user, g
 // droppedNeeds returns the dependencies of the running release that a waiting change has removed from dependsOn.
 func (g Graph) droppedNeeds(user string) map[string]bool {
 	needs := map[string]bool{}
-	for _, name := range dropped.By(g.Addons[user]) {
+	for _, name := range dropped.DroppedDependencies(g.Addons[user]) {
 		if g.Addons[name] != nil {
 			needs[name] = true
 		}

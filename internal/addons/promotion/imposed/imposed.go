@@ -11,28 +11,28 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Annotation on an Addon lists the holds of its GitSync: Follow, Window or both, with a comma between them.
-const Annotation = "rendimiento.ai/gitsync-holds"
+// AnnotationImposedHolds on an Addon lists the holds of its GitSync: Follow, Window or both, with a comma between them.
+const AnnotationImposedHolds = "rendimiento.ai/gitsync-holds"
 
-// Record sets the annotation to the holds of g, or removes it if g has none.
-func Record(a *addons.Addon, g *addons.GitSync) {
-	delete(a.Annotations, Annotation)
-	if holds := by(g); len(holds) > 0 {
-		metav1.SetMetaDataAnnotation(&a.ObjectMeta, Annotation, strings.Join(holds, ","))
+// RecordImposedHolds sets the annotation to the holds of g, or removes it if g has none.
+func RecordImposedHolds(a *addons.Addon, g *addons.GitSync) {
+	delete(a.Annotations, AnnotationImposedHolds)
+	if holds := holdsOf(g); len(holds) > 0 {
+		metav1.SetMetaDataAnnotation(&a.ObjectMeta, AnnotationImposedHolds, strings.Join(holds, ","))
 	}
 }
 
-// Recorded reports whether the annotation matches g.
-func Recorded(a *addons.Addon, g *addons.GitSync) bool {
-	return a.Annotations[Annotation] == strings.Join(by(g), ",")
+// ImposedHoldsRecorded reports whether the annotation matches g.
+func ImposedHoldsRecorded(a *addons.Addon, g *addons.GitSync) bool {
+	return a.Annotations[AnnotationImposedHolds] == strings.Join(holdsOf(g), ",")
 }
 
-// On returns the holds that a GitSync last imposed on a. The status stands in for a missing annotation, which
+// ImposedHolds returns the holds that a GitSync last imposed on a. The status stands in for a missing annotation, which
 // releases up to 0.5.0 did not write.
-func On(a *addons.Addon) []string {
+func ImposedHolds(a *addons.Addon) []string {
 	switch hold := a.Status.Hold; {
-	case a.Annotations[Annotation] != "":
-		return strings.Split(a.Annotations[Annotation], ",")
+	case a.Annotations[AnnotationImposedHolds] != "":
+		return strings.Split(a.Annotations[AnnotationImposedHolds], ",")
 	case hold == nil:
 	case hold.Reason == addons.HoldFollow,
 		hold.Reason == addons.HoldWindow && len(a.Spec.Windows) == 0 && a.Labels[addons.LabelGitSync] != "":
@@ -41,13 +41,13 @@ func On(a *addons.Addon) []string {
 	return nil
 }
 
-// Bypasses reports whether a may have a waiting change that g would release if it took a over.
-func Bypasses(g *addons.GitSync, a *addons.Addon) bool {
+// BypassesHolds reports whether a may have a waiting change that g would release if it took a over.
+func BypassesHolds(g *addons.GitSync, a *addons.Addon) bool {
 	synced := a.Status.Phase == addons.PhaseSynced && a.Status.ObservedGeneration == a.Generation
-	return !synced && slices.ContainsFunc(On(a), func(hold string) bool { return !slices.Contains(by(g), hold) })
+	return !synced && slices.ContainsFunc(ImposedHolds(a), func(hold string) bool { return !slices.Contains(holdsOf(g), hold) })
 }
 
-func by(g *addons.GitSync) (holds []string) {
+func holdsOf(g *addons.GitSync) (holds []string) {
 	if len(g.Followed()) > 0 {
 		holds = append(holds, string(addons.HoldFollow))
 	}
