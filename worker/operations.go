@@ -11,11 +11,11 @@ import (
 
 	"example.com/fairlead/activities/addon"
 	"example.com/fairlead/activities/object"
+	"example.com/fairlead/internal/pkg/runhistory"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/worker/internal/unstarted"
 	addonworkflows "example.com/fairlead/workflows/addon"
 	"example.com/fairlead/workflows/proxy"
 )
@@ -56,7 +56,7 @@ func registerAddonOperations(w sdkworker.Worker, o Options, acts *addon.Activiti
 func andUnstarted[Result wire.ObjectSweepResult | wire.AddonSweepResult](
 	o Options, types []string, sweep func(context.Context) (Result, error),
 ) func(context.Context) (Result, error) {
-	sweeper := &unstarted.UnstartedSweeper{Temporal: o.Temporal, Types: types}
+	sweeper := &runhistory.UnstartedSweeper{Temporal: o.Temporal, Types: types}
 
 	return func(ctx context.Context) (Result, error) {
 		limited, cancel := context.WithTimeout(ctx, 10*time.Second)

@@ -18,7 +18,6 @@ import (
 	"k8s.io/client-go/util/workqueue"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/internal/watch"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
@@ -26,7 +25,7 @@ import (
 	"example.com/fairlead/activities/events"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/snapshot"
+	"example.com/fairlead/internal/addons/watch"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -124,7 +123,7 @@ type cachedInventory struct {
 // as `before`, so that an unchanged inventory is not read again.
 func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
-	if err := w.Cache.List(ctx, &all, snapshot.Shared); err != nil {
+	if err := w.Cache.List(ctx, &all, watch.Shared); err != nil {
 		return before // the cache is starting or stopping
 	}
 

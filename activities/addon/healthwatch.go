@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/snapshot"
+	"example.com/fairlead/internal/addons/watch"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -67,7 +67,7 @@ func (a *Activities) watchHealth(ctx context.Context) {
 	messages := rate.NewLimiter(messageChecks, messageBurst)
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		var all addons.AddonList
-		if err := a.Look.Neighbours.Cache.List(ctx, &all, snapshot.Shared); err != nil {
+		if err := a.Look.Neighbours.Cache.List(ctx, &all, watch.Shared); err != nil {
 			return // the cache is starting or stopping
 		}
 

@@ -14,7 +14,6 @@ import (
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/follow"
 	"example.com/fairlead/internal/addons/promotion/gate"
-	"example.com/fairlead/internal/addons/promotion/imposed"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
@@ -108,11 +107,11 @@ func (a *Activities) holdsOf(ctx context.Context, o *addons.Addon, subject wire.
 // recordImposed records on o the holds of its GitSync, which can change without a write of the definition.
 func (a *Activities) recordImposed(ctx context.Context, o *addons.Addon) error {
 	sync, err := a.gate().GitSync(ctx, o)
-	if sync == nil || imposed.ImposedHoldsRecorded(o, sync) {
+	if sync == nil || rollout.ImposedHoldsRecorded(o, sync) {
 		return err
 	}
 	marked := o.DeepCopy()
-	return a.patch(ctx, marked, "record the holds of", func() { imposed.RecordImposedHolds(marked, sync) })
+	return a.patch(ctx, marked, "record the holds of", func() { rollout.RecordImposedHolds(marked, sync) })
 }
 
 // checkHolds fills in the current holds of the plan that subject describes. poll is when to check again.

@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/wait"
 
-	"example.com/fairlead/activities/addon/internal/watch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
+	"example.com/fairlead/internal/addons/watch"
 )
 
 // compareAtLeastEvery bounds how long a fingerprint replaces a comparison. An admission webhook can change the

@@ -14,7 +14,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/gate"
-	"example.com/fairlead/internal/addons/snapshot"
+	"example.com/fairlead/internal/addons/watch"
 )
 
 const (
@@ -39,7 +39,7 @@ func (a *Activities) WatchWaits(ctx context.Context) {
 	repeat := func(every time.Duration, check func(context.Context, []addons.Addon) ([]dueSignal, error)) {
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			var all addons.AddonList
-			listErr := a.Look.Neighbours.Cache.List(ctx, &all, snapshot.Shared)
+			listErr := a.Look.Neighbours.Cache.List(ctx, &all, watch.Shared)
 			found, err := check(ctx, all.Items)
 			for _, due := range found {
 				cause := cmp.Or(due.details, due.addon.ResourceVersion)

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"example.com/fairlead/activities/internal/poll"
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/temporal/wire"
@@ -75,7 +75,7 @@ func New(o Options) *Activities {
 // API does not know the proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet, which
 // requests a retry. The caller limits the total wait.
 func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
-	return poll.Poll(ctx, func(ctx context.Context) error { return a.checkDrained(ctx, in) })
+	return heartbeat.Poll(ctx, func(ctx context.Context) error { return a.checkDrained(ctx, in) })
 }
 
 func (a *Activities) checkDrained(ctx context.Context, in wire.DrainInput) error {

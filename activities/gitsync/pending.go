@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/promotion/imposed"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
 // This file keeps a GitSync from releasing a change that waits.
@@ -24,7 +24,7 @@ func (p *plan) postponeMove(r removal) (bool, error) {
 		if u.Name != r.addon.Name || r.uninstalls() {
 			continue
 		}
-		if g := p.otherReader(u.Path); g != nil && imposed.BypassesHolds(g, r.addon) {
+		if g := p.otherReader(u.Path); g != nil && rollout.BypassesHolds(g, r.addon) {
 			p.retained = append(p.retained, addons.InvalidFile{File: u.Path, Addon: u.Name, Message: bypassError(u.Path, r.addon, g).Error()})
 			return true, nil
 		}

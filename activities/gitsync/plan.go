@@ -14,10 +14,8 @@ import (
 
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/addons/dropped"
 	"example.com/fairlead/internal/addons/promotion/credit"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/imposed"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/gitops/checkout"
 )
@@ -198,7 +196,7 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 			return fmt.Errorf("%s: Addon %s exists and was not created from git; to hand it over, label it %s=true", f.Path, f.Name, addons.LabelGitOps)
 		case owner != p.sync.Name && p.syncs[owner] != nil:
 			return fmt.Errorf("%s: Addon %s is managed by GitSync %s", f.Path, f.Name, owner)
-		case owner != p.sync.Name && imposed.BypassesHolds(p.sync, current):
+		case owner != p.sync.Name && rollout.BypassesHolds(p.sync, current):
 			return bypassError(f.Path, current, p.sync)
 		}
 	}
@@ -266,8 +264,8 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 			delete(a.Annotations, key)
 		}
 	}
-	imposed.RecordImposedHolds(a, p.sync)
-	dropped.RecordDroppedDependencies(a, base)
+	rollout.RecordImposedHolds(a, p.sync)
+	rollout.RecordDroppedDependencies(a, base)
 	if w.suspension != "" {
 		a.Annotations[credit.SuspensionAnnotation] = w.suspension
 	}

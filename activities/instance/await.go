@@ -9,8 +9,8 @@ import (
 
 	"go.temporal.io/sdk/activity"
 
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/internal/optional"
-	"example.com/fairlead/activities/internal/poll"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/temporal/wire"
@@ -124,7 +124,7 @@ func waited(ctx context.Context) time.Duration {
 
 // await polls with check for one attempt of the activity.
 func await(ctx context.Context, in wire.InstanceInput, check func(context.Context) (wire.Instance, error)) (seen wire.Instance, err error) {
-	err = poll.Poll(ctx, func(limited context.Context) error {
+	err = heartbeat.Poll(ctx, func(limited context.Context) error {
 		seen, err = checkOnce(ctx, in, func() (wire.Instance, error) { return check(limited) })
 
 		return err

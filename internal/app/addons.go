@@ -31,7 +31,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
 	"example.com/fairlead/internal/addons/giturl"
-	"example.com/fairlead/internal/addons/snapshot"
+	"example.com/fairlead/internal/addons/watch"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -123,7 +123,7 @@ func (r *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}
 	r.sources.Store(sources)
 
-	cached := &snapshot.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
+	cached := &watch.SnapshotReader{Reader: r.mgr.GetClient(), Informers: r.mgr.GetCache()}
 	neighbours := &neighbour.Directory{Live: r.live, Cache: cached, Store: store, Sources: sources}
 	looker := &look.Looker{Sources: sources, Cluster: c, Store: store, Neighbours: neighbours, Now: time.Now}
 

@@ -17,7 +17,6 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/internal/pkg/timeline"
 	"example.com/fairlead/starter"
 )
@@ -183,7 +182,7 @@ func (r *runner) serveAPI(api *server.API) anyReplica {
 		if err != nil {
 			return err
 		}
-		handler, err := r.withConsole(telemetry.TraceHandler(api))
+		handler, err := r.withConsole(TraceHandler(api))
 		if err != nil {
 			return err
 		}

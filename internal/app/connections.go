@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/temporal/conn"
 )
 
@@ -70,10 +69,10 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 	if err != nil {
 		return nil, fmt.Errorf("load the Temporal client configuration (TEMPORAL_* variables): %w", err)
 	}
-	if err := telemetry.InstrumentTemporal(options.Base, metrics.Registry); err != nil {
+	if err := InstrumentTemporal(options.Base, metrics.Registry); err != nil {
 		return nil, err
 	}
-	stopTracing, err := telemetry.StartTracing(ctx, "fairlead")
+	stopTracing, err := StartTracing(ctx, "fairlead")
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +81,7 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 		stopTracing()
 		return nil, err
 	}
-	s.rest, s.temporal, s.temporalOptions = telemetry.TraceKubernetes(s.rest), temporal, options
+	s.rest, s.temporal, s.temporalOptions = TraceKubernetes(s.rest), temporal, options
 	return func() {
 		temporal.Close()
 		stopTracing()

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/internal/addons/catalog"
 	"example.com/fairlead/internal/console"
 	"example.com/fairlead/internal/gitops/checkout"
-	"example.com/fairlead/internal/lastrun"
+	"example.com/fairlead/internal/pkg/runhistory"
 	"example.com/fairlead/internal/pkg/temporalui"
 	"example.com/fairlead/internal/signin"
 	"example.com/fairlead/temporal/wire"
@@ -78,7 +78,7 @@ func (r *runner) withConsole(api http.Handler) (http.Handler, error) {
 		API: api, Cluster: r.live, Namespaces: r.manager.namespaces, Log: r.log,
 		Local: r.gatewayOptions.APIURL != "", GatewayCA: ca, NoProxies: !r.manager.managesProxies(),
 		TemporalUI: r.temporalUI(), ClusterName: s.ClusterName,
-		LastRun:   func(ctx context.Context, id string) (string, string) { return lastrun.LastRun(ctx, r.temporal, id) },
+		LastRun:   func(ctx context.Context, id string) (string, string) { return runhistory.LastRun(ctx, r.temporal, id) },
 		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
 	})
 }

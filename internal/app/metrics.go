@@ -7,13 +7,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/pkg/telemetry"
 )
 
 // addAddonMetrics exports the add-on metrics from the elected starter only, so that sums across replicas are
 // correct. It adds the event handler in a RunnableFunc, which the manager runs only on the leader.
 func (r *runner) addAddonMetrics(ctx context.Context) error {
-	metrics, err := telemetry.NewAddonMetrics(r.metrics)
+	metrics, err := NewAddonMetrics(r.metrics)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	"example.com/fairlead/internal/pkg/health"
-	"example.com/fairlead/internal/retention"
+	"example.com/fairlead/internal/pkg/runhistory"
 	"example.com/fairlead/starter"
 )
 
@@ -51,7 +51,7 @@ func (r *runner) addRetention() error {
 	}
 
 	return r.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
-		retention.History{Temporal: r.temporal.WorkflowService(), Namespace: r.temporalOptions.Namespace}.Maintain(ctx, r.retention, r.log)
+		runhistory.History{Temporal: r.temporal.WorkflowService(), Namespace: r.temporalOptions.Namespace}.Maintain(ctx, r.retention, r.log)
 
 		return nil
 	}))

@@ -15,10 +15,10 @@ import (
 
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/api/leasecli"
+	"example.com/fairlead/internal/app"
 	"example.com/fairlead/internal/cli/backup"
 	"example.com/fairlead/internal/cli/configure"
 	"example.com/fairlead/internal/dev"
-	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/internal/proxies/connect"
 	"example.com/fairlead/internal/proxies/pools/poolcli"
 	"example.com/fairlead/internal/server"
@@ -53,7 +53,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 			if err := l.UnmarshalText([]byte(cmp.Or(level, "info"))); err != nil {
 				return fmt.Errorf("--log-level %q: must be debug, info, warn or error", level)
 			}
-			handler, err := telemetry.NewLogHandler(os.Stderr, format, l)
+			handler, err := app.NewLogHandler(os.Stderr, format, l)
 			if err != nil {
 				return fmt.Errorf("--log-format: %w", err)
 			}

@@ -31,7 +31,6 @@ import (
 	"example.com/fairlead/internal/pkg/localserver"
 	"example.com/fairlead/internal/pkg/reload"
 	"example.com/fairlead/internal/proxies/hostname"
-	"example.com/fairlead/internal/server/servers"
 	"example.com/fairlead/internal/server/upkeep"
 )
 
@@ -211,7 +210,7 @@ func (o *serverOptions) flag(name string) string { return o.flags.Lookup(name).V
 
 // openState runs when the state directory is locked and no server has started. It returns the directory of the
 // servers, once the data is ready for their versions.
-func (o *serverOptions) openState(ctx context.Context, finder servers.Finder) (string, error) {
+func (o *serverOptions) openState(ctx context.Context, finder upkeep.Finder) (string, error) {
 	if err := os.Chmod(o.StateDir, 0o700); err != nil { // #nosec G302 -- a directory
 		return "", err
 	}

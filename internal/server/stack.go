@@ -19,7 +19,6 @@ import (
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/internal/app"
 	"example.com/fairlead/internal/pkg/reload"
-	"example.com/fairlead/internal/server/servers"
 	"example.com/fairlead/internal/server/upkeep"
 )
 
@@ -67,18 +66,18 @@ func (o *StackOptions) AddFlags(f *pflag.FlagSet) {
 
 // Prepare validates the flags, makes the directories absolute, and returns the Finder that locates the server
 // binaries. If --bin-dir is not set, that uses the directory of the release archive, `make install` or `make dev`.
-func (o *StackOptions) Prepare(out io.Writer) (servers.Finder, error) {
+func (o *StackOptions) Prepare(out io.Writer) (upkeep.Finder, error) {
 	if runtime.GOOS != "linux" {
-		return servers.Finder{}, errors.New("this command requires Linux; run it in a Linux VM, or install Fairlead in a cluster")
+		return upkeep.Finder{}, errors.New("this command requires Linux; run it in a Linux VM, or install Fairlead in a cluster")
 	}
 	if err := o.Components.Check(); err != nil {
-		return servers.Finder{}, err
+		return upkeep.Finder{}, err
 	}
 	given := o.BinDir != ""
 	if !given {
 		self, err := os.Executable()
 		if err != nil {
-			return servers.Finder{}, fmt.Errorf("find the server binaries: %w", err)
+			return upkeep.Finder{}, fmt.Errorf("find the server binaries: %w", err)
 		}
 		o.BinDir = filepath.Join(filepath.Dir(self), "..", "libexec", "fairlead")
 		if _, err := os.Stat(o.BinDir); err != nil {
@@ -86,7 +85,7 @@ func (o *StackOptions) Prepare(out io.Writer) (servers.Finder, error) {
 		}
 	}
 	o.StateDir, o.BinDir = Absolute(o.StateDir), Absolute(o.BinDir)
-	return servers.Finder{
+	return upkeep.Finder{
 		StateDir: o.StateDir, BinDir: o.BinDir, BinDirOnly: given,
 		Kubernetes: o.Kubeconfig == "", Node: o.Node, Temporal: o.TemporalAddress == "", Out: out,
 	}, nil

@@ -10,12 +10,11 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/activities/addon/internal/order"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/dropped"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -36,8 +35,8 @@ func (d *Directory) DeletionWaits(ctx context.Context, all []addons.Addon, now t
 			waits[name] = "waits for the uninstall of " + listNames(users[name])
 		case a.Uninstalls() && len(g.Lagging(name)) > 0:
 			waits[name] = fmt.Sprintf("waits for the change of %s, whose running release depends on this add-on; approve that change, or remove the annotation %s there",
-				listNames(g.Lagging(name)), dropped.AnnotationDroppedDependencies)
-		case a.Uninstalls() && now.Sub(a.DeletionTimestamp.Time).Abs() < order.SameRemoval:
+				listNames(g.Lagging(name)), rollout.AnnotationDroppedDependencies)
+		case a.Uninstalls() && now.Sub(a.DeletionTimestamp.Time).Abs() < sameRemoval:
 			waits[name] = mayFollow(g, name)
 		}
 	}
@@ -50,7 +49,7 @@ func objectsDeleted(a *addons.Addon) bool {
 }
 
 // mayFollow returns a message if other add-ons may be part of the same removal as the named one, or "".
-func mayFollow(g order.Graph, name string) string {
+func mayFollow(g uninstallGraph, name string) string {
 	var names []string
 	for _, b := range g.Addons {
 		if b.DeletionTimestamp.IsZero() && !g.Leaving[b.Name] && (b.Uninstalls() || slices.Contains(b.Spec.DependsOn, addons.Dependency{Name: name})) {
@@ -60,7 +59,7 @@ func mayFollow(g order.Graph, name string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("waits up to %s in case these are uninstalled too: %s", order.SameRemoval, listNames(names))
+	return fmt.Sprintf("waits up to %s in case these are uninstalled too: %s", sameRemoval, listNames(names))
 }
 
 // neededByUninstall postpones the prune of an object while other add-ons' uninstalls need v.a. The caller must
@@ -89,8 +88,8 @@ func (v *view) neededByUninstall(ctx context.Context, id manifest.ID) (plan.Taki
 }
 
 // uninstalls builds the graph of all. It reads the inventories of the leaving add-ons, and of those in `also`.
-func (d *Directory) uninstalls(ctx context.Context, all []addons.Addon, also ...string) (order.Graph, error) {
-	g := order.Graph{Addons: map[string]*addons.Addon{}, Leaving: map[string]bool{}, Objects: map[string][]manifest.ID{}}
+func (d *Directory) uninstalls(ctx context.Context, all []addons.Addon, also ...string) (uninstallGraph, error) {
+	g := uninstallGraph{Addons: map[string]*addons.Addon{}, Leaving: map[string]bool{}, Objects: map[string][]manifest.ID{}}
 	syncs := map[string]error{}
 	for i := range all {
 		a := &all[i]

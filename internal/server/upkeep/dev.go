@@ -5,13 +5,11 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
-
-	"example.com/fairlead/internal/server/servers"
 )
 
 // UpgradeServers finds the servers of `fairlead dev`, prepares the data for their versions, and returns their
 // directory. It ignores Fairlead's own version, which changes with every commit.
-func UpgradeServers(ctx context.Context, f servers.Finder) (string, error) {
+func UpgradeServers(ctx context.Context, f Finder) (string, error) {
 	previous, err := readRecorded(f.StateDir)
 	if err := errors.Join(err, finishConversion(f.StateDir)); err != nil {
 		return "", err

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"example.com/fairlead/internal/server/servers"
 )
 
 // installServers writes programs that only print their versions, and returns their directory.
@@ -26,7 +24,7 @@ func installServers(t *testing.T, etcd, kubernetes string) string {
 
 func TestDevUpgradesItsDataWhenPathHasNewerServers(t *testing.T) {
 	older, newer := installServers(t, "3.4.16", "1.34.3"), installServers(t, "3.4.17", "1.37.0")
-	f := servers.Finder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}
+	f := Finder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}
 	path := os.Getenv("PATH")
 	start := func(dir string, wantCopies int) error {
 		t.Helper()

@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/retention"
+	"example.com/fairlead/internal/pkg/runhistory"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -59,7 +59,7 @@ func TestOldestClosedRunsAreDeletedAboveTheLimit(t *testing.T) {
 		}
 	}
 	eventually.Until(t, "the closed runs are listed", func() bool {
-		closed, err := c.CountWorkflow(t.Context(), &workflowservice.CountWorkflowExecutionsRequest{Query: retention.ClosedRuns})
+		closed, err := c.CountWorkflow(t.Context(), &workflowservice.CountWorkflowExecutionsRequest{Query: runhistory.ClosedRuns})
 		return err == nil && closed.GetCount() == 4
 	})
 	deleted := &deletions{WorkflowServiceClient: c.WorkflowService()}

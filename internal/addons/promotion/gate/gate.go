@@ -16,7 +16,6 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/promotion/follow"
-	"example.com/fairlead/internal/addons/promotion/imposed"
 	"example.com/fairlead/internal/addons/promotion/rollout"
 	"example.com/fairlead/internal/addons/promotion/window"
 	"example.com/fairlead/internal/pkg/text"
@@ -61,11 +60,11 @@ func (g Gate) GitSync(ctx context.Context, a *addons.Addon) (*addons.GitSync, er
 // Orphaned returns the hold of a change whose GitSync imposed holds and is gone, or is no longer named by the add-on's
 // label. It counts as a hold of followed clusters, so that an approval overrides it.
 func Orphaned(a *addons.Addon) Hold {
-	if len(imposed.ImposedHolds(a)) == 0 {
+	if len(rollout.ImposedHolds(a)) == 0 {
 		return Hold{}
 	}
 	return Hold{Reason: addons.HoldFollow, Message: fmt.Sprintf("the GitSync that held this add-on's changes no longer manages it: restore the GitSync, "+
-		"or approve with `fairlead addon sync %s`; later changes need approval until you remove the annotation %s", a.Name, imposed.AnnotationImposedHolds)}
+		"or approve with `fairlead addon sync %s`; later changes need approval until you remove the annotation %s", a.Name, rollout.AnnotationImposedHolds)}
 }
 
 // Freeze returns the hold of a freeze.
@@ -105,5 +104,5 @@ func (g Gate) Window(a *addons.Addon, sync *addons.GitSync) Hold {
 // uninstallAwaitedGitSync reports whether an uninstall was already waiting, and is subject to the windows of a GitSync.
 func uninstallAwaitedGitSync(a *addons.Addon) bool {
 	waiting := !a.DeletionTimestamp.IsZero() && a.Status.Hold != nil && a.Status.Hold.Reason != addons.HoldFollow
-	return waiting && a.Labels[addons.LabelGitSync] != "" && slices.Contains(imposed.ImposedHolds(a), string(addons.HoldWindow))
+	return waiting && a.Labels[addons.LabelGitSync] != "" && slices.Contains(rollout.ImposedHolds(a), string(addons.HoldWindow))
 }

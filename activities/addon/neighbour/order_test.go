@@ -1,4 +1,4 @@
-package order
+package neighbour
 
 import (
 	"strings"
@@ -66,8 +66,8 @@ func TestUsers(t *testing.T) {
 	}
 }
 
-func graphOf(nodes map[string]node) Graph {
-	g := Graph{Addons: map[string]*addons.Addon{}, Leaving: map[string]bool{}, Objects: map[string][]manifest.ID{}}
+func graphOf(nodes map[string]node) uninstallGraph {
+	g := uninstallGraph{Addons: map[string]*addons.Addon{}, Leaving: map[string]bool{}, Objects: map[string][]manifest.ID{}}
 	for name, n := range nodes {
 		a := &addons.Addon{}
 		for _, d := range strings.Fields(n.dependsOn) {

@@ -1,4 +1,4 @@
-package snapshot_test
+package watch_test
 
 import (
 	"os"
@@ -12,7 +12,7 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/addons/snapshot"
+	"example.com/fairlead/internal/addons/watch"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
@@ -26,8 +26,8 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 	cached, err := cache.New(config, cache.Options{Scheme: live.Scheme(), DefaultNamespaces: map[string]cache.Config{"a": {}, "b": {}}})
 	must(t, err)
 
-	reader := &snapshot.SnapshotReader{Reader: cached, Informers: cached}
-	if err := reader.List(t.Context(), &addons.AddonList{}, snapshot.Shared); err == nil {
+	reader := &watch.SnapshotReader{Reader: cached, Informers: cached}
+	if err := reader.List(t.Context(), &addons.AddonList{}, watch.Shared); err == nil {
 		t.Error("List succeeded before the cache started, want an error")
 	}
 
@@ -45,7 +45,7 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 	awaitPaths := func(want string) {
 		eventually.Until(t, "the snapshot has the paths ["+want+"]", func() bool {
 			var paths []string
-			for _, a := range list(snapshot.Shared) {
+			for _, a := range list(watch.Shared) {
 				paths = append(paths, a.Spec.Source.Git.Path)
 			}
 
@@ -61,8 +61,8 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 	must(t, live.Create(t.Context(), shop))
 	awaitPaths("first")
 
-	first := &list(snapshot.Shared)[0]
-	if first != &list(snapshot.Shared)[0] {
+	first := &list(watch.Shared)[0]
+	if first != &list(watch.Shared)[0] {
 		t.Error("the second list was copied, want the snapshot")
 	}
 
@@ -70,7 +70,7 @@ func TestListIsSharedUntilAnAddonChanges(t *testing.T) {
 		t.Error("a list without Shared is the snapshot, want a copy")
 	}
 
-	if got := list(snapshot.Shared, client.MatchingLabels{"team": "other"}); len(got) != 0 {
+	if got := list(watch.Shared, client.MatchingLabels{"team": "other"}); len(got) != 0 {
 		t.Errorf("a selector matched %d Addons, want 0", len(got))
 	}
 

@@ -1,8 +1,7 @@
-package lastrun_test
+package runhistory_test
 
 import (
 	"context"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -12,11 +11,9 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/lastrun"
+	"example.com/fairlead/internal/pkg/runhistory"
 	"example.com/fairlead/internal/testutil/eventually"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 func TestFindOpensTheLatestWork(t *testing.T) {
 	c := localtest.TemporalClient(t)
@@ -43,7 +40,7 @@ func TestFindOpensTheLatestWork(t *testing.T) {
 
 		// Find has a timeout, which a stalled machine can exceed.
 		eventually.Sees(t, runs+" opens "+want, time.Minute, func() (bool, string) {
-			id, runID := lastrun.LastRun(t.Context(), c, "object")
+			id, runID := runhistory.LastRun(t.Context(), c, "object")
 
 			return id == want && (runID != "") == (want == "object"), id + " " + runID
 		})

@@ -1,6 +1,6 @@
 // Package snapshot lets the worker's polls share one list of the cached Addons. Each list from the cache copies
 // every Addon, even without a deep copy, and the polls run several times a second.
-package snapshot
+package watch
 
 import (
 	"context"

@@ -1,5 +1,5 @@
 // Package telemetry sets up logging, OpenTelemetry tracing, and the metrics of add-ons and of the Temporal SDK.
-package telemetry
+package app
 
 import (
 	"context"

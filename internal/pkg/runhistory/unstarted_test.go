@@ -1,9 +1,8 @@
-package unstarted_test
+package runhistory_test
 
 import (
 	"context"
 	"maps"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -14,12 +13,10 @@ import (
 	"go.temporal.io/sdk/client"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/runhistory"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
-	"example.com/fairlead/worker/internal/unstarted"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 func TestOnlyAnOldOperationWithoutATaskIsTerminated(t *testing.T) {
 	c := localtest.TemporalClient(t)
@@ -48,7 +45,7 @@ func TestOnlyAnOldOperationWithoutATaskIsTerminated(t *testing.T) {
 		return len(list.GetExecutions()) == len(want)
 	})
 
-	sweeper := &unstarted.UnstartedSweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
+	sweeper := &runhistory.UnstartedSweeper{Temporal: staleList{c}, Types: wire.ProxyOperations()}
 	expectAfterSweep := func(now time.Time) {
 		if err := sweeper.Sweep(t.Context(), now); err != nil {
 			t.Fatal(err)

@@ -2,7 +2,7 @@
 //
 // Older servers cannot open the data of newer ones, so a state directory records where its
 // servers came from, and every later start of `fairlead dev` uses the same source.
-package servers
+package upkeep
 
 import (
 	"context"
@@ -217,9 +217,4 @@ func locate(dir, name string) string {
 		return ""
 	}
 	return path
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

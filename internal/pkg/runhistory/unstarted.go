@@ -2,7 +2,7 @@
 //
 // Temporal schedules a child workflow's first task only after its parent has recorded the start. If the parent is
 // reset in between, the child stays open permanently, and the parent's new run does not know of it.
-package unstarted
+package runhistory
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 // Package imposed records on an Addon which holds its GitSync imposes, so that a waiting change is not released when
 // that GitSync is deleted or replaced.
-package imposed
+package rollout
 
 import (
 	"slices"

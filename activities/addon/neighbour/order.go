@@ -1,5 +1,5 @@
 // Package order decides which add-ons must be uninstalled before others lose their objects.
-package order
+package neighbour
 
 import (
 	"maps"
@@ -10,15 +10,15 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/addons/account"
-	"example.com/fairlead/internal/addons/dropped"
+	"example.com/fairlead/internal/addons/promotion/rollout"
 )
 
-// SameRemoval is the time within which the deletions of add-ons count as one removal. kubectl and scripts delete
+// sameRemoval is the time within which the deletions of add-ons count as one removal. kubectl and scripts delete
 // Addons one by one, in any order.
-const SameRemoval = 10 * time.Second
+const sameRemoval = 10 * time.Second
 
-// Graph holds the add-ons of a cluster, by name.
-type Graph struct {
+// uninstallGraph holds the add-ons of a cluster, by name.
+type uninstallGraph struct {
 	Addons map[string]*addons.Addon
 	// Leaving holds the add-ons that are being uninstalled, or are about to be.
 	Leaving map[string]bool
@@ -28,7 +28,7 @@ type Graph struct {
 
 // Users returns, for each add-on, the sorted names of the leaving add-ons that need it. The result has no cycle, so
 // one uninstall can always proceed: a need is dropped if it contradicts earlier ones, and dependsOn comes first.
-func (g Graph) Users() map[string][]string {
+func (g uninstallGraph) Users() map[string][]string {
 	users, waitedForBy := map[string][]string{}, g.parents()
 	for _, needs := range []func(string) map[string]bool{g.declaredNeeds, g.droppedNeeds, g.observedNeeds(), g.unknownNeeds} {
 		for _, user := range slices.Sorted(maps.Keys(g.Leaving)) {
@@ -48,7 +48,7 @@ func (g Graph) Users() map[string][]string {
 }
 
 // Lagging returns the add-ons that stay, and have a waiting change that ends their dependency on the named one.
-func (g Graph) Lagging(name string) (users []string) {
+func (g uninstallGraph) Lagging(name string) (users []string) {
 	for user, a := range g.Addons {
 		if a.DeletionTimestamp.IsZero() && g.droppedNeeds(user)[name] && g.mayDelay(user, name) {
 			users = append(users, user)
@@ -58,13 +58,13 @@ func (g Graph) Lagging(name string) (users []string) {
 }
 
 // DependsOnLeaving reports whether dependsOn leads from the named add-on to a leaving one.
-func (g Graph) DependsOnLeaving(name string) bool {
+func (g uninstallGraph) DependsOnLeaving(name string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(reach(name, g.dependsOn))), func(other string) bool { return g.Leaving[other] })
 }
 
 // parents returns, for each Addon, the leaving add-ons that contain it. Their uninstalls wait for its deletion, so
 // it must not wait for them.
-func (g Graph) parents() map[string][]string {
+func (g uninstallGraph) parents() map[string][]string {
 	parents := map[string][]string{}
 	for name := range g.Leaving {
 		for _, id := range g.Objects[name] {
@@ -77,18 +77,18 @@ func (g Graph) parents() map[string][]string {
 }
 
 // mayDelay is false if user belongs to another team, which must not hold up provider.
-func (g Graph) mayDelay(user, provider string) bool {
+func (g uninstallGraph) mayDelay(user, provider string) bool {
 	owner := g.Addons[provider].Spec.ServiceAccountRef
 	return user != provider && (owner == nil || account.Covers(g.Addons[user].Spec.ServiceAccountRef, owner))
 }
 
 // declaredNeeds follows dependsOn, also through add-ons that are not leaving.
-func (g Graph) declaredNeeds(user string) map[string]bool { return reach(user, g.dependsOn) }
+func (g uninstallGraph) declaredNeeds(user string) map[string]bool { return reach(user, g.dependsOn) }
 
 // droppedNeeds returns the dependencies of the running release that a waiting change has removed from dependsOn.
-func (g Graph) droppedNeeds(user string) map[string]bool {
+func (g uninstallGraph) droppedNeeds(user string) map[string]bool {
 	needs := map[string]bool{}
-	for _, name := range dropped.DroppedDependencies(g.Addons[user]) {
+	for _, name := range rollout.DroppedDependencies(g.Addons[user]) {
 		if g.Addons[name] != nil {
 			needs[name] = true
 		}
@@ -98,14 +98,14 @@ func (g Graph) droppedNeeds(user string) map[string]bool {
 
 // unknownNeeds returns the add-ons that were deleted together with user, if its dependsOn leads to an Addon that is
 // gone. That Addon may have depended on any of them, and in a cycle one Addon always goes before its dependent.
-func (g Graph) unknownNeeds(user string) map[string]bool {
+func (g uninstallGraph) unknownNeeds(user string) map[string]bool {
 	needs, deleted := map[string]bool{}, g.Addons[user].DeletionTimestamp
 	chain := append(slices.Collect(maps.Keys(g.declaredNeeds(user))), user)
 	if deleted == nil || !slices.ContainsFunc(chain, func(name string) bool { return len(g.dependsOn(name)) < len(g.Addons[name].Spec.DependsOn) }) {
 		return needs
 	}
 	for name := range g.Leaving {
-		if other := g.Addons[name].DeletionTimestamp; other != nil && other.Sub(deleted.Time).Abs() < SameRemoval {
+		if other := g.Addons[name].DeletionTimestamp; other != nil && other.Sub(deleted.Time).Abs() < sameRemoval {
 			needs[name] = true
 		}
 	}
@@ -114,7 +114,7 @@ func (g Graph) unknownNeeds(user string) map[string]bool {
 
 // observedNeeds finds what dependsOn may omit. The add-on with a CRD usually runs the operator that removes the
 // finalizers of its custom resources. A confined add-on is uninstalled as its ServiceAccount.
-func (g Graph) observedNeeds() func(user string) map[string]bool {
+func (g uninstallGraph) observedNeeds() func(user string) map[string]bool {
 	// A key has an API group, or the ServiceAccount's ID, or a namespace in which an add-on grants permissions.
 	providers := map[manifest.ID][]string{}
 	for name, objects := range g.Objects {
@@ -135,7 +135,7 @@ func (g Graph) observedNeeds() func(user string) map[string]bool {
 	}
 }
 
-func (g Graph) provides(name string, id manifest.ID) (key manifest.ID) {
+func (g uninstallGraph) provides(name string, id manifest.ID) (key manifest.ID) {
 	switch {
 	case manifest.IsDefinition(id.GroupKind):
 		_, key.Group, _ = strings.Cut(id.Name, ".")
@@ -147,7 +147,7 @@ func (g Graph) provides(name string, id manifest.ID) (key manifest.ID) {
 	return key
 }
 
-func (g Graph) uses(name string) map[manifest.ID]bool {
+func (g uninstallGraph) uses(name string) map[manifest.ID]bool {
 	keys := map[manifest.ID]bool{}
 	ref := g.Addons[name].Spec.ServiceAccountRef
 	for _, id := range g.Objects[name] {
@@ -167,7 +167,7 @@ func (g Graph) uses(name string) map[manifest.ID]bool {
 }
 
 // dependsOn returns the direct dependencies that exist.
-func (g Graph) dependsOn(name string) (names []string) {
+func (g uninstallGraph) dependsOn(name string) (names []string) {
 	for _, d := range g.Addons[name].Spec.DependsOn {
 		if g.Addons[d.Name] != nil {
 			names = append(names, d.Name)

@@ -1,6 +1,6 @@
 // Package lastrun finds the workflow run that explains an object's state. A workflow continues as new after each
 // reconcile, so its current run is usually empty, and most earlier runs only confirmed that nothing had to change.
-package lastrun
+package runhistory
 
 import (
 	"cmp"

@@ -1,6 +1,6 @@
 // Package dropped remembers the dependencies that a definition no longer lists, for as long as the release that had
 // them is running.
-package dropped
+package rollout
 
 import (
 	"slices"

@@ -1,6 +1,6 @@
 // Package poll repeats a check within one attempt of an activity. The Temporal UI draws a retried activity red, so a
 // healthy wait must not poll through retries.
-package poll
+package heartbeat
 
 import (
 	"context"

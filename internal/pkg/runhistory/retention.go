@@ -1,5 +1,5 @@
 // Package retention retains and bounds the workflow history of a Temporal namespace that only Fairlead uses.
-package retention
+package runhistory
 
 import (
 	"context"
