@@ -10,15 +10,14 @@ package addon
 //   - Compares each object by a dry run, and checks who owns it. See plan, neighbour.
 //   - Judges each object's health. See health, pods.
 //   - AwaitHold: Waits for a freeze, window or followed cluster. WatchWaits, a loop in each worker, signals when a
-//     freeze, a window or the wait of an uninstall changes. See internal/gate, internal/order.
-//     internal/addons/promotion/follow computes the digests of the rendered fields and of the sources, and
-//     internal/addons/promotion/rollout decides.
+//     freeze, a window or the wait of an uninstall changes. See hold.go, neighbour/order.go, and
+//     internal/addons/promotion at the root of the repository.
 //   - RunHook, RunTests: Run hooks in Helm's order. See hooks.
 //   - Apply: Writes and prunes the objects that still match the plan. See apply, internal/whole.
 //   - VerifyUpgrade: Waits until an upgrade is healthy. See health.
 //   - AwaitHealth: Reads the health after WatchWaits has signalled a change. See healthwatch.go, health.
 //   - Publish: Writes the status, the release history and Events. See publish.go.
-//   - Heal: Corrects the drift that a watch reports. See internal/watch, look, apply.
+//   - Heal: Corrects the drift that a watch reports. See driftwatch.go, look, apply.
 //
 // All of them use manifest for objects, cluster for impersonating clients, and mask to hide secrets. Renders, plans
 // and inventories are too large and too sensitive for a workflow history. kept defines them, setstore stores them in

@@ -11,18 +11,18 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// AddonMetrics is an informer event handler that derives metrics from the status of Addons.
-type AddonMetrics struct {
+// addonMetrics is an informer event handler that derives metrics from the status of Addons.
+type addonMetrics struct {
 	phase, ready, lastSync *prometheus.GaugeVec
 	syncs                  *prometheus.CounterVec
 }
 
-// NewAddonMetrics registers the add-on metrics.
-func NewAddonMetrics(registry prometheus.Registerer) (*AddonMetrics, error) {
+// newAddonMetrics registers the add-on metrics.
+func newAddonMetrics(registry prometheus.Registerer) (*addonMetrics, error) {
 	gauge := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 	}
-	m := &AddonMetrics{
+	m := &addonMetrics{
 		phase:    gauge("fairlead_addon_phase", "1 for the current phase of each add-on.", "addon", "phase"),
 		ready:    gauge("fairlead_addon_ready", "Whether the add-on's Ready condition is true.", "addon"),
 		lastSync: gauge("fairlead_addon_last_sync_timestamp_seconds", "Time of the add-on's last successful sync.", "addon"),
@@ -40,10 +40,10 @@ func NewAddonMetrics(registry prometheus.Registerer) (*AddonMetrics, error) {
 
 // OnAdd implements cache.ResourceEventHandler. It does not count the syncs that are already in the Addon's
 // history.
-func (m *AddonMetrics) OnAdd(object any, _ bool) { m.OnUpdate(object, object) }
+func (m *addonMetrics) OnAdd(object any, _ bool) { m.OnUpdate(object, object) }
 
 // OnUpdate implements cache.ResourceEventHandler.
-func (m *AddonMetrics) OnUpdate(oldObject, newObject any) {
+func (m *addonMetrics) OnUpdate(oldObject, newObject any) {
 	old, oldOK := oldObject.(*addons.Addon)
 	a, ok := newObject.(*addons.Addon)
 	if !oldOK || !ok {
@@ -65,7 +65,7 @@ func (m *AddonMetrics) OnUpdate(oldObject, newObject any) {
 }
 
 // OnDelete implements cache.ResourceEventHandler.
-func (m *AddonMetrics) OnDelete(object any) {
+func (m *addonMetrics) OnDelete(object any) {
 	name, err := cache.DeletionHandlingObjectToName(object)
 	if err != nil {
 		return
@@ -75,7 +75,7 @@ func (m *AddonMetrics) OnDelete(object any) {
 	}
 }
 
-func (m *AddonMetrics) countSyncs(old, a *addons.Addon) {
+func (m *addonMetrics) countSyncs(old, a *addons.Addon) {
 	// A series must exist at zero, or increase() misses its first sync.
 	for _, outcome := range []addons.Outcome{addons.OutcomeSucceeded, addons.OutcomeFailed, addons.OutcomeStopped} {
 		m.syncs.WithLabelValues(a.Name, string(outcome))

@@ -69,10 +69,10 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 	if err != nil {
 		return nil, fmt.Errorf("load the Temporal client configuration (TEMPORAL_* variables): %w", err)
 	}
-	if err := InstrumentTemporal(options.Base, metrics.Registry); err != nil {
+	if err := instrumentTemporal(options.Base, metrics.Registry); err != nil {
 		return nil, err
 	}
-	stopTracing, err := StartTracing(ctx, "fairlead")
+	stopTracing, err := startTracing(ctx, "fairlead")
 	if err != nil {
 		return nil, err
 	}
@@ -81,7 +81,7 @@ func (c *connections) open(ctx context.Context, s *settings, connect dialler) (f
 		stopTracing()
 		return nil, err
 	}
-	s.rest, s.temporal, s.temporalOptions = TraceKubernetes(s.rest), temporal, options
+	s.rest, s.temporal, s.temporalOptions = traceKubernetes(s.rest), temporal, options
 	return func() {
 		temporal.Close()
 		stopTracing()

@@ -12,7 +12,7 @@ import (
 // addAddonMetrics exports the add-on metrics from the elected starter only, so that sums across replicas are
 // correct. It adds the event handler in a RunnableFunc, which the manager runs only on the leader.
 func (r *runner) addAddonMetrics(ctx context.Context) error {
-	metrics, err := NewAddonMetrics(r.metrics)
+	metrics, err := newAddonMetrics(r.metrics)
 	if err != nil {
 		return err
 	}

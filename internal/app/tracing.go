@@ -1,4 +1,3 @@
-// Package telemetry sets up logging, OpenTelemetry tracing, and the metrics of add-ons and of the Temporal SDK.
 package app
 
 import (
@@ -25,9 +24,9 @@ import (
 // flushTimeout limits how long an unreachable collector delays shutdown.
 const flushTimeout = 3 * time.Second
 
-// StartTracing installs the global tracer provider if the OTEL_* variables enable tracing. `service` is the service
+// startTracing installs the global tracer provider if the OTEL_* variables enable tracing. `service` is the service
 // name, unless OTEL_SERVICE_NAME overrides it. The returned function flushes pending spans.
-func StartTracing(ctx context.Context, service string) (stop func(), err error) {
+func startTracing(ctx context.Context, service string) (stop func(), err error) {
 	if !tracingEnabled() {
 		return func() {}, nil
 	}
@@ -55,9 +54,9 @@ func StartTracing(ctx context.Context, service string) (stop func(), err error) 
 	}, nil
 }
 
-// TraceHandler records a server span for each request to h, except Kubernetes health probes and metrics scrapes. It
+// traceHandler records a server span for each request to h, except Kubernetes health probes and metrics scrapes. It
 // returns h itself if tracing is disabled.
-func TraceHandler(h http.Handler) http.Handler {
+func traceHandler(h http.Handler) http.Handler {
 	if !tracingEnabled() {
 		return h
 	}
@@ -66,9 +65,9 @@ func TraceHandler(h http.Handler) http.Handler {
 	}))
 }
 
-// TraceKubernetes returns a configuration whose requests are recorded as child spans.
+// traceKubernetes returns a configuration whose requests are recorded as child spans.
 // Requests outside a trace, such as watches and leader election, are not recorded.
-func TraceKubernetes(config *rest.Config) *rest.Config {
+func traceKubernetes(config *rest.Config) *rest.Config {
 	if !tracingEnabled() {
 		return config
 	}

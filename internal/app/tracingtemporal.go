@@ -17,9 +17,9 @@ import (
 	"go.temporal.io/sdk/log"
 )
 
-// InstrumentTemporal makes a client, and the workers that use it, export the SDK's metrics to
+// instrumentTemporal makes a client, and the workers that use it, export the SDK's metrics to
 // registry and record spans if tracing is enabled. Call it once per registry.
-func InstrumentTemporal(options *client.Options, registry prometheus.Registerer) error {
+func instrumentTemporal(options *client.Options, registry prometheus.Registerer) error {
 	exporter, err := otelprometheus.New(otelprometheus.WithRegisterer(registry), otelprometheus.WithoutScopeInfo(), otelprometheus.WithoutTargetInfo())
 	if err != nil {
 		return fmt.Errorf("register the Temporal SDK's metrics: %w", err)

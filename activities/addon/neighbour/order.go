@@ -1,4 +1,3 @@
-// Package order decides which add-ons must be uninstalled before others lose their objects.
 package neighbour
 
 import (
@@ -17,7 +16,8 @@ import (
 // Addons one by one, in any order.
 const sameRemoval = 10 * time.Second
 
-// uninstallGraph holds the add-ons of a cluster, by name.
+// uninstallGraph holds the add-ons of a cluster, by name. It decides which of them must be uninstalled before others
+// lose their objects.
 type uninstallGraph struct {
 	Addons map[string]*addons.Addon
 	// Leaving holds the add-ons that are being uninstalled, or are about to be.

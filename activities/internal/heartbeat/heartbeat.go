@@ -1,4 +1,5 @@
-// Package heartbeat lets Temporal notice a lost activity attempt before its timeout.
+// Package heartbeat records heartbeats while an activity works or polls, so that Temporal notices a lost attempt before
+// its timeout.
 package heartbeat
 
 import (

@@ -1,5 +1,3 @@
-// Package poll repeats a check within one attempt of an activity. The Temporal UI draws a retried activity red, so a
-// healthy wait must not poll through retries.
 package heartbeat
 
 import (
@@ -22,7 +20,8 @@ const (
 
 var waiting atomic.Int32
 
-// Poll calls check until its error is not an *outcome.NotYet, and returns that error.
+// Poll calls check until its error is not an *outcome.NotYet, and returns that error. The Temporal UI draws a retried
+// activity red, so a healthy wait must not poll through retries.
 //
 // Only the first attempt of an activity with a heartbeat timeout waits. Shortly before its deadline, or if the worker
 // is full or stops, Poll returns the NotYet. Temporal's retries then continue the poll, which is cheaper for a long wait.

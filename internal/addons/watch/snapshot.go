@@ -1,5 +1,3 @@
-// Package snapshot lets the worker's polls share one list of the cached Addons. Each list from the cache copies
-// every Addon, even without a deep copy, and the polls run several times a second.
 package watch
 
 import (
@@ -20,7 +18,8 @@ var Shared client.ListOption = shared{client.UnsafeDisableDeepCopy}
 
 type shared struct{ client.ListOption }
 
-// SnapshotReader adds the snapshot to a cached reader. It is safe for concurrent use.
+// SnapshotReader lets the worker's polls share one list of the cached Addons. Each list from the cache copies every
+// Addon, even without a deep copy, and the polls run several times a second. It is safe for concurrent use.
 type SnapshotReader struct {
 	client.Reader
 

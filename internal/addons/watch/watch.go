@@ -1,5 +1,5 @@
-// Package watch reports changes to the objects of add-ons, using metadata-only watches on the
-// add-on label.
+// Package watch lets a worker notice changes to add-ons cheaply. Kinds reports changes to their objects, using
+// metadata-only watches on the add-on label. SnapshotReader lists the Addons again only after one has changed.
 package watch
 
 import (

@@ -1,5 +1,3 @@
-// Package lastrun finds the workflow run that explains an object's state. A workflow continues as new after each
-// reconcile, so its current run is usually empty, and most earlier runs only confirmed that nothing had to change.
 package runhistory
 
 import (
@@ -30,6 +28,9 @@ var routine = []string{
 // LastRun returns the newest run that changed something or had a failed activity. If that run started operations, LastRun
 // returns the last of them instead. If there is no such run, it returns the last finished run. The run ID is "" for a
 // workflow's current run, and if Temporal is unavailable.
+//
+// A workflow continues as new after each reconcile, so its current run is usually empty, and most earlier runs only
+// confirmed that nothing had to change.
 func LastRun(ctx context.Context, c client.Client, workflowID string) (id, runID string) {
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()

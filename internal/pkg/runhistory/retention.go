@@ -1,4 +1,3 @@
-// Package retention retains and bounds the workflow history of a Temporal namespace that only Fairlead uses.
 package runhistory
 
 import (
@@ -33,7 +32,7 @@ const (
 	sweepTypes = `("` + wire.WorkflowSweep + `","` + wire.WorkflowObjectSweep + `","` + wire.WorkflowAddonSweep + `","temporal-sys-scheduler-workflow")`
 )
 
-// History is the workflow history of a namespace.
+// History is the workflow history of a namespace that only Fairlead uses.
 type History struct {
 	Temporal  workflowservice.WorkflowServiceClient
 	Namespace string

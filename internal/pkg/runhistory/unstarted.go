@@ -1,7 +1,3 @@
-// Package unstarted terminates the operations that Temporal has created, but will never run.
-//
-// Temporal schedules a child workflow's first task only after its parent has recorded the start. If the parent is
-// reset in between, the child stays open permanently, and the parent's new run does not know of it.
 package runhistory
 
 import (
@@ -23,7 +19,10 @@ import (
 // parent starts another operation.
 const minUnstartedAge = time.Minute
 
-// UnstartedSweeper is safe for concurrent use.
+// UnstartedSweeper terminates the operations that Temporal has created, but will never run. It is safe for concurrent use.
+//
+// Temporal schedules a child workflow's first task only after its parent has recorded the start. If the parent is
+// reset in between, the child stays open permanently, and the parent's new run does not know of it.
 type UnstartedSweeper struct {
 	Temporal client.Client
 	// Types are the workflow types to check.

@@ -28,7 +28,7 @@
 // One controller answers every refusal. turn.go gets an attempt's turn and slot, and refused.go carries out the
 // verdict.
 //
-// These packages in internal/proxies decide:
+// These packages in internal/proxies/pacing decide:
 //
 //   - hold: how long a refusal may be withheld from the client, and what the client's timeout is. See hold/decide.go.
 //   - classify: whether a refusal concerns its page, its address or the site, and the request's next step. See

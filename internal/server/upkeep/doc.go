@@ -1,5 +1,5 @@
 // Package upkeep keeps the state directory of `fairlead server` usable for years: it writes backups,
-// watches the disk, and prepares the data for new versions.
+// watches the disk, finds the server binaries that can open the data, and prepares that data for new versions.
 //
 // # Disk space
 //

@@ -1,7 +1,3 @@
-// Package servers finds or installs the Kubernetes and Temporal binaries that `fairlead dev` and `fairlead server` run.
-//
-// Older servers cannot open the data of newer ones, so a state directory records where its
-// servers came from, and every later start of `fairlead dev` uses the same source.
 package upkeep
 
 import (
@@ -20,7 +16,10 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// Finder selects the servers for one state directory.
+// Finder finds or installs the Kubernetes and Temporal binaries for one state directory.
+//
+// Older servers cannot open the data of newer ones, so a state directory records where its
+// servers came from, and every later start of `fairlead dev` uses the same source.
 type Finder struct {
 	// StateDir must exist and be locked by the caller.
 	StateDir string

@@ -7,4 +7,5 @@
 //
 // report.go builds what a cluster serves to its followers, and remote.go reads it. content.go and fields.go record the
 // histories in that report. releases.go and commits.go have the rules for followed clusters of earlier releases.
+// imposed.go and dropped.go record on an Addon the holds and dependencies that outlast its GitSync or definition.
 package rollout

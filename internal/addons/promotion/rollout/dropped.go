@@ -1,5 +1,3 @@
-// Package dropped remembers the dependencies that a definition no longer lists, for as long as the release that had
-// them is running.
 package rollout
 
 import (
@@ -11,7 +9,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// AnnotationDroppedDependencies on an Addon has the dependencies and status.appliedHash of that release, as name,name@hash.
+// AnnotationDroppedDependencies on an Addon has the dependencies that its definition no longer lists, while the release
+// that had them is running. The format is name,name@hash, with the status.appliedHash of that release.
 const AnnotationDroppedDependencies = "rendimiento.ai/dropped-dependencies"
 
 // RecordDroppedDependencies sets or removes the annotation on next, which is about to replace current.

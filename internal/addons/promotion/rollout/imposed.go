@@ -1,5 +1,3 @@
-// Package imposed records on an Addon which holds its GitSync imposes, so that a waiting change is not released when
-// that GitSync is deleted or replaced.
 package rollout
 
 import (
@@ -12,6 +10,7 @@ import (
 )
 
 // AnnotationImposedHolds on an Addon lists the holds of its GitSync: Follow, Window or both, with a comma between them.
+// It keeps a waiting change from being released when that GitSync is deleted or replaced.
 const AnnotationImposedHolds = "rendimiento.ai/gitsync-holds"
 
 // RecordImposedHolds sets the annotation to the holds of g, or removes it if g has none.
