@@ -18,7 +18,7 @@ type site struct {
 	name   string
 	limits limits
 	// turn spaces the grants. The site is closed while its alarm is scheduled.
-	turn turn
+	turn spacing
 	// active counts the active leases, and usage the recent grants by proxy UID.
 	active int
 	usage  map[string]*proxyUsage
@@ -40,8 +40,8 @@ type limits struct {
 	perProxy, perMinute, concurrent float64
 }
 
-// turn is the time of the next grant in an evenly spaced sequence.
-type turn struct {
+// spacing is the time of the next grant in an evenly spaced sequence.
+type spacing struct {
 	alarm alarm
 	next  instant
 }
@@ -151,7 +151,7 @@ func (e *Engine) site(name string, l limits) *site {
 	s := e.sites[name]
 	if s == nil {
 		s = &site{
-			engine: e, name: name, limits: l, turn: turn{next: never}, lastTurn: never, recall: shares.Recall{Ordered: map[string]int{}},
+			engine: e, name: name, limits: l, turn: spacing{next: never}, lastTurn: never, recall: shares.Recall{Ordered: map[string]int{}},
 			usage: map[string]*proxyUsage{}, requests: map[*waiter]struct{}{}, lastGrant: map[*client]uint64{},
 		}
 		s.turn.alarm.handler = s
@@ -258,7 +258,7 @@ func (s *site) takeTurn(w *waiter, p *proxy, now instant) *usage {
 	return s.countUsage(p, now)
 }
 
-func (t *turn) take(e *Engine, interval time.Duration, now instant) {
+func (t *spacing) take(e *Engine, interval time.Duration, now instant) {
 	// A turn that is still ahead stays so, as when a batch takes several at once.
 	t.next = min(max(t.next, now)+shares.UntilNextTurn(now-t.next, interval), -never)
 	if t.next > now {
@@ -266,7 +266,7 @@ func (t *turn) take(e *Engine, interval time.Duration, now instant) {
 	}
 }
 
-func (t *turn) pending() bool { return t.alarm.index > 0 }
+func (t *spacing) pending() bool { return t.alarm.index > 0 }
 
 // wake makes s serve its requests as soon as its turn allows. The site is closed until then, so that a freed
 // proxy cannot go to a request out of the site's order.

@@ -49,7 +49,7 @@ type slowdown struct {
 	// perMinute is the rate at which the recovery began. minPerMinute is the lowest such rate, for a target that
 	// refused before it had served enough to measure. It halves whenever the target refuses again.
 	perMinute, minPerMinute float64
-	turn                    turn
+	turn                    spacing
 	end                     slowdownEnd
 }
 

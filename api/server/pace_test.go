@@ -76,7 +76,7 @@ func TestOnlyAnOpenTurnTeachesTheSharedPacer(t *testing.T) {
 	observe := func(id string) {
 		t.Helper()
 
-		var v wait.Verdict
+		var v wait.Reply
 
 		w.do(http.MethodPost, reservation.PathPaceObserve, fmt.Sprintf(`{"id":%q,"status":429}`, id)).into(t, &v)
 

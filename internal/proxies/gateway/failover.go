@@ -28,7 +28,7 @@ const maxRepeats = 8
 // at a time through that proxy.
 type attempt struct {
 	slots.Use
-	turn turn
+	turn grantedTurn
 	// detour is true if a session's request uses a proxy that the session is not bound to.
 	detour bool
 	// nextExit is true if the attempt stays on the session's rotating proxy, but asks it for a different exit
@@ -52,7 +52,7 @@ type failover struct {
 	refusedBy string
 	// sections and held describe the request to the pacer and to package hold. They are zero for a tunnel.
 	sections wait.Sections
-	held     hold.Request
+	held     hold.ClientRequest
 	// site is nil until lockSite.
 	site *siteRecord
 	// drops counts the attempts whose connection closed after the request.

@@ -35,7 +35,7 @@ type holding struct {
 
 // siteRecord is what one host has shown to one token. A request looks it up once.
 type siteRecord struct {
-	hold.Site
+	hold.Memory
 
 	mu sync.Mutex
 	// controls has one for each of the directories that were served last, oldest first.
@@ -48,7 +48,7 @@ type clientKey struct{ token, run, address, agent string }
 // describe sets f.sections and f.held from the request.
 func (f *failover) describe() {
 	f.sections = sectionsOf(&f.request, f.target.path)
-	f.held = hold.Request{
+	f.held = hold.ClientRequest{
 		Key: f.sections[wait.SectionKey], Cookie: f.sections[wait.SectionCookie], Page: crc32.ChecksumIEEE([]byte(f.target.path)),
 		Directory: f.sections[wait.SectionPath], Reads: f.request.Method == http.MethodGet || f.request.Method == http.MethodHead,
 	}
@@ -137,7 +137,7 @@ func (x *exchange) recordEnd(ctx context.Context, canceled bool) {
 	}
 }
 
-// decide is hold.Site.Decide.
+// decide is hold.Memory.Decide.
 func (f *failover) decide() hold.Decision {
 	s := f.lockSite()
 	defer s.mu.Unlock()

@@ -31,14 +31,14 @@ type pacing struct {
 	shared recent.Map[string, time.Time]
 }
 
-// turn is a turn from either pacer. The zero value is none.
-type turn struct {
+// grantedTurn is a turn from either pacer. The zero value is none.
+type grantedTurn struct {
 	// proxy is a UID. banned is true if that proxy is still in a ban's cooldown.
 	proxy  string
 	banned bool
 	// outcast is wait.Result.Outcast.
 	outcast bool
-	own     wait.Turn
+	own     wait.ProxyTurn
 	// id is set if the turn is the API's.
 	id, token, host string
 }
@@ -81,21 +81,21 @@ func (p *pacing) troubled(host string, opaque bool) bool {
 }
 
 // tryTake returns a turn for a slot, if that is due now. A trial is always due.
-func (p *pacing) tryTake(r *wait.Request, use slots.Use) (_ turn, ok bool) {
+func (p *pacing) tryTake(r *wait.Request, use slots.Use) (_ grantedTurn, ok bool) {
 	if !use.Trial && p.isShared(r.Host) {
-		return turn{}, false
+		return grantedTurn{}, false
 	}
 
 	r.Control = r.Control || use.Trial
 	own, ok := p.own.TryTake(r, slots.CandidateOf(&use.Proxy))
 
-	return turn{proxy: use.Proxy.UID, own: own}, ok
+	return grantedTurn{proxy: use.Proxy.UID, own: own}, ok
 }
 
 // await is wait.Pacer.Wait. It returns a turn, or else Result.Due.
-func (p *pacing) await(ctx context.Context, token string, r *wait.Request) (t turn, due time.Duration) {
+func (p *pacing) await(ctx context.Context, token string, r *wait.Request) (t grantedTurn, due time.Duration) {
 	if len(r.Candidates) == 0 {
-		return turn{}, 0
+		return grantedTurn{}, 0
 	}
 
 	var result wait.Result
@@ -115,17 +115,17 @@ func (p *pacing) await(ctx context.Context, token string, r *wait.Request) (t tu
 
 	banned := slices.ContainsFunc(r.Candidates, func(c wait.Candidate) bool { return c.Banned && c.Proxy == result.Proxy })
 
-	return turn{proxy: result.Proxy, banned: banned, outcast: result.Outcast, own: t.own, id: result.ID, token: token, host: r.Host}, result.Due
+	return grantedTurn{proxy: result.Proxy, banned: banned, outcast: result.Outcast, own: t.own, id: result.ID, token: token, host: r.Host}, result.Due
 }
 
 // observe ends a turn, and returns what follows from its attempt.
-func (p *pacing) observe(ctx context.Context, t turn, attempt classify.Attempt) wait.Verdict {
+func (p *pacing) observe(ctx context.Context, t grantedTurn, attempt classify.Attempt) wait.Reply {
 	if t.own.Valid() {
 		return t.own.Observe(attempt)
 	}
 
 	if t.id == "" { // the request was sent out of turn
-		return wait.Verdict{}
+		return wait.Reply{}
 	}
 
 	v, err := p.broker.ObserveSharedTurn(ctx, t.token, wait.Observation{ID: t.id, Attempt: attempt})
@@ -144,7 +144,7 @@ func (p *pacing) observe(ctx context.Context, t turn, attempt classify.Attempt) 
 }
 
 // end is like observe for a caller that needs no verdict. t may be none.
-func (p *pacing) end(ctx context.Context, t turn, attempt classify.Attempt) {
+func (p *pacing) end(ctx context.Context, t grantedTurn, attempt classify.Attempt) {
 	switch {
 	case t.own.Valid():
 		t.own.Observe(attempt)
@@ -153,7 +153,7 @@ func (p *pacing) end(ctx context.Context, t turn, attempt classify.Attempt) {
 	}
 }
 
-func (p *pacing) cancel(ctx context.Context, t turn) { p.end(ctx, t, classify.Attempt{}) }
+func (p *pacing) cancel(ctx context.Context, t grantedTurn) { p.end(ctx, t, classify.Attempt{}) }
 
 // share hands a host over to the API's pacer if other gateways crawl too, and repeats the refusal that has shown its limit.
 func (p *pacing) share(ctx context.Context, token string, r *wait.Request, attempt classify.Attempt) {
@@ -183,6 +183,6 @@ func (p *pacing) publish(ctx context.Context) {
 		case <-ticker.C:
 		}
 
-		p.broker.PublishFindings(ctx, slices.DeleteFunc(p.own.Findings(), func(f wait.Finding) bool { return p.isShared(f.Host) }))
+		p.broker.PublishFindings(ctx, slices.DeleteFunc(p.own.Findings(), func(f wait.HostFinding) bool { return p.isShared(f.Host) }))
 	}
 }

@@ -71,7 +71,7 @@ func (x *exchange) judgeRefusal(ctx context.Context, r *response, o classify.Out
 	}
 
 	x.pacing.end(ctx, r.turn, classify.Attempt{Evidence: classify.Evidence{Closed: o}})
-	r.turn = turn{}
+	r.turn = grantedTurn{}
 	r.result = traffic.HTTPError
 
 	if d.Reason == hold.Closed || noRetry {
@@ -187,7 +187,7 @@ func (x *exchange) observe(ctx context.Context, r *response, attempt classify.At
 	}
 
 	t := r.turn
-	r.turn = turn{}
+	r.turn = grantedTurn{}
 	v := x.pacing.observe(ctx, t, attempt)
 	x.inquiry = v.Inquiry
 

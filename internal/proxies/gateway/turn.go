@@ -30,7 +30,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 
 	for round := 0; ; round++ {
 		var (
-			t         turn
+			t         grantedTurn
 			outOfTurn bool
 		)
 
@@ -80,7 +80,7 @@ func (f *failover) acquire(ctx context.Context, r slots.Request) (attempt, error
 }
 
 // explains reports whether the broker's error may concern only the proxy of the turn.
-func (t turn) explains(err error) bool {
+func (t grantedTurn) explains(err error) bool {
 	return t.proxy != "" && (t.banned || errors.Is(err, slots.ErrNoOther))
 }
 
@@ -98,7 +98,7 @@ func (f *failover) pauseRound(ctx context.Context, round int, waited time.Durati
 }
 
 // slotFor gets a slot on the proxy of t, or else on any. A session always gets its own.
-func (f *failover) slotFor(ctx context.Context, r slots.Request, t turn) (slots.Use, error) {
+func (f *failover) slotFor(ctx context.Context, r slots.Request, t grantedTurn) (slots.Use, error) {
 	r.MaxWait = f.maxWait()
 
 	if t.proxy != "" && r.Session == "" {
@@ -124,7 +124,7 @@ func (f *failover) turnRequest(r slots.Request) *wait.Request {
 }
 
 // awaitTurn waits for a turn. It returns none if the request has no candidate, so that the broker must find one.
-func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.Slot) (turn, error) {
+func (f *failover) awaitTurn(ctx context.Context, r slots.Request, last *slots.Slot) (grantedTurn, error) {
 	f.metrics.waiting.Add(1)
 	defer f.metrics.waiting.Add(-1)
 
@@ -218,7 +218,7 @@ func (f *failover) rest(ctx context.Context, d time.Duration) bool {
 // endTurn ends the turn of an attempt that was not refused.
 func (x *exchange) endTurn(ctx context.Context, r *response) {
 	t := r.turn
-	r.turn = turn{}
+	r.turn = grantedTurn{}
 
 	x.pacing.end(ctx, t, classify.Attempt{Outcome: r.served, Inquiry: x.inquiry})
 }

@@ -181,8 +181,8 @@ func TestALearnedLimitOfEachAddressGrowsAPool(t *testing.T) {
 				p := s.autoscale(crawl.PoolAutoscale{Max: 20, WakeTo: 2})
 				s.get(anyProxy, "")
 
-				finding := wait.Finding{Host: "shop.example", Pool: wait.Pool{Namespace: "ns", Name: "test"}, Finding: classify.Finding{Scope: scope, PerMinute: 30}}
-				body := must(json.Marshal(wait.Findings{Findings: []wait.Finding{finding}}))
+				finding := wait.HostFinding{Host: "shop.example", Pool: wait.Pool{Namespace: "ns", Name: "test"}, Finding: classify.Finding{Scope: scope, PerMinute: 30}}
+				body := must(json.Marshal(wait.Findings{Findings: []wait.HostFinding{finding}}))
 				r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, reservation.PathFindings, bytes.NewReader(body))
 				r.Header = http.Header{"Authorization": {"Bearer crawler-token"}, "Content-Type": {"application/json"}}
 				response := httptest.NewRecorder()

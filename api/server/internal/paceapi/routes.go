@@ -48,13 +48,13 @@ type Routes struct {
 }
 
 type openTurn struct {
-	wait.Turn
+	wait.ProxyTurn
 
 	abandon *time.Timer
 }
 
 type finding struct {
-	wait.Finding
+	wait.HostFinding
 
 	at time.Time
 }
@@ -95,7 +95,7 @@ func (s *Routes) Wait(w http.ResponseWriter, r *http.Request, _ *lease.Engine) e
 }
 
 // open returns the ID of a turn. It is random, so only the turn's holder can end it.
-func (s *Routes) open(turn wait.Turn) string {
+func (s *Routes) open(turn wait.ProxyTurn) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -115,7 +115,7 @@ func (s *Routes) open(turn wait.Turn) string {
 	return id
 }
 
-func (s *Routes) close(id string) wait.Turn {
+func (s *Routes) close(id string) wait.ProxyTurn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -125,7 +125,7 @@ func (s *Routes) close(id string) wait.Turn {
 		delete(s.turns, id)
 	}
 
-	return t.Turn
+	return t.ProxyTurn
 }
 
 // Observe serves reservation.PathPaceObserve.
@@ -136,7 +136,7 @@ func (s *Routes) Observe(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return err
 	}
 
-	verdict := wait.Verdict{Verdict: classify.Verdict{Action: classify.Retry, Inquiry: o.Inquiry}, Limited: true}
+	verdict := wait.Reply{Verdict: classify.Verdict{Action: classify.Retry, Inquiry: o.Inquiry}, Limited: true}
 	o.Wait = min(o.Wait, maxWait)
 
 	if turn := s.close(o.ID); turn.Valid() {
@@ -169,7 +169,7 @@ func (s *Routes) Publish(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 // store records findings, and makes direct leases follow those that concern a whole site.
-func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.Finding) {
+func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.HostFinding) {
 	var sync reservation.Sync
 
 	for _, f := range findings {
@@ -195,7 +195,7 @@ func (s *Routes) store(r *http.Request, e *lease.Engine, findings []wait.Finding
 }
 
 // record stores f, unless it merely repeats what has just been stored.
-func (s *Routes) record(f wait.Finding) (stored bool) {
+func (s *Routes) record(f wait.HostFinding) (stored bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -278,7 +278,7 @@ func check(r *http.Request, host string, pool wait.Pool) error {
 	return cmp.Or(httpapi.CheckName("namespace", pool.Namespace), httpapi.CheckName("pool", pool.Name))
 }
 
-func checkRanges(f wait.Finding) error {
+func checkRanges(f wait.HostFinding) error {
 	knownScope := f.Scope == "" || f.Scope == classify.ScopeAddress || f.Scope == classify.ScopeSite
 	negative := f.PerMinute < 0 || f.Next < 0 || min(f.Concurrent, f.Refusals, f.Status, f.Pages) < 0
 

@@ -101,14 +101,14 @@ func (b *Broker) AwaitSharedTurn(ctx context.Context, token string, r wait.Reque
 	return callPacer[wait.Result](ctx, b, token, reservation.PathPaceWait, r)
 }
 
-// ObserveSharedTurn is wait.Turn.Observe at the API.
-func (b *Broker) ObserveSharedTurn(ctx context.Context, token string, o wait.Observation) (wait.Verdict, error) {
-	return callPacer[wait.Verdict](ctx, b, token, reservation.PathPaceObserve, o)
+// ObserveSharedTurn is wait.ProxyTurn.Observe at the API.
+func (b *Broker) ObserveSharedTurn(ctx context.Context, token string, o wait.Observation) (wait.Reply, error) {
+	return callPacer[wait.Reply](ctx, b, token, reservation.PathPaceObserve, o)
 }
 
 // PublishFindings sends findings to the API, each with a token that covers its namespace.
-func (b *Broker) PublishFindings(ctx context.Context, findings []wait.Finding) {
-	byToken := map[string][]wait.Finding{}
+func (b *Broker) PublishFindings(ctx context.Context, findings []wait.HostFinding) {
+	byToken := map[string][]wait.HostFinding{}
 
 	b.mu.Lock()
 	for _, f := range findings {

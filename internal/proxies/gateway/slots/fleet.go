@@ -83,7 +83,7 @@ type proxy struct {
 	failing  bool
 	delivery delivery
 	// capacity bounds the connections once the vendor has refused one too many. capacityUsed is the time of the latest.
-	capacity     pace.Limit
+	capacity     pace.LearnedLimit
 	capacityUsed time.Time
 	// capacityHost, if set, is the only host that the capacity applies to.
 	capacityHost string

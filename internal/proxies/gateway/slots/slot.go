@@ -66,7 +66,7 @@ type Slot struct {
 	// fromShare is false if the API counted the slot's only request against its host's limits. site is set while the
 	// slot carries a request to a limited host.
 	fromShare bool
-	site      *shares.Site
+	site      *shares.Account
 	// hold is set while the slot carries a tunnel.
 	hold   *Hold
 	bytes  *atomic.Int64

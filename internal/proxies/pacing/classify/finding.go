@@ -31,8 +31,8 @@ type Finding struct {
 	Pages    int `json:"pages,omitempty"`
 }
 
-// finding is a Finding with the times at which it was last true.
-type finding struct {
+// datedFinding is a Finding with the times at which it was last true.
+type datedFinding struct {
 	Finding
 
 	bound, refused time.Time
@@ -56,7 +56,7 @@ func (s *Site) Finding(now time.Time) (f Finding, ok bool) {
 
 // recordBinding records the limit that a turn was held to, if any.
 func (s *Site) recordBinding(t Ticket) {
-	record := func(scope string, c *pace.Controller, turn pace.Turn) {
+	record := func(scope string, c *pace.Controller, turn pace.LaneTurn) {
 		if perMinute, concurrent := c.Binding(turn); perMinute > 0 || concurrent > 0 {
 			s.finding.Scope = scope
 			s.finding.PerMinute = perMinute

@@ -66,7 +66,7 @@ type Site struct {
 
 	history [kinds]history
 	chance  chance
-	finding finding
+	finding datedFinding
 }
 
 // Address is what a Site has shown to one proxy. The zero value is ready for use.
@@ -81,7 +81,7 @@ type Address struct {
 type Ticket struct {
 	site       *Site
 	address    *Address
-	own, whole pace.Turn
+	own, whole pace.LaneTurn
 }
 
 // Next returns the time of the next turn on an address. A request that ends can bring it forward.

@@ -64,7 +64,7 @@ type Decision struct {
 }
 
 // Decide returns the current decision for a request that has been refused.
-func (s *Site) Decide(r *Request, now time.Time) Decision {
+func (s *Memory) Decide(r *ClientRequest, now time.Time) Decision {
 	o := r.Refusal
 	forbidden := s.forbidden.Peek(closure{r.Directory, o.Status})
 	closed := s.isClosed(r, o.Outcome)
@@ -93,7 +93,7 @@ func (s *Site) Decide(r *Request, now time.Time) Decision {
 }
 
 // isClosed reports whether the refusal o seems due to r's directory.
-func (s *Site) isClosed(r *Request, o classify.Outcome) bool {
+func (s *Memory) isClosed(r *ClientRequest, o classify.Outcome) bool {
 	if !s.Works() || s.ServesDirectory(r) || o.Explicit() {
 		return false
 	}
@@ -105,7 +105,7 @@ func (s *Site) isClosed(r *Request, o classify.Outcome) bool {
 }
 
 // isPersonal reports whether the client may be able to cure r's refusal with another key, login or cookie.
-func (s *Site) isPersonal(r *Request) bool {
+func (s *Memory) isPersonal(r *ClientRequest) bool {
 	switch o := r.Refusal; {
 	case o.Rule: // the user has said that this concerns the address
 		return false
@@ -119,7 +119,7 @@ func (s *Site) isPersonal(r *Request) bool {
 }
 
 // decidePersonal lets the client see one refusal before any request is held for it.
-func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
+func (s *Memory) decidePersonal(r *ClientRequest, now time.Time) Decision {
 	k := s.longestStreak(r)
 	unpaid := !r.Reads && !s.ServesDirectory(r)
 
@@ -141,7 +141,7 @@ func (s *Site) decidePersonal(r *Request, now time.Time) Decision {
 }
 
 // decideByStatus decides for a refusal that no control can explain.
-func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
+func (s *Memory) decideByStatus(r *ClientRequest, now time.Time) Decision {
 	o := r.Refusal
 	k := s.longestStreak(r)
 	block := s.isBlocked(r)
@@ -174,7 +174,7 @@ func (s *Site) decideByStatus(r *Request, now time.Time) Decision {
 }
 
 // isBlocked reports whether several pages in a row are refused, in a directory or at a site that has been served.
-func (s *Site) isBlocked(r *Request) bool {
+func (s *Memory) isBlocked(r *ClientRequest) bool {
 	directory := s.longestStreak(r).pages >= blockFrom && s.ServesDirectory(r)
 	site := s.streaksOf(r)[0].pages >= blockFrom && s.Works() && !s.isBypassed(r)
 
@@ -182,13 +182,13 @@ func (s *Site) isBlocked(r *Request) bool {
 }
 
 // isBypassed reports whether the site has refused several pages in r's directory and served none, while it served others.
-func (s *Site) isBypassed(r *Request) bool {
+func (s *Memory) isBypassed(r *ClientRequest) bool {
 	streaks := s.streaksOf(r)
 
 	return !s.ServesDirectory(r) && streaks[1].pages > 1 && streaks[0].served.After(streaks[1].first)
 }
 
-func (s *Site) longestStreak(r *Request) *streak {
+func (s *Memory) longestStreak(r *ClientRequest) *streak {
 	streaks := s.streaksOf(r)
 	if streaks[1].pages > streaks[0].pages {
 		return streaks[1]
@@ -198,7 +198,7 @@ func (s *Site) longestStreak(r *Request) *streak {
 }
 
 // longestWait returns for how long refusals like r's may go on until waiting counts as futile.
-func (s *Site) longestWait(r *Request, mayBePermanent bool) time.Duration {
+func (s *Memory) longestWait(r *ClientRequest, mayBePermanent bool) time.Duration {
 	if mayBePermanent && s.passedStatus != r.Refusal.Status {
 		return longestBlock
 	}
@@ -211,20 +211,20 @@ func (k *streak) outlasts(d time.Duration, now time.Time) bool {
 }
 
 // AwaitsRenewal reports whether the client changes its key at a refusal, and r has a key that is being refused.
-func (s *Site) AwaitsRenewal(r *Request) bool {
+func (s *Memory) AwaitsRenewal(r *ClientRequest) bool {
 	return s.renews != 0 && r.Key != 0 && !s.streaksOf(r)[0].delivered.IsZero()
 }
 
 // IsUntested reports whether the site has not recently refused a request with r's credentials in r's directory.
-func (s *Site) IsUntested(r *Request, now time.Time) bool {
-	k := s.streaks.Peek(subject{r.Key, r.Directory})
+func (s *Memory) IsUntested(r *ClientRequest, now time.Time) bool {
+	k := s.streaks.Peek(streakKey{r.Key, r.Directory})
 
 	return k == nil || now.Sub(k.latest) > forgetAfter || k.cookie != r.Cookie
 }
 
 // FirstAttemptBy returns the age at which a request is sent despite a pause, if it may wait for maxWait. A pause that may be
 // due to forbidden pages must not cost the client another page.
-func (s *Site) FirstAttemptBy(maxWait time.Duration) time.Duration {
+func (s *Memory) FirstAttemptBy(maxWait time.Duration) time.Duration {
 	if s.unexplained {
 		return maxWait * 3 / 4
 	}
@@ -233,7 +233,7 @@ func (s *Site) FirstAttemptBy(maxWait time.Duration) time.Duration {
 }
 
 // IsOver reports whether r has had all the attempts and the time that d allows.
-func (d Decision) IsOver(r *Request, now time.Time) bool {
+func (d Decision) IsOver(r *ClientRequest, now time.Time) bool {
 	attempts := leastAttempts
 
 	switch {
@@ -251,8 +251,8 @@ func (d Decision) IsOver(r *Request, now time.Time) bool {
 }
 
 // RefusedFor returns for how long the site has refused every request with r's key.
-func (s *Site) RefusedFor(r *Request, now time.Time) time.Duration {
-	if k := s.streaks.Peek(subject{key: r.Key}); k != nil && k.pages > 0 {
+func (s *Memory) RefusedFor(r *ClientRequest, now time.Time) time.Duration {
+	if k := s.streaks.Peek(streakKey{key: r.Key}); k != nil && k.pages > 0 {
 		return now.Sub(k.first)
 	}
 

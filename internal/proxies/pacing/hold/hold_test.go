@@ -19,39 +19,39 @@ func TestDecide(t *testing.T) {
 	)
 
 	for name, tt := range map[string]struct {
-		request Request
+		request ClientRequest
 		refusal Refusal
 		// earlier is how many pages were refused and delivered before, one in each second.
 		earlier int
 		want    Decision
 	}{
-		"with a control":               {Request{Comparable: true}, forbidden, 0, Decision{Unbounded, Testable}},
-		"a banned address":             {Request{Key: 1}, Refusal{Outcome: forbidden.Outcome, Banned: true}, 0, Decision{Unbounded, Address}},
-		"a lone page":                  {Request{}, forbidden, 0, Decision{Prompt, Unexplained}},
-		"five pages":                   {Request{}, forbidden, 4, Decision{Unbounded, Block}},
-		"five in a new directory":      {Request{Directory: 1}, forbidden, 4, Decision{4 * Prompt, Block}},
-		"a block without end":          {Request{}, forbidden, 610, Decision{Prompt, Lasting}},
-		"a long block":                 {Request{}, forbidden, 80, Decision{Unbounded, Block}},
-		"the same, in a new directory": {Request{Directory: 1}, forbidden, 80, Decision{Prompt, Lasting}},
-		"a challenge":                  {Request{Comparable: true}, challenge, 0, Decision{Prompt, Unseen}},
-		"a login":                      {Request{Cookie: 1}, forbidden, 0, Decision{Prompt, Unseen}},
-		"a visitor's cookie":           {Request{Cookie: 1}, tooMany, 0, Decision{Unbounded, Temporary}},
-		"a cookie that stays in use":   {Request{Cookie: 1}, forbidden, 80, Decision{Unbounded, Block}},
-		"a key":                        {Request{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, Unseen}},
-		"a key that stays in use":      {Request{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, Temporary}},
-		"a key that stays refused":     {Request{Key: 1, Reads: true}, tooMany, 80, Decision{0, Lasting}},
-		"a second POST":                {Request{Key: 1, Directory: 1}, tooMany, 1, Decision{0, Unpaid}},
-		"a POST that was served":       {Request{Key: 1}, tooMany, 1, Decision{Unbounded, Temporary}},
-		"Retry-After":                  {Request{Key: 1}, announced, 0, Decision{Unbounded, Announced}},
-		"a second image":               {Request{Directory: 1, Comparable: true}, forbidden, 1, Decision{0, ProbablyClosed}},
-		"a sixth image":                {Request{Directory: 1, Comparable: true}, forbidden, 5, Decision{0, Closed}},
+		"with a control":               {ClientRequest{Comparable: true}, forbidden, 0, Decision{Unbounded, Testable}},
+		"a banned address":             {ClientRequest{Key: 1}, Refusal{Outcome: forbidden.Outcome, Banned: true}, 0, Decision{Unbounded, Address}},
+		"a lone page":                  {ClientRequest{}, forbidden, 0, Decision{Prompt, Unexplained}},
+		"five pages":                   {ClientRequest{}, forbidden, 4, Decision{Unbounded, Block}},
+		"five in a new directory":      {ClientRequest{Directory: 1}, forbidden, 4, Decision{4 * Prompt, Block}},
+		"a block without end":          {ClientRequest{}, forbidden, 610, Decision{Prompt, Lasting}},
+		"a long block":                 {ClientRequest{}, forbidden, 80, Decision{Unbounded, Block}},
+		"the same, in a new directory": {ClientRequest{Directory: 1}, forbidden, 80, Decision{Prompt, Lasting}},
+		"a challenge":                  {ClientRequest{Comparable: true}, challenge, 0, Decision{Prompt, Unseen}},
+		"a login":                      {ClientRequest{Cookie: 1}, forbidden, 0, Decision{Prompt, Unseen}},
+		"a visitor's cookie":           {ClientRequest{Cookie: 1}, tooMany, 0, Decision{Unbounded, Temporary}},
+		"a cookie that stays in use":   {ClientRequest{Cookie: 1}, forbidden, 80, Decision{Unbounded, Block}},
+		"a key":                        {ClientRequest{Key: 1, Reads: true}, tooMany, 0, Decision{Prompt, Unseen}},
+		"a key that stays in use":      {ClientRequest{Key: 1, Reads: true}, tooMany, 1, Decision{Unbounded, Temporary}},
+		"a key that stays refused":     {ClientRequest{Key: 1, Reads: true}, tooMany, 80, Decision{0, Lasting}},
+		"a second POST":                {ClientRequest{Key: 1, Directory: 1}, tooMany, 1, Decision{0, Unpaid}},
+		"a POST that was served":       {ClientRequest{Key: 1}, tooMany, 1, Decision{Unbounded, Temporary}},
+		"Retry-After":                  {ClientRequest{Key: 1}, announced, 0, Decision{Unbounded, Announced}},
+		"a second image":               {ClientRequest{Directory: 1, Comparable: true}, forbidden, 1, Decision{0, ProbablyClosed}},
+		"a sixth image":                {ClientRequest{Directory: 1, Comparable: true}, forbidden, 5, Decision{0, Closed}},
 	} {
 		var (
-			s   Site
+			s   Memory
 			got Decision
 		)
 
-		s.Served(&Request{}, false, 0, start)
+		s.Served(&ClientRequest{}, false, 0, start)
 
 		for page := range tt.earlier + 1 {
 			now := start.Add(time.Duration(page+1) * time.Second)
@@ -97,12 +97,12 @@ func TestTimeoutIsLearnedOnlyFromAClientThatReturns(t *testing.T) {
 }
 
 func TestStatusOfAForbiddenPageIsNotTakenForAnOutage(t *testing.T) {
-	var s Site
+	var s Memory
 
 	for _, want := range []Decision{{Unbounded, Temporary}, {Prompt, Unexplained}} {
-		r := Request{Cookie: 1, Page: 1, FirstSent: start}
+		r := ClientRequest{Cookie: 1, Page: 1, FirstSent: start}
 
-		s.Served(&Request{}, false, 0, start)
+		s.Served(&ClientRequest{}, false, 0, start)
 		s.Refused(&r, Refusal{Outcome: classify.Outcome{Status: http.StatusServiceUnavailable}, At: start})
 
 		if got := s.Decide(&r, start); got != want {
@@ -114,9 +114,9 @@ func TestStatusOfAForbiddenPageIsNotTakenForAnOutage(t *testing.T) {
 }
 
 func TestResponseOnItsWayDoesNotHideABlock(t *testing.T) {
-	var s Site
+	var s Memory
 
-	pages := []*Request{{Page: 1}, {Page: 2}, {Page: 3}}
+	pages := []*ClientRequest{{Page: 1}, {Page: 2}, {Page: 3}}
 	refuseAll := func(at time.Time) {
 		for _, r := range pages {
 			s.Refused(r, Refusal{Outcome: classify.Outcome{Status: http.StatusForbidden}, At: at})
@@ -124,7 +124,7 @@ func TestResponseOnItsWayDoesNotHideABlock(t *testing.T) {
 	}
 
 	refuseAll(start)
-	s.Served(&Request{}, false, 2*time.Second, start.Add(time.Second))
+	s.Served(&ClientRequest{}, false, 2*time.Second, start.Add(time.Second))
 	refuseAll(start.Add(2 * time.Second))
 
 	if got, want := s.Decide(pages[0], start.Add(2*time.Second)), (Decision{Unbounded, Block}); got != want {

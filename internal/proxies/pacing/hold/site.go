@@ -1,7 +1,7 @@
 // Package hold decides how long the gateway may withhold a refusal from its client. It has no I/O, no lock and no clock.
 //
 // A refusal is the site's answer, and some can be resolved only by the client: it signs in again, or changes its key. A
-// request is therefore held only with a reason to expect that waiting cures it (Site.Decide), and only while its client
+// request is therefore held only with a reason to expect that waiting cures it (Memory.Decide), and only while its client
 // is still there (Client).
 package hold
 
@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// maxStreaks bounds the keys and directories that a Site follows.
+	// maxStreaks bounds the keys and directories that a Memory follows.
 	maxStreaks = 64
 	// renewWithin is how soon a client must repeat a refused page for that to count as its reaction.
 	renewWithin = 10 * time.Second
@@ -23,8 +23,8 @@ const (
 	forgetAfter = 5 * time.Minute
 )
 
-// Request describes a client's request. The numbers are hashes, and 0 is none.
-type Request struct {
+// ClientRequest describes a client's request. The numbers are hashes, and 0 is none.
+type ClientRequest struct {
 	Key, Cookie, Page uint32
 	// Directory is the first level of the path.
 	Directory uint32
@@ -55,8 +55,8 @@ type Refusal struct {
 	Rotating bool
 }
 
-// Site is what one host has shown to one token. The zero value is ready for use.
-type Site struct {
+// Memory is what one host has shown to one token. The zero value is ready for use.
+type Memory struct {
 	// directories is a Bloom filter of those in which a page was served.
 	directories [4]uint64
 	// setsCookies is true if the latest response that was served has set one.
@@ -65,7 +65,7 @@ type Site struct {
 	Latency time.Duration
 
 	// streaks stays empty until the first refusal.
-	streaks recent.Map[subject, *streak]
+	streaks recent.Map[streakKey, *streak]
 	// forbidden counts the pages that were found to be refused for their own sake.
 	forbidden recent.Map[closure, int]
 	// forbids is the status of the latest.
@@ -77,7 +77,7 @@ type Site struct {
 	curedStatus int
 	// delivered is the latest request that got its refusal. The client has cured refusals with the status `renews`
 	// by changing its credential.
-	delivered *Request
+	delivered *ClientRequest
 	renews    int
 	// doubted is true while that request's page may yet prove forbidden.
 	doubted bool
@@ -85,8 +85,8 @@ type Site struct {
 	unexplained bool
 }
 
-// subject is the requests with one key, either in one directory or in all.
-type subject struct{ key, directory uint32 }
+// streakKey identifies a subject: the requests with one key, either in one directory or in all.
+type streakKey struct{ key, directory uint32 }
 
 type closure struct {
 	directory uint32
@@ -107,7 +107,7 @@ type streak struct {
 }
 
 // Served records a response that is not a refusal.
-func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.Time) {
+func (s *Memory) Served(r *ClientRequest, setsCookie bool, took time.Duration, now time.Time) {
 	s.setsCookies = setsCookie
 	s.Latency = max(took, s.Latency-s.Latency/32)
 	s.directories[r.Directory/64%4] |= 1 << (r.Directory % 64)
@@ -143,7 +143,7 @@ func (s *Site) Served(r *Request, setsCookie bool, took time.Duration, now time.
 }
 
 // Refused adds a refusal to r and to the site. It reports whether a like request was served since r's previous one.
-func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
+func (s *Memory) Refused(r *ClientRequest, refusal Refusal) (overtaken bool) {
 	s.streaks.Limit = maxStreaks
 	s.forbidden.Limit = maxStreaks
 	streaks := s.streaksOf(r)
@@ -178,7 +178,7 @@ func (s *Site) Refused(r *Request, refusal Refusal) (overtaken bool) {
 }
 
 // Delivers records that r's client is about to get its refusal, so that other requests wait for its reaction.
-func (s *Site) Delivers(r *Request, now time.Time) {
+func (s *Memory) Delivers(r *ClientRequest, now time.Time) {
 	for _, k := range s.streaksOf(r) {
 		if k.delivered.IsZero() {
 			k.delivered = now
@@ -187,7 +187,7 @@ func (s *Site) Delivers(r *Request, now time.Time) {
 }
 
 // Delivered records that the client gets r's refusal. forbidden is true if that seems to concern the page.
-func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
+func (s *Memory) Delivered(r ClientRequest, forbidden bool, now time.Time) {
 	r.Refusal.At = now
 	s.delivered = &r
 
@@ -201,7 +201,7 @@ func (s *Site) Delivered(r Request, forbidden bool, now time.Time) {
 }
 
 // Arrived records that the client has sent r at the given time.
-func (s *Site) Arrived(r *Request, at time.Time) {
+func (s *Memory) Arrived(r *ClientRequest, at time.Time) {
 	if s.delivered == nil {
 		return
 	}
@@ -211,27 +211,27 @@ func (s *Site) Arrived(r *Request, at time.Time) {
 	}
 }
 
-func (s *Site) countForbidden() {
+func (s *Memory) countForbidden() {
 	key := closure{s.delivered.Directory, s.delivered.Refusal.Status}
 	s.forbidden.Set(key, s.forbidden.Peek(key)+1)
 	s.forbids = key.status
 }
 
 // Works reports whether the site has served any request.
-func (s *Site) Works() bool { return s.directories != [4]uint64{} }
+func (s *Memory) Works() bool { return s.directories != [4]uint64{} }
 
 // ServesDirectory reports whether the site has served a page in r's top directory. It rarely errs, and only towards true.
-func (s *Site) ServesDirectory(r *Request) bool {
+func (s *Memory) ServesDirectory(r *ClientRequest) bool {
 	return s.directories[r.Directory/64%4]&(1<<(r.Directory%64)) != 0
 }
 
-func (s *Site) repeatsDelivered(r *Request) bool {
+func (s *Memory) repeatsDelivered(r *ClientRequest) bool {
 	return s.delivered != nil && s.delivered.Page == r.Page && r.FirstSent.Sub(s.delivered.Refusal.At) < renewWithin
 }
 
 // streaksOf returns the streaks of r's key on the whole site, and in r's top directory.
-func (s *Site) streaksOf(r *Request) (streaks [2]*streak) {
-	for i, of := range []subject{{key: r.Key}, {r.Key, r.Directory}} {
+func (s *Memory) streaksOf(r *ClientRequest) (streaks [2]*streak) {
+	for i, of := range []streakKey{{key: r.Key}, {r.Key, r.Directory}} {
 		streaks[i], _ = s.streaks.Get(of)
 		if streaks[i] == nil {
 			streaks[i] = &streak{}
@@ -243,7 +243,7 @@ func (s *Site) streaksOf(r *Request) (streaks [2]*streak) {
 }
 
 // add records a refusal of r, which does not include it yet.
-func (k *streak) add(r *Request, at time.Time) {
+func (k *streak) add(r *ClientRequest, at time.Time) {
 	if k.pages == 0 || at.Sub(k.latest) > forgetAfter {
 		*k = streak{served: k.served, first: at}
 	}
@@ -260,4 +260,4 @@ func (k *streak) add(r *Request, at time.Time) {
 	k.cookie = r.Cookie
 }
 
-func (r *Request) credential() [2]uint32 { return [2]uint32{r.Key, r.Cookie} }
+func (r *ClientRequest) credential() [2]uint32 { return [2]uint32{r.Key, r.Cookie} }

@@ -3,7 +3,7 @@
 // A Lane is a stream of requests. A refusal pauses it, and single probes follow at growing intervals until one is
 // served. The time between the ends of two pauses is a run, and what the site served in a run is a measurement: the lane
 // had no allowance at either end, whatever the kind of limiter. A Controller turns the measurements of its lanes into a
-// Limit, and spaces each lane's turns by it.
+// LearnedLimit, and spaces each lane's turns by it.
 //
 // One pause thus measures nothing, and an outage leaves the rate as it was. Package classify decides which refusals
 // belong to which controller.
@@ -28,7 +28,7 @@ const (
 
 // Controller learns one limit of a site from the refusals of its lanes. The zero value has no limit.
 type Controller struct {
-	rate, concurrency Limit
+	rate, concurrency LearnedLimit
 	// byCount is true if the site blocks after a number of requests, whatever their rate. Spacing them only costs time.
 	byCount bool
 	// took is a moving average of the responses' durations.
@@ -84,9 +84,9 @@ func (c *Controller) widthOf(l *Lane, now time.Time) int {
 }
 
 // Take starts a request of the lane. The caller must end it with Lane.End.
-func (c *Controller) Take(l *Lane, now time.Time) Turn {
+func (c *Controller) Take(l *Lane, now time.Time) LaneTurn {
 	interval := c.interval()
-	t := Turn{Sent: now, beside: l.pending, paced: c.rate.Active() && now.Sub(l.next) < interval/2}
+	t := LaneTurn{Sent: now, beside: l.pending, paced: c.rate.Active() && now.Sub(l.next) < interval/2}
 
 	// A limit grows only while it holds requests back, because only then does the site's silence say anything.
 	used := min(now.Sub(c.taken), max(2*interval, longPause))
@@ -114,7 +114,7 @@ func (c *Controller) Take(l *Lane, now time.Time) Turn {
 
 // Refused pauses the lane, or extends its pause. The caller must have ended the request. If the probes are spread over
 // several addresses, they come `spread` times as often.
-func (c *Controller) Refused(l *Lane, t Turn, spread int, now time.Time) {
+func (c *Controller) Refused(l *Lane, t LaneTurn, spread int, now time.Time) {
 	switch {
 	case l.pause == nil:
 		l.pause = &pause{first: t, rate: c.rate, accepted: l.pending}
@@ -155,7 +155,7 @@ const (
 )
 
 // Served counts a response. If its request was a probe, the lane's pause ends, and cause says what that was due to.
-func (c *Controller) Served(l *Lane, t Turn, cause Cause, now time.Time) {
+func (c *Controller) Served(l *Lane, t LaneTurn, cause Cause, now time.Time) {
 	if l.IsProbe(t) {
 		if cause != NoLimit {
 			c.learn(l, t, cause, now)
@@ -192,7 +192,7 @@ func (c *Controller) Served(l *Lane, t Turn, cause Cause, now time.Time) {
 func (c *Controller) Active() bool { return c.rate.Active() || c.concurrency.Active() }
 
 // Expects reports whether t went beyond a confirmed limit, so that a single refusal is no coincidence.
-func (c *Controller) Expects(t Turn) bool {
+func (c *Controller) Expects(t LaneTurn) bool {
 	tooFast := t.paced && c.rate.probing() && c.rate.confirmed()
 	tooMany := c.concurrency.confirmed() && float64(t.beside) >= c.concurrency.ceiling
 
@@ -200,13 +200,13 @@ func (c *Controller) Expects(t Turn) bool {
 }
 
 // Exceeds reports whether t went beyond what the site is known to accept.
-func (c *Controller) Exceeds(t Turn) bool {
+func (c *Controller) Exceeds(t LaneTurn) bool {
 	return t.paced && c.rate.probing() || c.concurrency.Active() && float64(t.beside) >= c.concurrency.ceiling
 }
 
 // Binding returns the limit that t was held to: a rate per minute, or else a number of concurrent requests. Both are 0
 // if it was held to neither.
-func (c *Controller) Binding(t Turn) (perMinute float64, concurrent int) {
+func (c *Controller) Binding(t LaneTurn) (perMinute float64, concurrent int) {
 	switch {
 	case !c.concurrency.Admits(t.beside + 1):
 		return 0, int(c.concurrency.Value())
@@ -219,7 +219,7 @@ func (c *Controller) Binding(t Turn) (perMinute float64, concurrent int) {
 
 // Doubt makes the limits grow sooner, because some of the refusals that set them were chance.
 func (c *Controller) Doubt() {
-	for _, l := range []*Limit{&c.rate, &c.concurrency} {
+	for _, l := range []*LearnedLimit{&c.rate, &c.concurrency} {
 		l.plateau = max(l.plateau/8, minPlateau)
 		l.age = min(l.age, l.plateau)
 	}

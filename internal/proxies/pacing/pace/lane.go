@@ -52,8 +52,8 @@ type Lane struct {
 // pause is the back-off of a lane. It lasts from a refusal until a later request is served.
 type pause struct {
 	// first is the first request that was refused, and rate the controller's limit at that time.
-	first Turn
-	rate  Limit
+	first LaneTurn
+	rate  LearnedLimit
 	// accepted is how many of the requests in progress beside the first were not refused.
 	accepted int
 	// refused is when the latest refusal arrived. until is the time of the next probe, and probes counts the refused ones.
@@ -63,8 +63,8 @@ type pause struct {
 	took time.Duration
 }
 
-// Turn is one request's place in a lane.
-type Turn struct {
+// LaneTurn is one request's place in a lane.
+type LaneTurn struct {
 	Sent time.Time
 	// beside counts the other requests in progress. paced is true if the request was sent as early as the rate allowed.
 	beside int
@@ -130,7 +130,7 @@ func (l *Lane) Probes() int {
 }
 
 // IsProbe reports whether t was taken during the lane's pause.
-func (l *Lane) IsProbe(t Turn) bool { return l.pause != nil && !t.Sent.Before(l.pause.refused) }
+func (l *Lane) IsProbe(t LaneTurn) bool { return l.pause != nil && !t.Sent.Before(l.pause.refused) }
 
 // Wake brings the next probe forward, if the lane's refusals all fell into the given period.
 func (l *Lane) Wake(from, until time.Time) {

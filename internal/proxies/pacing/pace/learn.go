@@ -7,7 +7,7 @@ import (
 )
 
 // learn applies the run of l, whose pause the probe has just ended.
-func (c *Controller) learn(l *Lane, probe Turn, cause Cause, now time.Time) {
+func (c *Controller) learn(l *Lane, probe LaneTurn, cause Cause, now time.Time) {
 	p := l.pause
 	r := run{served: l.served, took: probe.Sent.Sub(l.since), paused: probe.Sent.Sub(p.first.Sent)}
 
@@ -46,7 +46,7 @@ func (c *Controller) learn(l *Lane, probe Turn, cause Cause, now time.Time) {
 
 	switch {
 	case c.byCount:
-		c.rate = Limit{}
+		c.rate = LearnedLimit{}
 	case !mayBeOutage:
 		c.rate = nextRate(p.rate, r, blocks, l.lately(now)/60)
 	}
@@ -76,7 +76,7 @@ func (c *Controller) learnConcurrency(l *Lane) (explained bool) {
 
 // nextRate returns the limit that follows from a run, whose refusal came at the limit `refused`. lately is the
 // lane's average rate over about a minute.
-func nextRate(refused Limit, r run, blocks bool, lately float64) Limit {
+func nextRate(refused LearnedLimit, r run, blocks bool, lately float64) LearnedLimit {
 	worked := float64(r.served) / r.took.Seconds()
 
 	// Addresses that recover one by one make short runs. What the site has served lately says more than those.

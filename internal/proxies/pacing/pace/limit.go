@@ -20,9 +20,9 @@ const (
 	confirmedPlateau = 2 * minPlateau
 )
 
-// Limit is a learned bound on a rate or on concurrency. It follows the curve of CUBIC (RFC 9438): after a refusal it
+// LearnedLimit is a learned bound on a rate or on concurrency. It follows the curve of CUBIC (RFC 9438): after a refusal it
 // starts at a floor, returns quickly to a ceiling, stays there, and then goes beyond it. The zero value is no bound.
-type Limit struct {
+type LearnedLimit struct {
 	// floor is known to work, and ceiling is below what the site has refused.
 	floor, ceiling float64
 	// age is how long the limit has held requests back since the latest refusal. Idle time and outages do not count. The
@@ -31,13 +31,13 @@ type Limit struct {
 }
 
 // NewLimit returns a limit that starts at its ceiling.
-func NewLimit(ceiling float64) Limit { return Limit{}.Measured(ceiling, ceiling, 0) }
+func NewLimit(ceiling float64) LearnedLimit { return LearnedLimit{}.Measured(ceiling, ceiling, 0) }
 
 // Active reports whether there is a bound.
-func (l Limit) Active() bool { return l.ceiling > 0 }
+func (l LearnedLimit) Active() bool { return l.ceiling > 0 }
 
 // Value returns the current bound, or infinity.
-func (l Limit) Value() float64 {
+func (l LearnedLimit) Value() float64 {
 	if !l.Active() {
 		return math.Inf(1)
 	}
@@ -51,12 +51,12 @@ func (l Limit) Value() float64 {
 }
 
 // Admits reports whether a bound on concurrency allows one more request beside those in progress.
-func (l Limit) Admits(pending int) bool { return float64(pending+1) <= l.Value() }
+func (l LearnedLimit) Admits(pending int) bool { return float64(pending+1) <= l.Value() }
 
 // Aged returns the limit after it has held requests back for a further time d.
-func (l Limit) Aged(d time.Duration) Limit {
+func (l LearnedLimit) Aged(d time.Duration) LearnedLimit {
 	if !l.Active() || d > forgetAfter*l.plateau-l.age {
-		return Limit{}
+		return LearnedLimit{}
 	}
 
 	l.age += d
@@ -65,21 +65,21 @@ func (l Limit) Aged(d time.Duration) Limit {
 }
 
 // Measured returns the limit after a refusal. Its plateau lasts at least for `least`.
-func (l Limit) Measured(floor, ceiling float64, least time.Duration) Limit {
+func (l LearnedLimit) Measured(floor, ceiling float64, least time.Duration) LearnedLimit {
 	plateau := minPlateau
 	if ceiling < agreement*l.ceiling {
 		plateau = max(l.plateau, l.age*3/2)
 	}
 
-	return Limit{floor: min(floor, ceiling), ceiling: ceiling, plateau: min(max(plateau, least), maxPlateau)}
+	return LearnedLimit{floor: min(floor, ceiling), ceiling: ceiling, plateau: min(max(plateau, least), maxPlateau)}
 }
 
 // probing reports whether the limit has passed its ceiling.
-func (l Limit) probing() bool { return l.Active() && l.age >= l.plateau }
+func (l LearnedLimit) probing() bool { return l.Active() && l.age >= l.plateau }
 
 // tests reports whether a request beside those in progress would go just beyond a confirmed bound on concurrency.
-func (l Limit) tests(pending int) bool {
+func (l LearnedLimit) tests(pending int) bool {
 	return l.confirmed() && float64(pending) >= l.ceiling && l.Value() <= 2*(l.ceiling+1)
 }
 
-func (l Limit) confirmed() bool { return l.plateau > confirmedPlateau }
+func (l LearnedLimit) confirmed() bool { return l.plateau > confirmedPlateau }

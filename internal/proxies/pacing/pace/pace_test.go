@@ -20,7 +20,7 @@ func TestBackoff(t *testing.T) {
 }
 
 func TestLimitFollowsACubicCurve(t *testing.T) {
-	limit := Limit{}.Measured(2, 10, time.Minute)
+	limit := LearnedLimit{}.Measured(2, 10, time.Minute)
 
 	for age, want := range map[time.Duration]float64{
 		0:                2,
@@ -57,7 +57,7 @@ func TestRateIsLearnedFromTheRunBetweenTwoPauses(t *testing.T) {
 		)
 
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-		send := func() Turn {
+		send := func() LaneTurn {
 			defer l.End()
 
 			return c.Take(&l, now)

@@ -32,11 +32,11 @@ type Spender struct {
 	sequence, answered int
 	// renewed is when the latest response arrived, and until is when the share expires.
 	renewed, until time.Time
-	sites          map[string]*Site
+	sites          map[string]*Account
 }
 
-// Site is a gateway's use of one site's limits.
-type Site struct {
+// Account is a gateway's use of one site's limits.
+type Account struct {
 	ID    SiteID
 	Limit Limit
 	// next is the earliest time of the share's next request, at the given rate. used is the time of the latest
@@ -51,7 +51,7 @@ type Site struct {
 
 // Balance is what a gateway may spend of a site at one moment.
 type Balance struct {
-	Site *Site
+	Site *Account
 	// Usable is false if only the API can grant the site's requests.
 	Usable bool
 	// Next is the earliest time of the next request.
@@ -95,15 +95,15 @@ func (s *Spender) Balance(host string, cutOff bool, now time.Time) Balance {
 	return b
 }
 
-func (s *Spender) siteOf(host string) *Site {
+func (s *Spender) siteOf(host string) *Account {
 	limit, _ := hostname.Match(s.Limits, host)
 	name := cmp.Or(limit.Site, host)
 	site := s.sites[name]
 	if site == nil {
 		if s.sites == nil {
-			s.sites = map[string]*Site{}
+			s.sites = map[string]*Account{}
 		}
-		site = &Site{ID: IDOf(name)}
+		site = &Account{ID: IDOf(name)}
 		s.sites[name] = site
 	}
 	site.Limit = limit
@@ -160,7 +160,7 @@ func (b Balance) Spend(uid string, now time.Time) {
 
 // Begin counts a request as in progress, until End is called with the same argument. fromShare is false if the API
 // granted the request.
-func (s *Site) Begin(fromShare bool, now time.Time) {
+func (s *Account) Begin(fromShare bool, now time.Time) {
 	s.used = now
 	s.open++
 	if fromShare {
@@ -169,7 +169,7 @@ func (s *Site) Begin(fromShare bool, now time.Time) {
 }
 
 // End reverts Begin.
-func (s *Site) End(fromShare bool) {
+func (s *Account) End(fromShare bool) {
 	s.open--
 	if fromShare {
 		s.fromShare--
@@ -239,7 +239,7 @@ func (s *Spender) Renew(a Allowance, until, now time.Time) (changed bool) {
 
 // occupied returns the amount of the site's limits that the share's requests occupy. It forgets the requests that no
 // longer count.
-func (s *Site) occupied(now time.Time) Limit {
+func (s *Account) occupied(now time.Time) Limit {
 	amount := Limit{Concurrent: float64(s.fromShare)}
 	if now.Before(s.next) {
 		amount.PerMinute = s.rate
@@ -252,6 +252,6 @@ func (s *Site) occupied(now time.Time) Limit {
 }
 
 // isIdle reports whether no request has needed the site for longer than its limit could delay one.
-func (s *Site) isIdle(now time.Time) bool {
+func (s *Account) isIdle(now time.Time) bool {
 	return s.open == 0 && now.Sub(s.used) > StandbyAfter+Interval(s.Limit.PerMinute)
 }

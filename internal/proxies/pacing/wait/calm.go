@@ -15,7 +15,7 @@ const maxCalmAddresses = 128
 // are in progress to fill a lane. Most hosts of a broad crawl stay calm.
 type calm struct {
 	// open holds the turns in progress, oldest first.
-	open   []*turn
+	open   []*turnState
 	served []servedAddress
 	// The host has been in use without a break from `since` to `used`.
 	since, used time.Time
@@ -30,7 +30,7 @@ type servedAddress struct {
 // The methods below require the pacer's mutex.
 
 // takeCalm returns a turn without lanes, or nil if the host needs them.
-func (h *host) takeCalm(r *Request, c Candidate, now time.Time) *turn {
+func (h *host) takeCalm(r *Request, c Candidate, now time.Time) *turnState {
 	if h.busy != nil || len(h.open) >= classify.FirstWidth || len(h.served) >= maxCalmAddresses {
 		return nil
 	}
@@ -43,19 +43,19 @@ func (h *host) takeCalm(r *Request, c Candidate, now time.Time) *turn {
 		}
 	}
 
-	t := &turn{host: h, candidate: c, policy: r.policy(), sent: now, sections: r.Sections}
+	t := &turnState{host: h, candidate: c, policy: r.policy(), sent: now, sections: r.Sections}
 	h.open = append(h.open, t)
 
 	return t
 }
 
 // endCalm ends a turn without lanes. It returns false, and does nothing, if the outcome needs them.
-func (h *host) endCalm(t *turn, o classify.Outcome, now time.Time) bool {
+func (h *host) endCalm(t *turnState, o classify.Outcome, now time.Time) bool {
 	if h.busy != nil || o.Refused() || o.Reset > 0 {
 		return false
 	}
 
-	h.open = slices.DeleteFunc(h.open, func(other *turn) bool { return other == t })
+	h.open = slices.DeleteFunc(h.open, func(other *turnState) bool { return other == t })
 	h.used = now
 
 	if o.Status == 0 {

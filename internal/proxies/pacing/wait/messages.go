@@ -91,16 +91,16 @@ type Observation struct {
 	ID string `json:"id"`
 }
 
-// Verdict is the answer to an Observation.
-type Verdict struct {
+// Reply is the answer to an Observation.
+type Reply struct {
 	classify.Verdict
 
 	// Limited is true if the site has shown a limit, or refuses the turn's proxy.
 	Limited bool `json:"limited,omitempty"`
 }
 
-// Finding says what limits the crawl of a host through one pool.
-type Finding struct {
+// HostFinding says what limits the crawl of a host through one pool.
+type HostFinding struct {
 	Pool
 	classify.Finding
 	Subject
@@ -110,7 +110,7 @@ type Finding struct {
 
 // Findings is the message with which a gateway publishes them.
 type Findings struct {
-	Findings []Finding `json:"findings"`
+	Findings []HostFinding `json:"findings"`
 }
 
 // Legacy returns the message without the fields that an API of release 0.7.0 refuses.

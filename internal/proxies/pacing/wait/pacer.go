@@ -33,7 +33,7 @@ type Pacer struct {
 
 	mu        sync.Mutex
 	hosts     recent.Map[shares.SiteID, *host]
-	addresses recent.Map[addressKey, *address]
+	addresses recent.Map[addressKey, *proxyAddress]
 	sections  recent.Map[sectionKey, section]
 	// troubled holds the hosts that may have a finding. A crawl of many other hosts does not displace them.
 	troubled map[shares.SiteID]*host
@@ -55,7 +55,7 @@ type host struct {
 type busy struct {
 	queue
 
-	sites []*site
+	sites []*poolSite
 	// timer serves the queue at wakeAt.
 	timer  *time.Timer
 	wakeAt time.Time
@@ -65,7 +65,7 @@ type busy struct {
 	refusals *refusals
 }
 
-type site struct {
+type poolSite struct {
 	classify.Site
 
 	host  *host
@@ -77,11 +77,11 @@ type site struct {
 }
 
 type addressKey struct {
-	site           *site
+	site           *poolSite
 	proxy, address string
 }
 
-type address struct {
+type proxyAddress struct {
 	classify.Address
 	addressKey
 
@@ -90,14 +90,14 @@ type address struct {
 	banned bool
 }
 
-// Turn is the right to send one request. The zero value is none.
-type Turn struct{ *turn }
+// ProxyTurn is the right to send one request. The zero value is none.
+type ProxyTurn struct{ *turnState }
 
-type turn struct {
+type turnState struct {
 	host     *host
 	sections Sections
 	ticket   classify.Ticket
-	address  *address
+	address  *proxyAddress
 
 	// At a calm host, these stand in for the ticket and the address.
 	candidate Candidate
@@ -130,7 +130,7 @@ func (p *Pacer) Troubled(name string) bool {
 }
 
 // TryTake returns a turn on c, if that is due now. It does not use r.Candidates.
-func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
+func (p *Pacer) TryTake(r *Request, c Candidate) (_ ProxyTurn, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -138,21 +138,21 @@ func (p *Pacer) TryTake(r *Request, c Candidate) (_ Turn, ok bool) {
 	h := p.hostOf(r.Host)
 
 	if t := h.takeCalm(r, c, now); t != nil {
-		return Turn{t}, true
+		return ProxyTurn{t}, true
 	}
 
 	h.openLanes(now)
 	a := h.addressOf(h.lanesOf(r.Sections), r.policy(), c, now)
 
 	if !r.Control && a.site.Next(&a.Address, now).After(now) {
-		return Turn{}, false
+		return ProxyTurn{}, false
 	}
 
 	return a.take(r.Sections, now), true
 }
 
 // Wait waits for a turn, for at most r.Timeout and Longest. r must have a candidate. The caller must end a turn with Observe.
-func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
+func (p *Pacer) Wait(ctx context.Context, r Request) (ProxyTurn, Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -190,10 +190,10 @@ func (p *Pacer) Wait(ctx context.Context, r Request) (Turn, Result) {
 	h.remove(w)
 
 	if w.due.IsZero() {
-		return Turn{}, Result{}
+		return ProxyTurn{}, Result{}
 	}
 
-	return Turn{}, Result{Due: max(time.Until(w.due), 1)}
+	return ProxyTurn{}, Result{Due: max(time.Until(w.due), 1)}
 }
 
 // await unlocks p.mu while it waits.
@@ -234,7 +234,7 @@ func (p *Pacer) Forget(id shares.SiteID) {
 func (p *Pacer) ForgetHost(name string) { p.Forget(shares.IDOf(name)) }
 
 // Findings returns what limits the troubled hosts.
-func (p *Pacer) Findings() (all []Finding) {
+func (p *Pacer) Findings() (all []HostFinding) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -252,24 +252,24 @@ func (p *Pacer) Findings() (all []Finding) {
 }
 
 // Valid reports whether t is a turn.
-func (t Turn) Valid() bool { return t.turn != nil }
+func (t ProxyTurn) Valid() bool { return t.turnState != nil }
 
 // Observe ends the turn. An attempt without a status says nothing about the site.
-func (t Turn) Observe(attempt classify.Attempt) Verdict {
+func (t ProxyTurn) Observe(attempt classify.Attempt) Reply {
 	h := t.host
 
 	h.pacer.mu.Lock()
 	defer h.pacer.mu.Unlock()
 
 	now := time.Now()
-	if !attempt.Control && h.endCalm(t.turn, attempt.Outcome, now) {
-		return Verdict{}
+	if !attempt.Control && h.endCalm(t.turnState, attempt.Outcome, now) {
+		return Reply{}
 	}
 
 	h.openLanes(now)
 
 	a := t.address
-	v := Verdict{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
+	v := Reply{Verdict: t.ticket.Observe(attempt, now), Limited: a.site.Limited() || a.Paused() || a.site.lanes != mainLanes}
 	h.count(t, &attempt, now)
 
 	// A ban closes an address to the whole host, but a section's lanes do not know what the others were served.
@@ -294,7 +294,7 @@ func (t Turn) Observe(attempt classify.Attempt) Verdict {
 }
 
 // Findings returns what limits the host of a turn that Wait has returned.
-func (t Turn) Findings() []Finding {
+func (t ProxyTurn) Findings() []HostFinding {
 	h := t.host
 
 	h.pacer.mu.Lock()
@@ -345,7 +345,7 @@ func (h *host) place(w *waiter, in lanes, now time.Time) {
 	}
 }
 
-func (h *host) addressOf(in lanes, policy classify.Policy, c Candidate, now time.Time) *address {
+func (h *host) addressOf(in lanes, policy classify.Policy, c Candidate, now time.Time) *proxyAddress {
 	s := h.siteOf(c.Pool, in)
 	s.Policy = policy
 	s.Rotating = c.Rotating
@@ -353,7 +353,7 @@ func (h *host) addressOf(in lanes, policy classify.Policy, c Candidate, now time
 
 	a, _ := h.pacer.addresses.Get(key)
 	if a == nil {
-		a = &address{addressKey: key}
+		a = &proxyAddress{addressKey: key}
 		h.pacer.addresses.Set(key, a)
 	}
 
@@ -377,19 +377,19 @@ func (p *Pacer) markTroubled(h *host) {
 	p.troubled[h.id] = h
 }
 
-func (h *host) siteOf(pool Pool, in lanes) *site {
+func (h *host) siteOf(pool Pool, in lanes) *poolSite {
 	for _, s := range h.sites {
 		if s.pool == pool && s.lanes == in {
 			return s
 		}
 	}
 
-	s := &site{host: h, pool: pool, lanes: in}
+	s := &poolSite{host: h, pool: pool, lanes: in}
 	s.Shared = h.pacer.shared
 
 	// Trials must not displace the main lanes.
 	if len(h.sites) > maxPools {
-		oldest := max(slices.IndexFunc(h.sites, func(s *site) bool { return s.lanes != mainLanes }), 0)
+		oldest := max(slices.IndexFunc(h.sites, func(s *poolSite) bool { return s.lanes != mainLanes }), 0)
 		h.sites = slices.Delete(h.sites, oldest, oldest+1)
 	}
 
@@ -422,29 +422,29 @@ func (h *host) setTimer(next, now time.Time) {
 	}
 }
 
-func (h *host) findings(now time.Time) (all []Finding) {
+func (h *host) findings(now time.Time) (all []HostFinding) {
 	spares := slices.ContainsFunc(h.sites, h.isApart)
 
 	for _, s := range h.sites {
 		if f, ok := s.Finding(now); ok && s.subject != nil && (s.lanes == mainLanes || h.isApart(s)) {
 			s.subject.Spares = spares
-			all = append(all, Finding{Pool: s.pool, Finding: f, Subject: *s.subject, Host: h.name})
+			all = append(all, HostFinding{Pool: s.pool, Finding: f, Subject: *s.subject, Host: h.name})
 		}
 	}
 
 	return all
 }
 
-func (a *address) take(sections Sections, now time.Time) Turn {
+func (a *proxyAddress) take(sections Sections, now time.Time) ProxyTurn {
 	a.site.turns++
 	a.lastTurn = a.site.turns
 
-	return Turn{&turn{host: a.site.host, ticket: a.site.Take(&a.Address, now), address: a, sections: sections}}
+	return ProxyTurn{&turnState{host: a.site.host, ticket: a.site.Take(&a.Address, now), address: a, sections: sections}}
 }
 
 // isServedElsewhere reports whether the host has lately served the address in other lanes.
-func (a *address) isServedElsewhere(now time.Time) bool {
-	return slices.ContainsFunc(a.site.host.sites, func(s *site) bool {
+func (a *proxyAddress) isServedElsewhere(now time.Time) bool {
+	return slices.ContainsFunc(a.site.host.sites, func(s *poolSite) bool {
 		other := s.host.pacer.addresses.Peek(addressKey{s, a.proxy, a.address})
 
 		return s != a.site && other != nil && other.ServedLately(now)

@@ -46,19 +46,19 @@ type waiter struct {
 	due time.Time
 	// done is closed once the request has its turn.
 	done chan struct{}
-	turn Turn
+	turn ProxyTurn
 }
 
 // option is a candidate with its state.
 type option struct {
 	Candidate
 
-	address *address
+	address *proxyAddress
 }
 
 type group struct {
 	client, name string
-	site         *site
+	site         *poolSite
 	overflow     bool
 }
 

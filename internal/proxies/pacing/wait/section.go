@@ -91,7 +91,7 @@ func (h *host) lanesOf(sections Sections) lanes {
 }
 
 // isApart reports whether s paces a section that has passed its trial.
-func (h *host) isApart(s *site) bool {
+func (h *host) isApart(s *poolSite) bool {
 	return !h.pacer.sections.Peek(sectionKey{h.refusals, s.lanes}).apartAt.IsZero()
 }
 
@@ -128,7 +128,7 @@ func (h *host) trialFor(w *waiter, now time.Time) lanes {
 }
 
 // count applies a response to the sections of its request.
-func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
+func (h *host) count(t ProxyTurn, attempt *classify.Attempt, now time.Time) {
 	used := t.address.site.lanes
 	refused := attempt.Refused()
 	exhausted := refused || attempt.Reset > 0 && attempt.Remaining == 0
@@ -173,12 +173,12 @@ func (h *host) count(t Turn, attempt *classify.Attempt, now time.Time) {
 }
 
 // concernsAddress reports whether the attempt was refused on an address that the site has never served.
-func (t Turn) concernsAddress(attempt *classify.Attempt) bool {
+func (t ProxyTurn) concernsAddress(attempt *classify.Attempt) bool {
 	return attempt.Refused() && !attempt.Explicit() && t.address.site.IsOutcast(&t.address.Address)
 }
 
 // isCounted reports whether a refusal of the attempt enters the counts of its sections.
-func (t Turn) isCounted(attempt *classify.Attempt) bool {
+func (t ProxyTurn) isCounted(attempt *classify.Attempt) bool {
 	first := !attempt.Control && !attempt.Inquiry.Refusal.Refused()
 
 	return first && (t.address.Known() || t.address.site.lanes != mainLanes)

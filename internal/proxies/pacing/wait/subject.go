@@ -12,7 +12,7 @@ var (
 	keyDigits    = regexp.MustCompile(`^[0-9a-f]{0,4}$`)
 )
 
-// Subject is what the refusals of a Finding have in common.
+// Subject is what the refusals of a HostFinding have in common.
 type Subject struct {
 	// Path is a directory or endpoint. Key holds the first digits of a credential's hash.
 	Path string `json:"path,omitempty"`
@@ -31,7 +31,7 @@ func ShowablePath(path string) string {
 func (s *Subject) Valid() bool { return s.Path == ShowablePath(s.Path) && keyDigits.MatchString(s.Key) }
 
 // widen makes the subject of a site's refusals cover another one.
-func (s *site) widen(path string, sections Sections) {
+func (s *poolSite) widen(path string, sections Sections) {
 	var key string
 	if hash := sections[SectionKey]; hash != 0 {
 		key = fmt.Sprintf("%04x", hash>>16)
