@@ -1,0 +1,29 @@
+// Package proposals groups the packages that write to a git host: commits, pull requests and commit statuses. It has no
+// code. docs/addons/gitops.md and docs/addons/commit-statuses.md describe the feature for users.
+//
+//	edit through the HTTP API
+//	  |
+//	  v                the push is refused
+//	editor.Editor ---------------------------> a branch fairlead-NAME-SUFFIX
+//	  | push                                     |
+//	  v                 a person merges          v
+//	the GitSync's branch <-------------------- commitstatus.PullRequests
+//	  |
+//	  v
+//	activities/gitsync       updates the Addons, which then sync
+//	  |
+//	  v
+//	commitstatus.Reporter    posts each add-on's outcome on the commit
+//
+// An annotation on the GitSync stores each open proposal, and later edits add commits to its branch.
+//
+// # Elsewhere
+//
+// api/server/internal/addonapi has the routes, and internal/addons/checker describes the change in a pull request.
+//
+// Released names fix the paths of these components:
+//
+//   - internal/gitops is the contract between the API and the editor, and its package checkout reads the definitions.
+//   - activities/git fetches and pushes, and activities/gitsync applies the commits.
+//   - api/addons/definition parses a definition, and api/addoncli has the commands.
+package proposals
