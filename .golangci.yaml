@@ -106,7 +106,7 @@ linters:
             - {pkg: context, desc: "use workflow.Context"}
         activities:
           list-mode: lax
-          files: ["**/activities/**", "!$test"]
+          files: ["**/activities/**", "**/internal/addons/promotion/**", "**/internal/addons/watch/**", "!$test"]
           deny:
             - {pkg: example.com/fairlead/workflows, desc: "workflows call activities, not the reverse"}
             - {pkg: example.com/fairlead/starter, desc: "activities must not depend on the starter"}
@@ -124,7 +124,7 @@ linters:
             - {pkg: example.com/fairlead/activities/sweep, desc: "move shared code to activities/desired or activities/outcome"}
         addon-libraries:
           list-mode: lax
-          files: ["**/activities/addon/*/**", "**/activities/git/**", "!$test"]
+          files: ["**/activities/addon/*/**", "**/activities/git/**", "**/internal/addons/promotion/gate/**", "**/internal/addons/watch/**", "!$test"]
           deny:
             - {pkg: go.temporal.io, desc: "these libraries must not depend on Temporal: wrap them in an activity"}
             - {pkg: example.com/fairlead/temporal, desc: "these libraries must not depend on Temporal: wrap them in an activity"}
@@ -245,6 +245,11 @@ linters:
             - {pkg: example.com/fairlead/api/lease/desk/desktest, desc: "only tests may import this package"}
             - {pkg: example.com/fairlead/temporal/historytest, desc: "only tests may import this package"}
             - {pkg: example.com/fairlead/activities/addon/internal/sops/sopstest, desc: "only tests may import this package"}
+        test-helpers:
+          list-mode: lax
+          files: [$all, "!$test", "!**/internal/testutil/**", "!**/bench/**", "!**/historytest/**", "!**/localtest/**", "!**/providertest/**", "!**/sopstest/**"]
+          deny:
+            - {pkg: example.com/fairlead/internal/testutil, desc: "only tests and their helper packages may import this package"}
         addon-definitions:
           list-mode: strict
           files: ["**/api/addons/definition/**", "!$test"]
