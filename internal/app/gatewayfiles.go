@@ -60,7 +60,7 @@ func (s *gatewayFiles) load(o *gateway.Options) (err error) {
 	}{
 		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = authority.Open(s.caCert, s.caKey, slog.Default(), clock.RealClock{}) }},
 		{"gateway-target-ca", s.targetCA, func() { o.CurrentTargetRoots, err = s.openTargetCA() }},
-		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reload.TLS(s.tlsCert, s.tlsKey, slog.Default(), clock.RealClock{}) }},
+		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reloadingTLS(s.tlsCert, s.tlsKey, slog.Default(), clock.RealClock{}) }},
 		{"gateway-clients", s.clients, func() { o.CurrentNetworks, err = s.openClients() }},
 	} {
 		if file.path == "" {

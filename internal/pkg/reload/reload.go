@@ -2,7 +2,6 @@
 package reload
 
 import (
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
-	"sigs.k8s.io/controller-runtime/pkg/certwatcher/metrics"
 )
 
 // Interval is the minimum time between two reads of a file by Current.
@@ -52,25 +50,6 @@ type File[T any] struct {
 
 // version is the result of reading the files.
 type version struct{ content, related, failure string }
-
-// TLS returns a server configuration whose certificate is reloaded during handshakes, so it needs no goroutine.
-// It counts the reads in controller-runtime's certwatcher metrics.
-func TLS(certFile, keyFile string, log *slog.Logger, c clock.PassiveClock) (*tls.Config, error) {
-	load := func(certFile, keyFile string) (tls.Certificate, error) {
-		metrics.ReadCertificateTotal.Inc()
-		certificate, err := tls.LoadX509KeyPair(certFile, keyFile)
-		if err != nil {
-			metrics.ReadCertificateErrors.Inc()
-		}
-		return certificate, err
-	}
-	f, err := OpenFiles("certificate", certFile, keyFile, load, log, c)
-	if err != nil {
-		return nil, err
-	}
-	current := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return new(f.Current()), nil }
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: current}, nil
-}
 
 // OpenFiles opens a file that load reads by its path, together with a related file unless that is "".
 func OpenFiles[T any](kind, path, related string, load func(path, related string) (T, error), log *slog.Logger, c clock.PassiveClock) (*File[T], error) {
