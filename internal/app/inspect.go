@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/charts"
 	"example.com/fairlead/activities/addon/cluster"
@@ -104,7 +105,11 @@ func (r *runner) trackCharts(inspector addonInspector) *outdated.Tracker {
 	if inspector == nil {
 		return nil
 	}
-	tracker := outdated.New(r.mgr.GetClient(), inspector.Newest, time.Now)
+
+	listAddons := func(ctx context.Context, all *addons.AddonList) error {
+		return r.mgr.GetClient().List(ctx, all, client.UnsafeDisableDeepCopy)
+	}
+	tracker := outdated.New(listAddons, inspector.Newest, time.Now)
 	// Add fails only if the manager is already stopping.
 	_ = r.mgr.Add(anyReplica(func(ctx context.Context) error {
 		tracker.Run(ctx)

@@ -15,7 +15,6 @@ import (
 
 	"github.com/Masterminds/semver/v3"
 	"golang.org/x/sync/errgroup"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
@@ -42,12 +41,15 @@ type Newest struct {
 	Any    string `json:"any"`
 }
 
+// ListAddons reads all Addons into a list, which the Tracker does not modify.
+type ListAddons func(context.Context, *addons.AddonList) error
+
 // Tracker is safe for concurrent use.
 type Tracker struct {
-	cache client.Reader
-	list  func(ctx context.Context, addon string) (Newest, error)
-	now   func() time.Time
-	wake  chan struct{}
+	listAddons ListAddons
+	list       func(ctx context.Context, addon string) (Newest, error)
+	now        func() time.Time
+	wake       chan struct{}
 
 	mu    sync.Mutex
 	known map[subject]result
@@ -63,9 +65,9 @@ type result struct {
 	at  time.Time
 }
 
-// New returns a Tracker for the Addons in cache. The function list queries an add-on's repository.
-func New(cache client.Reader, list func(ctx context.Context, addon string) (Newest, error), now func() time.Time) *Tracker {
-	return &Tracker{cache: cache, list: list, now: now, wake: make(chan struct{}, 1), known: map[subject]result{}}
+// New returns a Tracker. Only Run calls listAddons. The function list queries an add-on's repository.
+func New(listAddons ListAddons, list func(ctx context.Context, addon string) (Newest, error), now func() time.Time) *Tracker {
+	return &Tracker{listAddons: listAddons, list: list, now: now, wake: make(chan struct{}, 1), known: map[subject]result{}}
 }
 
 // Run renews the results in the background until ctx ends.
@@ -80,7 +82,7 @@ func (t *Tracker) Run(ctx context.Context) {
 		case <-t.wake:
 		}
 		var all addons.AddonList
-		if t.cache.List(ctx, &all, client.UnsafeDisableDeepCopy) == nil { // otherwise the next scan retries
+		if t.listAddons(ctx, &all) == nil { // otherwise the next scan retries
 			t.renew(ctx, all.Items, maxAge, retryAfter)
 		}
 	}

@@ -11,20 +11,17 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/outdated"
 )
 
-type cache struct {
-	client.Reader
-	all []addons.Addon
-}
+func listing(all ...addons.Addon) outdated.ListAddons {
+	return func(_ context.Context, list *addons.AddonList) error {
+		list.Items = all
 
-func (c cache) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
-	list.(*addons.AddonList).Items = c.all
-	return nil
+		return nil
+	}
 }
 
 func addon(name, host, running string) (a addons.Addon) {
@@ -81,7 +78,7 @@ func TestListsUseTheLastResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := addon("shop", "a", "my-shop-1.0.0")
 		var requests atomic.Int32
-		tracker := outdated.New(cache{all: []addons.Addon{a}}, func(context.Context, string) (outdated.Newest, error) {
+		tracker := outdated.New(listing(a), func(context.Context, string) (outdated.Newest, error) {
 			if requests.Add(1) > 1 {
 				return outdated.Newest{}, errors.New("down")
 			}
