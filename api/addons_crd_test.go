@@ -1,4 +1,4 @@
-package v1alpha1_test
+package api_test
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// read returns the objects in a testdata file.
-func read(t *testing.T, name string) []*unstructured.Unstructured {
+// readTestdata returns the objects in a testdata file.
+func readTestdata(t *testing.T, name string) []*unstructured.Unstructured {
 	t.Helper()
 	data, err := os.ReadFile("testdata/" + name)
 	if err != nil {
@@ -61,7 +61,7 @@ func create(t *testing.T, c client.Client, o client.Object) error {
 func TestObjectsRoundTripThroughTheAPIServer(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	for _, file := range []string{"reference.yaml", "full.yaml"} {
-		for _, o := range read(t, file) {
+		for _, o := range readTestdata(t, file) {
 			t.Run(o.GetName(), func(t *testing.T) {
 				stored := o.DeepCopy()
 				if err := create(t, c, stored); err != nil {

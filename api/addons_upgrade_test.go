@@ -1,4 +1,4 @@
-package v1alpha1_test
+package api_test
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func TestOversizedObjectIsEditableAfterCRDUpgrade(t *testing.T) {
 	}
 	applyCRD(t, config, crd)
 
-	o := read(t, "reference.yaml")[0]
+	o := readTestdata(t, "reference.yaml")[0]
 	o.SetGroupVersionKind(schema.GroupVersionKind{Group: crd.Spec.Group, Version: "v1alpha1", Kind: "Addon"})
 	status := o.Object["status"].(map[string]any)
 	o.Object["spec"].(map[string]any)["approve"] = "0123456789abcdef" // not a full hash

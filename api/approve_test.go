@@ -1,11 +1,10 @@
-package approve_test
+package api_test
 
 import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"os"
 	"strings"
 	"testing"
 
@@ -17,8 +16,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 var planA, planB = strings.Repeat("a", 52), strings.Repeat("b", 52)
 
@@ -80,7 +77,7 @@ func approverOf(a *addons.Addon) approver {
 	return approver{who, verified}
 }
 
-func edit(t *testing.T, c client.Client, a *addons.Addon, who string, change func(*addons.Addon)) {
+func editAs(t *testing.T, c client.Client, a *addons.Addon, who string, change func(*addons.Addon)) {
 	t.Helper()
 	before := a.DeepCopy()
 	change(a)
@@ -197,14 +194,14 @@ func TestAsk(t *testing.T) {
 	})
 	t.Run("a suspended add-on is refused", func(t *testing.T) {
 		a := createAddon(t, c, "suspended", planA)
-		edit(t, c, a, "someone", func(a *addons.Addon) { a.Spec.Suspend = true })
+		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Spec.Suspend = true })
 		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrSuspended) {
 			t.Errorf("error: %v", err)
 		}
 	})
 	t.Run("a recreated, deleting or missing Addon is refused", func(t *testing.T) {
 		a := createAddon(t, c, "going", planA)
-		edit(t, c, a, "someone", func(a *addons.Addon) { a.Finalizers = []string{"example.com/other"} })
+		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Finalizers = []string{"example.com/other"} })
 		if _, err := approve.Ask(t.Context(), c, a.Name, "another", signed("alice")); !errors.Is(err, approve.ErrGone) {
 			t.Errorf("another: %v", err)
 		}
@@ -243,7 +240,7 @@ func TestPlanChangedConcurrentlyIsNotApproved(t *testing.T) {
 		t.Errorf("error: %v", err)
 	}
 	racing.beforePatch = func() {
-		edit(t, c, a, "someone", func(a *addons.Addon) { a.Labels = map[string]string{"example.com/other": "kept"} })
+		editAs(t, c, a, "someone", func(a *addons.Addon) { a.Labels = map[string]string{"example.com/other": "kept"} })
 	}
 	got, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Who: "alice"})
 	if err != nil || got.Spec.Approve != planB || got.Labels["example.com/other"] != "kept" {
@@ -269,31 +266,31 @@ func TestApprover(t *testing.T) {
 		"nobody": {func(t *testing.T) *addons.Addon { return createAddon(t, c, "nobody", planA) }, approver{}},
 		"kubectl": {func(t *testing.T) *addons.Addon {
 			a := createAddon(t, c, "by-hand", planA)
-			edit(t, c, a, "kubectl-patch", func(a *addons.Addon) { a.Spec.Approve = planA })
+			editAs(t, c, a, "kubectl-patch", func(a *addons.Addon) { a.Spec.Approve = planA })
 			return a
 		}, approver{"kubectl-patch", false}},
 		"a request to sync": {func(t *testing.T) *addons.Addon {
 			a := createAddon(t, c, "requested", planA)
-			edit(t, c, a, "kubectl-edit", func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
+			editAs(t, c, a, "kubectl-edit", func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
 			return a
 		}, approver{"kubectl-edit", false}},
 		"a request to sync, after an approval of another plan": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "requested-later", "right")
 			setPlan(t, c, a, planB)
-			edit(t, c, a, "kubectl-edit", func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
+			editAs(t, c, a, "kubectl-edit", func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
 			return a
 		}, approver{"kubectl-edit", false}},
 		"another key": {func(t *testing.T) *addons.Addon { return signedBy(t, "forged-key", "wrong") }, approver{"alice", false}},
 		"a signature for another approver": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "forged-name", "right")
-			edit(t, c, a, "mallory", func(a *addons.Addon) {
+			editAs(t, c, a, "mallory", func(a *addons.Addon) {
 				a.Annotations[addons.AnnotationApprovedBy] = strings.Replace(a.Annotations[addons.AnnotationApprovedBy], "alice", "chief", 1)
 			})
 			return a
 		}, approver{"chief", false}},
 		"a signature for another plan": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "forged-plan", "right")
-			edit(t, c, a, "mallory", func(a *addons.Addon) {
+			editAs(t, c, a, "mallory", func(a *addons.Addon) {
 				a.Spec.Approve = planB
 				a.Annotations[addons.AnnotationApprovedBy] = strings.Replace(a.Annotations[addons.AnnotationApprovedBy], planA, planB, 1)
 			})
@@ -301,17 +298,17 @@ func TestApprover(t *testing.T) {
 		}, approver{"alice", false}},
 		"an annotation about another plan": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "stale", "right")
-			edit(t, c, a, "mallory", func(a *addons.Addon) { a.Spec.Approve = planB })
+			editAs(t, c, a, "mallory", func(a *addons.Addon) { a.Spec.Approve = planB })
 			return a
 		}, approver{"mallory", false}},
 		"a signature of another object": {func(t *testing.T) *addons.Addon {
 			from, a := signedBy(t, "lender", "right"), createAddon(t, c, "borrower", planA)
-			edit(t, c, a, "mallory", func(a *addons.Addon) { a.Annotations, a.Spec.Approve = from.Annotations, planA })
+			editAs(t, c, a, "mallory", func(a *addons.Addon) { a.Annotations, a.Spec.Approve = from.Annotations, planA })
 			return a
 		}, approver{"alice", false}},
 		"invalid JSON": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "no-json", "right")
-			edit(t, c, a, "mallory", func(a *addons.Addon) { a.Annotations[addons.AnnotationApprovedBy] = "alice" })
+			editAs(t, c, a, "mallory", func(a *addons.Addon) { a.Annotations[addons.AnnotationApprovedBy] = "alice" })
 			return a
 		}, approver{"fairlead", false}},
 	} {

@@ -1,4 +1,4 @@
-package kube_test
+package api_test
 
 import (
 	"os"

@@ -1,7 +1,6 @@
-package kube_test
+package api_test
 
 import (
-	"os"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
@@ -13,8 +12,6 @@ import (
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/deploy/local/localtest"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 func TestSchemeKnowsWhatFairleadReadsAndWrites(t *testing.T) {
 	scheme, err := kube.Scheme()

@@ -1,9 +1,8 @@
-package remove_test
+package api_test
 
 import (
 	"context"
 	"errors"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -16,8 +15,6 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 )
-
-func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 // cluster is a real API server with one Addon, which has a finalizer.
 type cluster struct {

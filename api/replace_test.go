@@ -1,4 +1,4 @@
-package replace_test
+package api_test
 
 import (
 	"context"
@@ -16,13 +16,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// racingClient simulates a concurrent write by calling beforePatch once, just before its next patch.
-type racingClient struct {
+// racingProxyClient simulates a concurrent write by calling beforePatch once, just before its next patch.
+type racingProxyClient struct {
 	client.Client
 	beforePatch func(ctx context.Context, c client.Client) error
 }
 
-func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+func (o *racingProxyClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	if first := o.beforePatch; first != nil {
 		o.beforePatch = nil
 		if err := first(ctx, o.Client); err != nil {
@@ -40,10 +40,10 @@ func newClientWithProxy(t *testing.T) (client.Client, *crawl.Proxy) {
 	}
 	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "crawlers", Name: "demo", UID: "u1"}}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(p).Build()
-	return c, read(t, c)
+	return c, readProxy(t, c)
 }
 
-func read(t *testing.T, c client.Client) *crawl.Proxy {
+func readProxy(t *testing.T, c client.Client) *crawl.Proxy {
 	t.Helper()
 	var p crawl.Proxy
 	if err := c.Get(t.Context(), client.ObjectKey{Namespace: "crawlers", Name: "demo"}, &p); err != nil {
@@ -69,27 +69,27 @@ func TestWriteConflictsWithAConcurrentRequest(t *testing.T) {
 	if err := replace.Write(t.Context(), c, p, "first"); err != nil {
 		t.Fatal(err)
 	}
-	if got := read(t, c); got.Annotations[crawl.AnnotationReplace] != "first" || got.ResourceVersion != p.ResourceVersion {
+	if got := readProxy(t, c); got.Annotations[crawl.AnnotationReplace] != "first" || got.ResourceVersion != p.ResourceVersion {
 		t.Errorf("stored %v at version %s, returned version %s", got.Annotations, got.ResourceVersion, p.ResourceVersion)
 	}
-	racing := &racingClient{Client: c, beforePatch: annotate(crawl.AnnotationReplace, "by hand")}
+	racing := &racingProxyClient{Client: c, beforePatch: annotate(crawl.AnnotationReplace, "by hand")}
 	if err := replace.Write(t.Context(), racing, p, "second"); !apierrors.IsConflict(err) {
 		t.Errorf("after a concurrent request: %v", err)
 	}
-	if got := read(t, c).Annotations[crawl.AnnotationReplace]; got != "by hand" {
+	if got := readProxy(t, c).Annotations[crawl.AnnotationReplace]; got != "by hand" {
 		t.Errorf("the concurrent request was overwritten with %q", got)
 	}
 }
 
 func TestAskRetriesAfterAConflict(t *testing.T) {
 	c, _ := newClientWithProxy(t)
-	racing := &racingClient{Client: c, beforePatch: annotate("example.com/other", "kept")}
+	racing := &racingProxyClient{Client: c, beforePatch: annotate("example.com/other", "kept")}
 	key := client.ObjectKey{Namespace: "crawlers", Name: "demo"}
 	p, err := replace.Ask(t.Context(), racing, key, "u1", "first")
 	if err != nil || p.Annotations[crawl.AnnotationReplace] != "first" {
 		t.Fatalf("asked: %v, %v", p, err)
 	}
-	if got := read(t, c).Annotations; got["example.com/other"] != "kept" || got[crawl.AnnotationReplace] != "first" {
+	if got := readProxy(t, c).Annotations; got["example.com/other"] != "kept" || got[crawl.AnnotationReplace] != "first" {
 		t.Errorf("stored: %v", got)
 	}
 	if _, err := replace.Ask(t.Context(), c, key, "another", "second"); !errors.Is(err, replace.ErrGone) {

@@ -1,4 +1,4 @@
-package secrets_test
+package api_test
 
 import (
 	"errors"
