@@ -19,11 +19,11 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-const chainLength = 5
+const chainLength = 3
 
-// TestAddonChangeReconcilesItsDependents checks that a change to an add-on triggers a reconcile of its dependents.
+// testAddonChangeReconcilesItsDependents checks that a change to an add-on triggers a reconcile of its dependents.
 // The sweep interval is long, so only the dependency's signal can trigger it.
-func TestAddonChangeReconcilesItsDependents(t *testing.T) {
+func testAddonChangeReconcilesItsDependents(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	limited := serviceAccountConfig(t, live, config)

@@ -58,9 +58,9 @@ func serviceAccountConfig(t *testing.T, live client.Client, config *rest.Config)
 	return localtest.AsServiceAccount(t, live, config, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "fairlead"}})
 }
 
-// TestAddonLifecycleWorksWithShippedRBAC takes an add-on from install to uninstall, with a worker and
+// testAddonLifecycleWorksWithShippedRBAC takes an add-on from install to uninstall, with a worker and
 // a starter that have only the permissions in deploy/rbac.
-func TestAddonLifecycleWorksWithShippedRBAC(t *testing.T) {
+func testAddonLifecycleWorksWithShippedRBAC(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	limited := serviceAccountConfig(t, live, config)

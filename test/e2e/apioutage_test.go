@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-func TestAPIServesItsJournalWithoutKubernetes(t *testing.T) {
+func testAPIServesItsJournalWithoutKubernetes(t *testing.T) {
 	config, free := localtest.ControlPlane(t), porttest.Addresses(t, 3)
 	server, err := url.Parse(config.Host)
 	if err != nil {
@@ -49,6 +49,7 @@ func TestAPIServesItsJournalWithoutKubernetes(t *testing.T) {
 
 	newRelay(t, free[0], server.Host)
 	awaitStatus(t, s.http+"/readyz", http.StatusOK)
+	awaitStatus(t, s.http+"/v1/proxies", http.StatusOK) // Temporal is still unavailable
 	answers(http.MethodPost, "/v1/leases/"+leases[1].ID+"/renew", "{}", http.StatusNotFound, "unknown_lease")
 }
 

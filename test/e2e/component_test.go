@@ -21,6 +21,22 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
+// TestComponents runs the components as separate processes. Its subtests share a control plane, in which Addons and
+// leader elections are cluster-wide, so they run one at a time.
+func TestComponents(t *testing.T) {
+	t.Parallel()
+	t.Run("AddonChangeReconcilesItsDependents", testAddonChangeReconcilesItsDependents)
+	t.Run("AddonLifecycleWorksWithShippedRBAC", testAddonLifecycleWorksWithShippedRBAC)
+	t.Run("APIServesItsJournalWithoutKubernetes", testAPIServesItsJournalWithoutKubernetes)
+	t.Run("DevUsesAnExistingClusterAndTemporal", testDevUsesAnExistingClusterAndTemporal)
+	t.Run("DeadProxiesAreWithdrawnWhileTemporalIsDown", testDeadProxiesAreWithdrawnWhileTemporalIsDown)
+	t.Run("StarterServesHealthAndMetrics", testStarterServesHealthAndMetrics)
+	t.Run("StarterWatchesOnlyTheGivenNamespaces", testStarterWatchesOnlyTheGivenNamespaces)
+	t.Run("WorkerIsReadyWhileTemporalAnswers", testWorkerIsReadyWhileTemporalAnswers)
+	t.Run("ComponentsWorkWithShippedRBAC", testComponentsWorkWithShippedRBAC)
+	t.Run("ComponentsWaitForKubernetesAndTemporalAtStartup", testComponentsWaitForKubernetesAndTemporalAtStartup)
+}
+
 // component is a Fairlead process that serves metrics and health checks.
 type component struct {
 	metrics, health string

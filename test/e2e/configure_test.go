@@ -36,8 +36,8 @@ func (s *stack) configure(input, command string, succeeds bool, part string) str
 	return strings.TrimSpace(string(out))
 }
 
-func TestCommandsConfigureARunningStack(t *testing.T) {
-	t.Parallel()
+// checkSettingsCommands manages receivers, providers, tokens and sites. It requires an empty timeline.
+func checkSettingsCommands(t *testing.T, s *stack) {
 	cloud := hetzner.New(hetzner.Options{})
 	t.Cleanup(cloud.Close)
 	cloudAPI := httptest.NewServer(cloud)
@@ -45,8 +45,6 @@ func TestCommandsConfigureARunningStack(t *testing.T) {
 	received := &output{ready: make(chan struct{})}
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(received, r.Body) }))
 	t.Cleanup(hook.Close)
-	s := newStackOnSharedTemporal(t)
-	s.start()
 
 	hookURL := hook.URL + "/secret-path"
 	s.configure("", "notify add pager "+hookURL, false, "never an argument")
@@ -105,4 +103,5 @@ func TestCommandsConfigureARunningStack(t *testing.T) {
 		timeline := s.fairlead("activity", "--who", "operator")
 		return strings.Count(timeline, "operator") == 11 && !strings.Contains(timeline, "secret-path"), timeline
 	})
+	s.kubectl("delete", "proxypool", "broken")
 }

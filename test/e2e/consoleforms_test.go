@@ -36,7 +36,9 @@ func TestFormsManageAServer(t *testing.T) {
 		_, _ = io.WriteString(w, "page "+r.URL.Path)
 	}))
 	t.Cleanup(site.Close)
-	s := startEmptyServer(t, site.URL)
+	s := newStackOnSharedTemporal(t)
+	s.asServer(site.URL)
+	s.start()
 	b := newBrowser(t)
 
 	s.checkEmptyConsole(b)
@@ -84,18 +86,17 @@ func TestFormsManageAServer(t *testing.T) {
 	s.awaitActivity("vendor", "operator: created from a list", "operator: changed spec.list.exclude", "operator: deleted")
 }
 
-func startEmptyServer(t *testing.T, probeURL string) *stack {
-	s := newStackOnSharedTemporal(t)
+// asServer changes a stack that has not started into an empty `fairlead server`.
+func (s *stack) asServer(probeURL string) {
 	s.echo = probeURL
-	flags := slices.DeleteFunc(s.flags[1:], func(flag string) bool {
+	s.flags[0] = "server"
+	s.flags = slices.DeleteFunc(s.flags, func(flag string) bool {
 		return strings.HasPrefix(flag, "--echo-port=") || strings.HasPrefix(flag, "--temporal-ui-port=")
 	})
+	s.flags = append(s.flags, "--default-probe-url", probeURL, "--gateway-address", porttest.Address(s.t))
+
 	// The server announces itself in XDG_CONFIG_HOME, and the commands of other tests must not find it.
-	s.program = "env"
-	s.flags = slices.Concat([]string{"XDG_CONFIG_HOME=" + t.TempDir(), program, "server"}, flags,
-		[]string{"--default-probe-url", probeURL, "--gateway-address", porttest.Address(t)})
-	s.start()
-	return s
+	s.env = append(s.env, "XDG_CONFIG_HOME="+s.t.TempDir())
 }
 
 func (s *stack) checkEmptyConsole(b *browser) {

@@ -48,6 +48,7 @@ func (s *stack) fairlead(args ...string) string {
 func (s *stack) tryFairlead(args ...string) (string, error) {
 	cmd := exec.Command(program, args...) // #nosec G204 -- the program under test
 	cmd.Env = append(os.Environ(), "FAIRLEAD_API_URL="+s.http, "FAIRLEAD_TOKEN_FILE="+filepath.Join(s.dir, "operator.token"))
+	cmd.Env = append(cmd.Env, s.env...)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }

@@ -3,17 +3,19 @@
 package e2e
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"os/exec"
+	"slices"
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
-// TestDevUsesAnExistingClusterAndTemporal uses an existing control plane, Temporal server and external proxy.
-func TestDevUsesAnExistingClusterAndTemporal(t *testing.T) {
+// testDevUsesAnExistingClusterAndTemporal uses an existing control plane, Temporal server and external proxy.
+func testDevUsesAnExistingClusterAndTemporal(t *testing.T) {
 	s := newStackOnSharedTemporal(t)
 	s.kubeconfig = localtest.Kubeconfig(t, localtest.ControlPlane(t))
 	s.flags = append(s.flags, "--kubeconfig", s.kubeconfig)
@@ -25,7 +27,11 @@ func TestDevUsesAnExistingClusterAndTemporal(t *testing.T) {
 
 	s.kubectl("apply", "-f", "deploy/examples/proxy-process.yaml")
 	s.apply("deploy/examples/proxy-external.yaml", "8888", unmanaged.Port())
-	for name, region := range map[string]string{"demo": "local", "external": "elsewhere"} {
+	regions := map[string]string{"demo": "local", "external": "elsewhere"}
+
+	for _, name := range slices.Sorted(maps.Keys(regions)) {
+		region := regions[name]
+
 		s.kubectl("wait", "--for=condition=Ready", "proxy/"+name, "--timeout=60s")
 		lease, proxy := s.acquire(`{"selector":{"region":"` + region + `"},"ttlSeconds":60}`)
 		if got := getThrough(t, proxy, s.echo); got != proxy.Hostname() {

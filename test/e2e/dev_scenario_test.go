@@ -1,3 +1,5 @@
+//go:build verify
+
 package e2e
 
 import (
@@ -16,20 +18,14 @@ import (
 const victim = `{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: victim, namespace: default},
   spec: {provider: process, healthCheck: {interval: 2s}}}`
 
-// TestTour follows the quick starts, the tutorial and the examples that `fairlead dev` prints, and then kills the stack.
-func TestTour(t *testing.T) {
-	t.Parallel()
-	s := newStack(t)
-	s.flags = append(s.flags, "--addon-sweep-interval=2s")
-	s.start()
-	s.followFirstCrawl()
-	s.followFirstAddon()
-	s.followTutorial()
-	checkExamples(t, s)
+func init() { afterTour = continueTour }
+
+// continueTour runs further scenarios on the stack of TestTour.
+func continueTour(s *stack, readmeStarted time.Time) {
+	s.step("operation history", func() { checkOperationHistory(s.t, s, readmeStarted) })
+	s.step("examples", func() { checkExamples(s.t, s) })
 	s.kubectl("delete", "proxies,addons", "--all", "--timeout=3m")
-	s.killWithLeases()
-	s.watchProxies() // an open watch must not block or fail the shutdown
-	s.stop()
+	s.step("kill with leases", s.killWithLeases)
 }
 
 // checkExamples runs the commands that the banner suggests, and checks what the tutorial leaves out. The stack must

@@ -143,5 +143,3 @@ func TestSoakKillDuringReplacementAndDeletion(t *testing.T) {
 		t.Errorf("processes left behind: %v", left)
 	}
 }
-
-func TestSoakTwoWorkersDoNothingTwice(t *testing.T) { killOneOfTwoWorkers(t, 20) }

@@ -38,6 +38,8 @@ type stack struct {
 	out        *output
 	cmd        *exec.Cmd
 	kube       client.WithWatch
+	// env has further environment variables for the stack and its commands.
+	env []string
 	// temporalAddress and temporalNamespace are where the workflows run.
 	temporalAddress, temporalNamespace string
 	// exited is closed after the program has exited and err is set.
@@ -78,11 +80,26 @@ func newStackOnSharedTemporal(t *testing.T) *stack {
 	return s
 }
 
+// step runs a scenario as a subtest. A failure ends the test, because the later scenarios use the same stack.
+func (s *stack) step(name string, scenario func()) {
+	parent := s.t
+	passed := parent.Run(name, func(t *testing.T) {
+		s.t = t
+		scenario()
+	})
+	s.t = parent
+
+	if !passed {
+		parent.FailNow()
+	}
+}
+
 // start runs the stack and waits for its banner.
 func (s *stack) start() {
 	s.t.Helper()
 	s.out, s.kube = &output{ready: make(chan struct{})}, nil
 	s.cmd = exec.Command(s.program, s.flags...) // #nosec G204 -- the program under test
+	s.cmd.Env = append(os.Environ(), s.env...)
 	s.cmd.Stdout, s.cmd.Stderr = s.out, s.out
 	s.cmd.WaitDelay = time.Second // a surviving child must not keep the pipe open
 	if err := s.cmd.Start(); err != nil {

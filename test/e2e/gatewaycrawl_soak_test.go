@@ -16,10 +16,17 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 func TestSoakRealCrawlsFinish(t *testing.T) {
-	checkRealCrawls(t, crawlSize{proxies: 20, pages: 1000, pagesPerAddress: 60, variants: true})
+	w := newWeb(t)
+	s := newCrawlStack(t, w)
+	s.start()
+	checkRealCrawls(t, s, w, testsize.Pick(
+		crawlSize{proxies: 5, pages: 50, pagesPerAddress: 15, variants: true},
+		crawlSize{proxies: 20, pages: 1000, pagesPerAddress: 60, variants: true},
+	))
 }
 
 // Scrapy leaves a tunnel open to every host, and five proxies have capacity for only 50.
@@ -84,4 +91,13 @@ max_filedescriptors 4096
 		return err == nil && conn.Close() == nil
 	})
 	return "http://" + address
+}
+
+// startCrawlStack starts a stack from newCrawlStack, with the pool "demo".
+func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
+	s := newCrawlStack(t, w)
+	s.start()
+	s.createDemoPool(proxies)
+
+	return s
 }

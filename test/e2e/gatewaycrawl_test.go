@@ -17,15 +17,9 @@ type crawlSize struct {
 	variants bool
 }
 
-func TestRealCrawlsFinish(t *testing.T) {
-	t.Parallel()
-	checkRealCrawls(t, crawlSize{proxies: 5, pages: 50, pagesPerAddress: 15})
-}
-
-// checkRealCrawls runs the recipes of docs/proxies/crawlers.md against a stack with default settings.
-func checkRealCrawls(t *testing.T, size crawlSize) {
-	w := newWeb(t)
-	s := startCrawlStack(t, w, size.proxies)
+// checkRealCrawls runs the recipes of docs/proxies/crawlers.md against a stack from newCrawlStack.
+func checkRealCrawls(t *testing.T, s *stack, w *web, size crawlSize) {
+	s.createDemoPool(size.proxies)
 	banned := s.members("demo", "{.status.ip}")[0]
 	opaque := recipe(t, "DEFAULT_REQUEST_HEADERS")
 	check := func(name, options, settings string, site *shop) (host string) {
@@ -79,9 +73,8 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	s.managePoolsInConsole(b, size.proxies)
 }
 
-// startCrawlStack starts a stack that trusts the certificate of w and has a ban rule for blockPageHost. It also
-// creates the pool "demo", whose proxies have the default maxLeases.
-func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
+// newCrawlStack returns a stack that trusts the certificate of w and has a ban rule for blockPageHost.
+func newCrawlStack(t *testing.T, w *web) *stack {
 	dir := t.TempDir()
 	write(t, dir, map[string]string{"targets.yaml": `targets:
   - target: ` + blockPageHost + `
@@ -90,10 +83,14 @@ func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
 `})
 	s := newStackOnSharedTemporal(t)
 	s.flags = append(s.flags, "--only=proxies", "--access-log", s.accessLogFile(), "--gateway-target-ca", w.caFile, "--targets", filepath.Join(dir, "targets.yaml"))
-	s.start()
+
+	return s
+}
+
+// createDemoPool creates the pool "demo", whose proxies have the default maxLeases.
+func (s *stack) createDemoPool(proxies int) {
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", proxies), "maxLeases: 100", "")
 	s.awaitPool("demo", fmt.Sprintf("Ready ready=%d updated=%[1]d draining=0", proxies))
-	return s
 }
 
 // wantPages crawls n pages, spread over the shops, and checks that each arrives once.

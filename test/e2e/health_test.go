@@ -5,6 +5,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +29,7 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-func TestDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
+func testDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	ns := localtest.Namespace(t, live, "health")
@@ -59,7 +61,11 @@ func TestDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 		})
 	}
 	servers := map[string]*httptest.Server{}
-	for name, interval := range map[string]time.Duration{"probed": time.Second, "reported": time.Hour, "spare": time.Second} {
+	intervals := map[string]time.Duration{"probed": time.Second, "reported": time.Hour, "spare": time.Second}
+
+	for _, name := range slices.Sorted(maps.Keys(intervals)) {
+		interval := intervals[name]
+
 		servers[name] = createExternalProxy(t, live, ns, name, interval)
 		awaitPhase(name, crawl.PhaseReady)
 	}

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestStarterServesHealthAndMetrics(t *testing.T) {
+func testStarterServesHealthAndMetrics(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	address, namespace := localtest.Temporal(t)
 	p := startComponent(t, "starter", config, address, namespace, "--leader-elect", "--providers", providersFile(t))
@@ -30,7 +30,7 @@ func TestStarterServesHealthAndMetrics(t *testing.T) {
 	}
 }
 
-func TestStarterWatchesOnlyTheGivenNamespaces(t *testing.T) {
+func testStarterWatchesOnlyTheGivenNamespaces(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	address, namespace := localtest.Temporal(t)
 	temporal := localtest.DialTemporal(t, address, namespace)
@@ -57,7 +57,7 @@ func TestStarterWatchesOnlyTheGivenNamespaces(t *testing.T) {
 	}
 }
 
-func TestWorkerIsReadyWhileTemporalAnswers(t *testing.T) {
+func testWorkerIsReadyWhileTemporalAnswers(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	address, namespace := localtest.Temporal(t)
 	link := newRelay(t, "127.0.0.1:0", address)

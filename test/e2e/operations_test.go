@@ -16,22 +16,15 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"example.com/fairlead/api/crawl/ref"
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/operationtest"
 	"example.com/fairlead/temporal/historytest"
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestHistoryShowsEachOperation runs the README's commands, breaks its add-on and replaces its proxy. It then reads
-// what happened in the Temporal UI.
-func TestHistoryShowsEachOperation(t *testing.T) {
-	t.Parallel()
-
-	s := newStack(t)
-	s.start()
-	s.followReadme()
-
+// checkOperationHistory breaks the README's add-on and replaces its proxy, which were created after since. It then reads
+// what happened in the Temporal UI, and deletes both.
+func checkOperationHistory(t *testing.T, s *stack, since time.Time) {
 	temporal := s.temporal()
 	addon := "addon/hello/" + s.helloField(".metadata.uid")
 	proxy := wire.ProxyID(ref.Of(s.proxy("demo")))
@@ -81,22 +74,15 @@ func TestHistoryShowsEachOperation(t *testing.T) {
 	}
 
 	b := newBrowser(t)
+	list := s.operationsSince(since)
 	replaced := s.proxy("demo").Status
-	s.readOperation(b, "failed", syncs[1], "not healthy within 10s", "its load balancer has no address")
-	s.readOperation(b, "approved", syncs[3], "approved by on-call", "1 to update")
-	s.readOperation(b, "replaced", replaced.Current().Workflow, "requested by kubectl-annotate: blocked", "old address", "new address "+replaced.IP)
+	b.readOperation(list, "failed", syncs[1], "not healthy within 10s", "its load balancer has no address")
+	b.readOperation(list, "approved", syncs[3], "approved by on-call", "1 to update")
+	b.readOperation(list, "replaced", replaced.Current().Workflow, "requested by kubectl-annotate: blocked", "old address", "new address "+replaced.IP)
 	s.kubectl("delete", "proxy/demo", "--timeout=3m")
 	operationtest.Expect(t, temporal, proxy, "create Completed, replace Completed, delete Completed")
-}
-
-// followReadme runs the console blocks of the README as printed, with only the ports replaced.
-func (s *stack) followReadme() {
-	dir := s.tutorialCheckout()
-	if err := os.Symlink(localtest.Program(s.t, "temporal"), filepath.Join(dir, ".bin", "temporal")); err != nil {
-		s.t.Fatal(err)
-	}
-
-	s.follow(dir, "", s.stepsOf("README.md", "http://127.0.0.1:8090", s.http))
+	s.kubectl("annotate", "radd/hello", "rendimiento.ai/uninstall=true")
+	s.kubectl("delete", "radd/hello", "--timeout=60s")
 }
 
 func (s *stack) helloField(path string) string {
@@ -134,16 +120,29 @@ func (s *stack) failedSteps(id string) (names []string) {
 	return names
 }
 
-// readOperation opens the banner's list of operations, clicks one, and waits until its page shows the words. It saves
+// operationsSince returns the banner's link to the list of operations, narrowed to those that started after a time.
+func (s *stack) operationsSince(since time.Time) string {
+	link, err := url.Parse(regexp.MustCompile(`http\S+/workflows\?query=\S+`).FindString(s.out.String()))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	query := fmt.Sprintf("(%s) AND StartTime > %q", link.Query().Get("query"), since.UTC().Format(time.RFC3339Nano))
+	link.RawQuery = url.Values{"query": {query}}.Encode()
+
+	return link.String()
+}
+
+// readOperation opens a list of operations, clicks one, and waits until its page shows the words. It saves
 // both pages in $FAIRLEAD_SCREENSHOTS, if that is set.
-func (s *stack) readOperation(b *browser, picture, id string, words ...string) {
+func (b *browser) readOperation(list, picture, id string, words ...string) {
 	save := func(name string) {
 		if dir := os.Getenv("FAIRLEAD_SCREENSHOTS"); dir != "" {
 			b.screenshot(filepath.Join(dir, name+".png"))
 		}
 	}
 
-	b.open(regexp.MustCompile(`http\S+/workflows\?query=\S+`).FindString(s.out.String()), "5 Completed", "1 Failed", id)
+	b.open(list, "5 Completed", "1 Failed", id)
 	save("operations")
 
 	browse(b, chromedp.Evaluate[chromedp.Void](fmt.Sprintf(`document.querySelector('a[href*=%q]').click()`, url.PathEscape(id))))

@@ -4,15 +4,11 @@ package e2e
 
 import (
 	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,30 +22,40 @@ import (
 
 const poolTimeout = 3 * time.Minute
 
-func TestPoolsAndGateway(t *testing.T) {
+// TestProxies runs one scenario of each proxy feature on one stack.
+func TestProxies(t *testing.T) {
 	t.Parallel()
-	s := newStackOnSharedTemporal(t)
-	s.flags = append(s.flags, "--only=proxies", "--pool-list-hosts=127.0.0.1", "--gateway-wait=1m")
+	w := newWeb(t)
+	s := newCrawlStack(t, w)
+	s.flags = append(s.flags, "--gcp-emulator")
+
 	// The stack must start although the gateway's default port is taken, by us or by another stack.
 	if taken, err := net.Listen("tcp", "127.0.0.1:8091"); err == nil {
 		t.Cleanup(func() { _ = taken.Close() })
 	}
 	s.start()
+
+	// Each step requires that no Proxy exists.
+	s.step("settings commands", func() { checkSettingsCommands(s.t, s) })
+	s.step("virtual machine", func() { runGCPExample(s.t, s) })
+	s.step("drain", func() { replaceLeasedProxy(s.t, s, 2*time.Minute) })
+	s.kubectl("delete", "proxies", "--all", "--timeout=3m")
+	s.step("pools", func() { checkPools(s.t, s) })
+	s.step("real crawls", func() { checkRealCrawls(s.t, s, w, crawlSize{proxies: 5, pages: 50, pagesPerAddress: 15}) })
+}
+
+func checkPools(t *testing.T, s *stack) {
 	s.apply("deploy/examples/pool.yaml")
 	s.awaitPool("demo", "Ready ready=3 updated=3 draining=0")
 	if got := s.members("demo", "{.spec.replacement.unhealthyAfter}"); got[0] != "10m0s" {
 		t.Errorf("unhealthyAfter = %v, want 10m", got)
 	}
-	s.checkGatewayClients()
-	s.checkConnect()
-	s.checkPoolImport()
-	s.checkRotatingImport()
-	s.checkPoolCommands()
-	s.checkPoolURL()
-	s.checkPoolBulkImport()
-	s.checkPoolEdit()
-	s.checkPoolRollout()
-	s.checkPoolAutoscale()
+	s.step("gateway clients", s.checkGatewayClients)
+	s.step("connect", s.checkConnect)
+	s.step("import", s.checkPoolImport)
+	s.step("edit", s.checkPoolEdit)
+	s.step("rollout", s.checkPoolRollout)
+	s.step("autoscale", s.checkPoolAutoscale)
 	eventually.Sees(t, "usage counts the probes", poolTimeout, func() (bool, string) {
 		out := s.fairlead("usage", "--period=all", "--pool=vendor")
 		return strings.Contains(out, "(probes)"), out
@@ -59,6 +65,8 @@ func TestPoolsAndGateway(t *testing.T) {
 	if left := s.kubectl("get", "proxies,secrets", "-o", "name"); left != "secret/vendor-list\n" || len(s.processes()) > 0 {
 		t.Errorf("after deleting the pools: objects %q, processes %v", left, s.processes())
 	}
+
+	s.kubectl("delete", "secret/vendor-list")
 }
 
 // checkPoolImport imports the demo pool's proxies as if a vendor ran them.
@@ -89,44 +97,6 @@ func (s *stack) checkPoolImport() {
 	}
 	importList(addresses[2] + ":user:other")
 	s.awaitPool("vendor", "Ready ready=1 updated=1 draining=0")
-}
-
-func (s *stack) checkPoolURL() {
-	addresses := s.members("demo", "{.status.ip}:{.status.port}")
-	var list atomic.Pointer[string]
-	var downloads atomic.Int32
-	list.Store(&addresses[0])
-	vendor := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		downloads.Add(1)
-		_, _ = io.WriteString(w, *list.Load())
-	}))
-	s.t.Cleanup(vendor.Close)
-	s.apply("deploy/examples/pool.yaml", "name: demo", "name: url", "provider: process", "",
-		"replicas: 3", fmt.Sprintf("list: {url: %q, refreshInterval: 1s}", vendor.URL))
-	s.awaitPool("url", "Ready ready=1 updated=1 draining=0")
-	list.Store(new(addresses[0] + "\n" + addresses[1]))
-	s.awaitPool("url", "Ready ready=2 updated=2 draining=0")
-
-	temporal := s.temporal()
-	histories := func() (state string) {
-		for id := range strings.FieldsSeq(s.kubectl("get", "proxypools", "-o", "jsonpath={range .items[*]}pool/default/{.metadata.name}/{.metadata.uid} {end}")) {
-			run, err := temporal.DescribeWorkflow(s.t.Context(), id, "")
-			if err != nil {
-				s.t.Fatal(err)
-			}
-			info := run.RawResponse.GetWorkflowExecutionInfo()
-			state += fmt.Sprintln(id, info.GetExecution().GetRunId(), info.GetHistoryLength())
-		}
-		return state
-	}
-	eventually.Within(s.t, "idle pools add no events across three downloads", poolTimeout, func() bool {
-		before, n := histories(), downloads.Load()
-		eventually.Until(s.t, "three downloads", func() bool { return downloads.Load() >= n+3 })
-		return histories() == before
-	})
-	readAt := func() string { return s.kubectl("get", "proxypool/url", "-o", "jsonpath={.status.list.readAt}") }
-	first := readAt()
-	eventually.Until(s.t, "a download of the same list advances readAt", func() bool { return readAt() > first })
 }
 
 func (s *stack) checkPoolRollout() {

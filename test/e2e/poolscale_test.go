@@ -5,8 +5,6 @@ package e2e
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -30,34 +28,6 @@ func (s *stack) checkPoolEdit() {
 	if want := `50,true,{"pool":"demo","tier":"a"},20s`; !slices.Equal(specs, []string{want, want, want}) {
 		s.t.Errorf("members have %v, want %s", specs, want)
 	}
-}
-
-// checkPoolBulkImport imports a list that is long enough to count as a bulk import, in which the members'
-// workflows start later.
-func (s *stack) checkPoolBulkImport() {
-	address, list := s.members("demo", "{.status.ip}:{.status.port}")[0], "password:dead:127.0.0.1:1\n"
-	for i := range 33 {
-		list += fmt.Sprintf("password:user-%d:%s\n", i, address)
-	}
-	file := filepath.Join(s.t.TempDir(), "list.txt")
-	if err := os.WriteFile(file, []byte(list), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
-	out := s.fairlead("pool", "import", "bulk", file, "--format=password:user:host:port", "--rotating", "--kubeconfig", s.kubeconfig, "--timeout=3m")
-	if !strings.Contains(out, "33 of 34 proxies are Ready") {
-		s.t.Errorf("want all but the dead entry Ready:\n%s", out)
-	}
-	lease, leased := s.acquire(`{"selector": {"pool": "bulk"}, "waitSeconds": 30}`)
-	if leased.Host != address {
-		s.t.Errorf("leased %s, want %s", leased, address)
-	}
-	s.release(lease)
-	eventually.Sees(s.t, "the workflows catch up, and the verdicts are deleted", poolTimeout, func() (bool, string) {
-		states := slices.Compact(slices.Sorted(slices.Values(s.members("bulk", "{.status.phase},{.spec.rotating}"))))
-		verdicts := s.kubectl("get", "secret/bulk.probe-verdicts", "--ignore-not-found", "-o", "name")
-		return slices.Equal(states, []string{"Ready,true", "Unhealthy,true"}) && verdicts == "", fmt.Sprint(states, verdicts)
-	})
-	s.kubectl("delete", "proxypool/bulk", "secret/bulk-list", "--timeout=3m")
 }
 
 func (s *stack) checkPoolAutoscale() {

@@ -4,10 +4,12 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,9 +27,9 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-// TestComponentsWorkWithShippedRBAC runs every component with only the permissions in
+// testComponentsWorkWithShippedRBAC runs every component with only the permissions in
 // deploy/rbac, so a missing permission fails here instead of in production.
-func TestComponentsWorkWithShippedRBAC(t *testing.T) {
+func testComponentsWorkWithShippedRBAC(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	apply := exec.Command(localtest.Program(t, "kubectl"), "--kubeconfig", localtest.Kubeconfig(t, config), "apply", "-f", "deploy/rbac") // #nosec G204 -- files of this repository
@@ -44,11 +46,15 @@ func TestComponentsWorkWithShippedRBAC(t *testing.T) {
 		t.Fatal(err)
 	}
 	logs := map[string]*output{}
-	for name, flags := range map[string][]string{
+	components := map[string][]string{
 		"worker":  {"--providers", providers, "--api-url", "http://" + address, "--api-token-file", token},
 		"starter": {"--providers", providers, "--leader-elect", "--leader-election-namespace", "fairlead-system"},
 		"api":     {"--http-address", address, "--tokens", tokens, "--leases", filepath.Join(t.TempDir(), "leases.db"), "--only", "proxies,addons"},
-	} {
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(components)) {
+		flags := components[name]
+
 		logs[name] = launchComponent(t, name, limited, temporal, namespace, append(flags, "--namespace", ns)...)
 	}
 	p := &crawl.Proxy{

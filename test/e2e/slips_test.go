@@ -4,10 +4,12 @@ package e2e
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/chromedp/chromedp"
@@ -56,7 +58,9 @@ func (s *stack) checkSlips(b *browser) {
 	write(s.t, dir, map[string]string{"list": "127.0.0.1:1"})
 	list := filepath.Join(dir, "list")
 
-	for command, flags := range wrongFlags {
+	for _, command := range slices.Sorted(maps.Keys(wrongFlags)) {
+		flags := wrongFlags[command]
+
 		for flag := range strings.FieldsSeq(flags) {
 			line := strings.Replace(command, "LIST", list+" --kubeconfig "+s.kubeconfig, 1) + " --" + flag
 			name, _, _ := strings.Cut(flag, "=")
@@ -68,7 +72,9 @@ func (s *stack) checkSlips(b *browser) {
 		}
 	}
 
-	for form, inputs := range wrongInputs {
+	for _, form := range slices.Sorted(maps.Keys(wrongInputs)) {
+		inputs := wrongInputs[form]
+
 		for input := range strings.FieldsSeq(inputs) {
 			name, value, _ := strings.Cut(input, "=")
 

@@ -5,7 +5,6 @@ package e2e
 import (
 	"net/http"
 	"net/url"
-	"path/filepath"
 	"slices"
 	"testing"
 
@@ -13,7 +12,7 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
-func TestComponentsWaitForKubernetesAndTemporalAtStartup(t *testing.T) {
+func testComponentsWaitForKubernetesAndTemporalAtStartup(t *testing.T) {
 	for _, name := range []string{"worker", "starter"} {
 		t.Run(name, func(t *testing.T) {
 			config := localtest.ControlPlane(t)
@@ -37,13 +36,5 @@ func TestComponentsWaitForKubernetesAndTemporalAtStartup(t *testing.T) {
 			}
 			p.awaitHealth(t, "/readyz", http.StatusOK)
 		})
-	}
-}
-
-func TestAPIServesWithoutTemporal(t *testing.T) {
-	free := porttest.Addresses(t, 2)
-	launchComponent(t, "api", localtest.ControlPlane(t), free[0], "default", "--http-address", free[1], "--leases", filepath.Join(t.TempDir(), "leases.db"))
-	for _, path := range []string{"/readyz", "/v1/proxies"} {
-		awaitStatus(t, "http://"+free[1]+path, http.StatusOK)
 	}
 }

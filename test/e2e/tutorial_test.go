@@ -81,7 +81,13 @@ func (s *stack) tutorialCheckout() string {
 
 // stepsOf returns the commands in the console blocks of a page, after replacing each old text with its new one.
 func (s *stack) stepsOf(file string, oldnew ...string) (steps []tutorialStep) {
-	page, err := os.ReadFile(file) // #nosec G304 -- a page of the manual
+	// Go's result cache does not see that TestMain changes the directory, so it would miss an edit behind a relative path.
+	path, err := filepath.Abs(file)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+
+	page, err := os.ReadFile(path) // #nosec G304 -- a page of the manual
 	if err != nil {
 		s.t.Fatal(err)
 	}

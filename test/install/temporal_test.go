@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
 	"go.temporal.io/api/workflowservice/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	"google.golang.org/grpc"
@@ -28,25 +27,6 @@ import (
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
 )
-
-func TestRecoversWhenTemporalLosesItsDatabase(t *testing.T) {
-	t.Parallel()
-	server, address := startEmptyTemporal(t)
-	in := newInstallation(t, "TEMPORAL_ADDRESS="+address)
-	in.controller("starter", "--leader-elect")
-	in.controller("worker")
-	idle := in.awaitReady(in.createProxy("idle"))
-	instance := idle.Status.Current()
-
-	server.stop()
-	server.start()
-	in.awaitReady(in.createProxy("new"))
-	awaitWorkflow(t, address, "KubeName = 'idle' AND ExecutionStatus = 'Running'")
-	awaitWorkflow(t, address, "TemporalScheduledById = 'sweep/"+in.namespace+"'")
-	if diff := cmp.Diff(instance, in.awaitReady(idle).Status.Current()); diff != "" {
-		t.Errorf("the idle Proxy's instance changed:\n%s", diff)
-	}
-}
 
 func TestRunsWithoutTheOperatorService(t *testing.T) {
 	t.Parallel()

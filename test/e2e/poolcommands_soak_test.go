@@ -1,18 +1,14 @@
-//go:build verify
+//go:build soak
 
 package e2e
 
 import (
-	"net/http"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
-
-	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/testutil/eventually"
 )
 
 // checkPoolCommands creates, changes and deletes pools without kubectl. It leaves nothing behind.
@@ -38,7 +34,7 @@ func (s *stack) checkPoolSettings() {
 	s.prints("resetDay: 15", "pool set own --price-per-gb 3.50 --currency USD --monthly-limit 1TB --reset-day 15")
 	s.kubectl("patch", "proxypool/own", "--type=merge", `--patch={"spec":{"maxSurge":2}}`)
 	before := spec()
-	for arguments, want := range map[string]string{
+	refusals := map[string]string{
 		"--price-per-gb 1 --bytelimit 1GB":    "unknown flag",
 		"--price-per-gb 1 --daily-limit lots": "such as 500MB",
 		"--price-per-gb 3,50":                 `--price-per-gb: "3,50" has a comma`,
@@ -50,7 +46,11 @@ func (s *stack) checkPoolSettings() {
 		"--provider hetzer":                   "unknown provider",
 		"--exclude 127.0.0.1":                 "only the members of a list",
 		"":                                    "at least one setting",
-	} {
+	}
+
+	for _, arguments := range slices.Sorted(maps.Keys(refusals)) {
+		want := refusals[arguments]
+
 		s.refuses(want, "pool set own "+arguments)
 	}
 	s.kubectl("annotate", "proxypool/own", "meta.helm.sh/release-name=egress")
@@ -163,34 +163,4 @@ func (s *stack) checkPoolDeletion() {
 	if left := s.kubectl("get", "proxypools,proxies,secrets", "-o", "name"); strings.Contains(left, "/shop") {
 		s.t.Errorf("after the deletion:\n%s", left)
 	}
-}
-
-// prints runs a command line that must succeed and print want.
-func (s *stack) prints(want, line string) {
-	s.t.Helper()
-	if out := s.fairlead(strings.Fields(line)...); !strings.Contains(out, want) {
-		s.t.Errorf("fairlead %s printed %q, want %q", line, out, want)
-	}
-}
-
-// refuses runs a command line that must fail and print want.
-func (s *stack) refuses(want, line string) {
-	s.t.Helper()
-	if out, err := s.tryFairlead(strings.Fields(line)...); err == nil || !strings.Contains(out, want) {
-		s.t.Errorf("fairlead %s printed %q with error %v, want a failure with %q", line, out, err, want)
-	}
-}
-
-// awaitActivity waits for timeline entries about an object, each of which starts with "WHO: MESSAGE".
-func (s *stack) awaitActivity(name string, want ...string) {
-	s.t.Helper()
-	eventually.Sees(s.t, "the timeline has "+strings.Join(want, "; "), time.Minute, func() (bool, string) {
-		var page client.ActivityPage
-		s.call(http.MethodGet, "/v1/activity?name="+name, "", &page)
-		var entries strings.Builder
-		for _, e := range page.Entries {
-			entries.WriteString(e.Who + ": " + e.Message + "\n")
-		}
-		return !slices.ContainsFunc(want, func(w string) bool { return !strings.Contains(entries.String(), w) }), entries.String()
-	})
 }

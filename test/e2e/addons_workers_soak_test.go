@@ -1,12 +1,10 @@
-//go:build verify
+//go:build soak
 
 package e2e
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -20,16 +18,14 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-// No other parallel test may use the shared control plane, because Addons are cluster-scoped.
-func TestTwoWorkersDoNothingTwice(t *testing.T) {
+// TestSoakTwoWorkersDoNothingTwice kills a worker while a commit is rolled out. Addons are cluster-scoped, so it is the
+// only soak test that may use the shared control plane, and it must not run beside TestComponents.
+func TestSoakTwoWorkersDoNothingTwice(t *testing.T) {
 	t.Parallel()
-	killOneOfTwoWorkers(t, 6)
-}
-
-// killOneOfTwoWorkers kills a worker while a commit is rolled out to size add-ons.
-func killOneOfTwoWorkers(t *testing.T, size int) {
+	size := testsize.Pick(6, 20)
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	limited := serviceAccountConfig(t, live, config)
@@ -87,47 +83,10 @@ func launchKillable(t *testing.T, config *rest.Config, temporal, namespace strin
 	return cmd
 }
 
-// addonGroup is a set of add-ons in one repository. Each has a folder with one ConfigMap.
-type addonGroup struct {
-	t              *testing.T
-	live           client.Client
-	size           int
-	namespace, dir string
-}
-
-func (c *addonGroup) name(i int) string { return fmt.Sprintf("%s-%d", c.namespace, i) }
-
-func (c *addonGroup) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
-// commitPage commits a new page value for every add-on.
-func (c *addonGroup) commitPage(page string) {
-	c.t.Helper()
-	for i := range c.size {
-		folder := filepath.Join(c.dir, c.name(i))
-		c.must(os.MkdirAll(folder, 0o750))
-		c.must(os.WriteFile(filepath.Join(folder, "page.yaml"), []byte(pageManifest(c.namespace, c.name(i), page)), 0o600))
-	}
-	commitFile(c.t, c.dir, "version", page)
-}
-
 func (c *addonGroup) create() {
 	c.t.Helper()
 	for i := range c.size {
 		c.must(c.live.Create(c.t.Context(), c.newAddon(i)))
-	}
-}
-
-func (c *addonGroup) newAddon(i int) *addons.Addon {
-	return &addons.Addon{
-		ObjectMeta: metav1.ObjectMeta{Name: c.name(i), Annotations: map[string]string{addons.AnnotationUninstall: "true"}},
-		Spec: addons.AddonSpec{
-			Namespace: c.namespace, Source: addons.AddonSource{Git: &addons.GitSource{Repo: "file://" + c.dir, Path: c.name(i)}},
-		},
 	}
 }
 
@@ -157,20 +116,6 @@ func (c *addonGroup) count(page string) (n int) {
 		}
 	}
 	return n
-}
-
-// list returns the group's add-ons.
-func (c *addonGroup) list() []addons.Addon {
-	c.t.Helper()
-	var all addons.AddonList
-	c.must(c.live.List(c.t.Context(), &all))
-	var out []addons.Addon
-	for _, a := range all.Items {
-		if a.Spec.Namespace == c.namespace {
-			out = append(out, a)
-		}
-	}
-	return out
 }
 
 // awaitSynced waits until every add-on is Ready with the given page value. syncs is the exact number of

@@ -1,4 +1,4 @@
-//go:build verify
+//go:build soak
 
 package e2e
 
@@ -17,18 +17,13 @@ import (
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
-// TestProxyLifecycles runs several scenarios on one stack, which is expensive to start. All but
-// the last require that no Proxy exists yet.
-func TestProxyLifecycles(t *testing.T) {
+func TestSoakNamespaceDeletionAndRemedies(t *testing.T) {
 	t.Parallel()
 	s := newStackOnSharedTemporal(t)
-	s.flags = append(s.flags, "--gcp-emulator")
 	s.program = filepath.Join(t.TempDir(), "fairlead")
 	install(t, program, s.program)
 	s.start()
-	runGCPExample(t, s)
 	deleteNamespaceWithProxies(t, s)
-	replaceLeasedProxy(t, s, 2*time.Minute)
 	followRemedies(t, s)
 	s.stop() // stop first, or the worker would recreate the instances that the cleanup deletes
 }
