@@ -11,6 +11,8 @@ import (
 )
 
 func TestSoakActivityAndNotificationsSurviveADeadReceiverAndARestart(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	r := s.startWithReceivers()
 	setDown := func(down bool) {

@@ -40,6 +40,8 @@ func giteaStatuses(t *testing.T, repoAPI, commit string) (all []giteaStatus) {
 }
 
 func TestSoakCommitStatuses(t *testing.T) {
+	t.Parallel()
+
 	address, token := startGitea(t)
 	authenticated := "http://ops:" + token + "@" + address
 	resp, err := http.Post(authenticated+"/api/v1/user/repos", "application/json",

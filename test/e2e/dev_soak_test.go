@@ -19,6 +19,8 @@ import (
 // TestSoakDevRestartsAServerThatDies kills etcd while activities are running, so their requests to the API
 // server hang.
 func TestSoakDevRestartsAServerThatDies(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	s.start()
 	c := s.client()
@@ -48,6 +50,8 @@ func TestSoakDevRestartsAServerThatDies(t *testing.T) {
 
 // TestSoakSecondInterruptExitsImmediately stops a stack in which one child process hangs.
 func TestSoakSecondInterruptExitsImmediately(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	s.start()
 	children := s.children()
@@ -79,6 +83,8 @@ func TestSoakSecondInterruptExitsImmediately(t *testing.T) {
 // TestSoakFleetOfAnotherClusterIsAdopted restarts with a different cluster ID, which must change no instance,
 // and then with the original ID, as after a restore.
 func TestSoakFleetOfAnotherClusterIsAdopted(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	s.start()
 	s.kubectl("apply", "-f", "deploy/examples/proxy-process.yaml")
@@ -112,13 +118,15 @@ func TestSoakFleetOfAnotherClusterIsAdopted(t *testing.T) {
 
 // The 12 s limit is shorter than the worker's polling interval, so the test passes only if the API signals the
 // release of the last lease.
-func TestSoakDrainEndsWithTheLastLease(t *testing.T) {
+func TestSoakDrainEndsWithTheLastLeaseTimed(t *testing.T) {
 	s := newStack(t)
 	s.start()
 	replaceLeasedProxy(t, s, 12*time.Second)
 }
 
 func TestSoakKillDuringReplacementAndDeletion(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	s.start()
 	s.killDuringCreation()

@@ -19,7 +19,9 @@ import (
 )
 
 func TestSoakTerminatedPoolWorkflowFinishesItsDrain(t *testing.T) {
-	s := newStack(t)
+	t.Parallel()
+
+	s := newStackOnSharedTemporal(t)
 	s.flags = append(s.flags, "--only=proxies")
 	s.start()
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", "replicas: 1")
@@ -36,7 +38,9 @@ func TestSoakTerminatedPoolWorkflowFinishesItsDrain(t *testing.T) {
 }
 
 func TestSoakScrapyLosesNoPageWhileAProxyDiesAndThePoolRolls(t *testing.T) {
-	s := newStack(t)
+	t.Parallel()
+
+	s := newStackOnSharedTemporal(t)
 	s.flags = append(s.flags, "--only=proxies")
 	s.start()
 	// Scrapy keeps its tunnels open, so drains end by timeout.
@@ -74,7 +78,7 @@ func TestSoakScrapyLosesNoPageWhileAProxyDiesAndThePoolRolls(t *testing.T) {
 }
 
 // The bounds are those of "When a gateway crashes" in the manual, with 3 s for a loaded machine.
-func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
+func TestSoakKilledGatewayReleasesItsCapacityTimed(t *testing.T) {
 	const capacity, margin = 10, 3 * time.Second
 	s := newStack(t)
 	s.flags = append(s.flags, "--only=proxies")

@@ -20,6 +20,8 @@ import (
 )
 
 func TestSoakRealCrawlsFinish(t *testing.T) {
+	t.Parallel()
+
 	w := newWeb(t)
 	s := newCrawlStack(t, w)
 	s.start()
@@ -30,32 +32,33 @@ func TestSoakRealCrawlsFinish(t *testing.T) {
 }
 
 // Scrapy leaves a tunnel open to every host, and five proxies have capacity for only 50.
-func TestSoakBroadCrawlKeepsUpWithSquid(t *testing.T) {
-	const pages = 1000
+// The comparison with Squid is only logged, and means something only on an idle machine.
+func TestSoakBroadCrawlFinishes(t *testing.T) {
+	t.Parallel()
+
+	pages := testsize.Pick(200, 1000)
 	w := newWeb(t)
 	s := startCrawlStack(t, w, 5)
 	proxies := [2]string{s.gatewayURL("any").String(), startSquidFront(t, s.members("demo", "{.status.ip}:{.status.port}"))}
 	var shops []string
-	for range 200 {
+	for range testsize.Pick(100, 200) {
 		shops = append(shops, w.serve(t, &shop{limit: pages}))
 	}
 
-	// One crawl's time varies by more than the bound allows, so each front gets several. Their order cancels out a steady
-	// change in background load.
-	const crawls = 6
+	// One crawl's time varies, so a long run gives each front several. Their order cancels out a steady change in
+	// background load.
+	order := testsize.Pick([]int{0, 1}, slices.Repeat([]int{0, 1, 1, 0}, 3))
+	crawls := time.Duration(len(order) / 2)
 
 	var took [2]time.Duration
 
-	for _, i := range slices.Repeat([]int{0, 1, 1, 0}, crawls/2) {
+	for _, i := range order {
 		start := time.Now()
 		scrapyProject{proxy: proxies[i]}.wantPages(t, pages, shops...)
 		took[i] += time.Since(start) / crawls
 	}
 	ratio := took[0].Seconds() / took[1].Seconds()
 	t.Logf("gateway %.1f s, Squid %.1f s: %.2f times Squid's time", took[0].Seconds(), took[1].Seconds(), ratio)
-	if ratio > 1.2 {
-		t.Error("the crawl took more than 1.2 times Squid's time")
-	}
 }
 
 // startSquidFront returns the URL of a Squid that rotates over the upstream proxies.

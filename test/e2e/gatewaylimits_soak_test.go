@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 // rateLimitedShop serves 60 requests per address and minute, and refuses the others with status.
@@ -46,18 +48,24 @@ func (s *rateLimitedShop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestSoakCrawlAdaptsToASitesRateLimit(t *testing.T) {
+	t.Parallel()
+
 	w := newWeb(t)
 	s := startCrawlStack(t, w, 5)
 	project := scrapyProject{s.gatewayURL("any,intercept").String(), recipe(t, "RETRY_HTTP_CODES")}
 	var crawls sync.WaitGroup
-	for _, site := range []*rateLimitedShop{
-		{status: http.StatusTooManyRequests}, {status: http.StatusTooManyRequests, sliding: true},
-		{status: http.StatusForbidden}, {status: http.StatusForbidden, sliding: true},
-	} {
+	// The five proxies get 300 pages a minute.
+	total := testsize.Pick(400, 1000)
+	sites := []*rateLimitedShop{
+		{status: http.StatusTooManyRequests}, {status: http.StatusForbidden, sliding: true},
+		{status: http.StatusForbidden}, {status: http.StatusTooManyRequests, sliding: true},
+	}
+
+	for _, site := range testsize.Pick(sites[:2], sites) {
 		site.served = map[string][]time.Time{}
 		base := w.serve(t, site)
 		var urls []string
-		for i := range 1000 {
+		for i := range total {
 			urls = append(urls, fmt.Sprintf("%s/%04d", base, i))
 		}
 		crawls.Go(func() {
@@ -65,8 +73,9 @@ func TestSoakCrawlAdaptsToASitesRateLimit(t *testing.T) {
 				start := time.Now()
 				pages := len(slices.Compact(slices.Sorted(slices.Values(project.crawl(t, urls)))))
 				t.Logf("%d pages and %d refusals in %.0f s", pages, site.refusals, time.Since(start).Seconds())
-				if pages < 995 || site.refusals > 100 {
-					t.Error("want at least 995 pages and at most 100 refusals")
+
+				if pages < total-5 || site.refusals > 100 {
+					t.Errorf("want at least %d pages and at most 100 refusals", total-5)
 				}
 			})
 		})

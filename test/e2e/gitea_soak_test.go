@@ -93,6 +93,8 @@ func startGiteaWithReader(t *testing.T) (address, token, readToken string) {
 }
 
 func TestSoakGitea(t *testing.T) {
+	t.Parallel()
+
 	address, token := startGitea(t)
 	authenticated := "http://ops:" + token + "@" + address
 	post := func(path, body string) {

@@ -10,9 +10,12 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 func TestSoakTourOnOldestKubernetes(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	// deploy/tools/packages.txt defines this directory.
 	s.flags = append(s.flags, "--bin-dir", filepath.Join(localtest.Dir(t), "kubernetes-1.30"), "--addon-sweep-interval=2s")
@@ -26,17 +29,20 @@ func TestSoakTourOnOldestKubernetes(t *testing.T) {
 
 // TestSoakTourWithPrebuiltServers runs the binary on its own, as unpacked from a release archive.
 func TestSoakTourWithPrebuiltServers(t *testing.T) {
+	t.Parallel()
+
 	s := newStack(t)
 	s.program = filepath.Join(t.TempDir(), "fairlead")
 	install(t, program, s.program)
 	i := slices.Index(s.flags, "--bin-dir")
 	s.flags = append(slices.Delete(s.flags, i, i+2), "--addon-sweep-interval=2s")
 	path := slices.DeleteFunc(filepath.SplitList(os.Getenv("PATH")), func(dir string) bool { return dir == localtest.Dir(t) })
-	t.Setenv("PATH", strings.Join(path, ":"))
-	t.Setenv("OTEL_TRACES_EXPORTER", "console") // Temporal fails to start if it inherits this
-
+	// Temporal fails to start if it inherits the exporter.
+	s.env = []string{"PATH=" + strings.Join(path, ":"), "OTEL_TRACES_EXPORTER=console"}
 	s.start()
-	s.followTutorial()
+
+	// TestTour already follows the tutorial on these servers.
+	testsize.Pick(s.followFirstCrawl, s.followTutorial)()
 	s.stop()
 	s.start()
 	checkExamples(t, s)

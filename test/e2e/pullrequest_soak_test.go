@@ -20,6 +20,7 @@ import (
 
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/internal/testutil/gittest"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 const protectedRepo = "/repos/ops/gitops"
@@ -39,6 +40,8 @@ type pullRequest struct {
 }
 
 func TestSoakPullRequests(t *testing.T) {
+	t.Parallel()
+
 	address, token, readToken := startGiteaWithReader(t)
 	s := protectedStack{stack: newStack(t), gitea: "http://ops:" + token + "@" + address}
 
@@ -70,7 +73,10 @@ func TestSoakPullRequests(t *testing.T) {
 
 	for _, style := range []string{"merge", "squash", "rebase"} {
 		s.useCommands("cli-"+style, style)
-		s.useConsole("web-"+style, style)
+
+		if style == "squash" || testsize.Long() {
+			s.useConsole("web-"+style, style)
+		}
 	}
 }
 

@@ -20,10 +20,13 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 // TestSoakRestore restores one installation into a series of new clusters.
 func TestSoakRestore(t *testing.T) {
+	t.Parallel()
+
 	w, old := newSite(t)
 	w.runDocumented(old, "fairlead backup")
 	key, err := age.GenerateX25519Identity()
@@ -44,12 +47,14 @@ func TestSoakRestore(t *testing.T) {
 
 	// "owners first" has no step "addons": the restored GitSync creates the Addon, so the exported Addon cannot
 	// be restored.
-	for name, order := range map[string]string{
-		"owners first":              "values gitsync pools proxies logins histories key app staging id",
-		"members first with status": "logins proxies status addons status staging pools gitsync histories key values app id",
-		"cluster ID first":          "id sweeps app values addons proxies key histories pools logins gitsync",
-	} {
-		t.Run("kubectl, "+name, func(t *testing.T) { w.restoreInOrder(t, old, strings.Fields(order)) })
+	orders := []struct{ name, steps string }{
+		{"members first with status", "logins proxies status addons status staging pools gitsync histories key values app id"},
+		{"owners first", "values gitsync pools proxies logins histories key app staging id"},
+		{"cluster ID first", "id sweeps app values addons proxies key histories pools logins gitsync"},
+	}
+
+	for _, order := range testsize.Pick(orders[:1], orders) {
+		t.Run("kubectl, "+order.name, func(t *testing.T) { w.restoreInOrder(t, old, strings.Fields(order.steps)) })
 	}
 	t.Run("an Addon of an earlier release without its objects", w.restoreAddonAlone)
 	t.Run("as printed, undone, and interrupted", w.restoreRepeatedly)

@@ -17,16 +17,19 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"example.com/fairlead/deploy/local/echo"
 	"example.com/fairlead/internal/fakes/hetzner"
 	"example.com/fairlead/internal/testutil/eventually"
 )
 
 func TestSoakServerReturnsFromItsNewestBackupAlone(t *testing.T) {
+	t.Parallel()
+
 	cloud := hetzner.New(hetzner.Options{})
 	t.Cleanup(cloud.Close)
 	api := httptest.NewServer(cloud)
 	t.Cleanup(api.Close)
-	s := newServer(t)
+	s := newIsolatedServer(t)
 	providers := slices.Index(s.flags, "--providers")
 	s.flags = slices.Delete(s.flags, providers, providers+2)
 	s.start()
@@ -60,7 +63,7 @@ func TestSoakServerReturnsFromItsNewestBackupAlone(t *testing.T) {
 	}
 
 	s.start()
-	s.runOwnBinary("restore", "--yes", backup)
+	s.fairlead("restore", "--yes", backup)
 	s.awaitPool("cloud", "Ready ready=1 updated=1 draining=0")
 	// The restart also has to survive files that the running server tolerates.
 	s.stop()
@@ -75,7 +78,9 @@ func TestSoakServerReturnsFromItsNewestBackupAlone(t *testing.T) {
 }
 
 func TestSoakServerWithoutPoolsIsBackedUp(t *testing.T) {
-	s := newServer(t)
+	t.Parallel()
+
+	s := newIsolatedServer(t)
 	s.start()
 	s.awaitBackupRow("Up", "none is written")
 	s.fairlead("token", "create", "shop")
@@ -88,7 +93,7 @@ func TestSoakServerWithoutPoolsIsBackedUp(t *testing.T) {
 	s.remove("etcd")
 	s.start()
 	s.awaitBackupRow("Down", "restore "+s.dir)
-	s.runOwnBinary("restore", "--yes", s.newestBackup())
+	s.fairlead("restore", "--yes", s.newestBackup())
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
 
 	s.kubectl("delete", "proxypool/demo", "--cascade=foreground", "--timeout=3m")
@@ -110,7 +115,7 @@ func TestSoakServerWithoutPoolsIsBackedUp(t *testing.T) {
 	s.stop()
 	s.remove(".")
 	s.start()
-	s.runOwnBinary("restore", "--yes", backup)
+	s.fairlead("restore", "--yes", backup)
 
 	if diff := cmp.Diff(want, s.readFiles("tokens.yaml", "targets.yaml")); diff != "" {
 		t.Errorf("after the restore (-want +got):\n%s", diff)
@@ -124,6 +129,8 @@ func TestSoakServerWithoutPoolsIsBackedUp(t *testing.T) {
 }
 
 func TestSoakServerReturnsWithTheCertificateInItsBackup(t *testing.T) {
+	t.Parallel()
+
 	site := httptest.NewTLSServer(http.NotFoundHandler())
 	site.Close()
 
@@ -132,7 +139,7 @@ func TestSoakServerReturnsWithTheCertificateInItsBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s := newServer(t)
+	s := newIsolatedServer(t)
 	s.flags = append(s.flags, "--gateway-tls-cert", filepath.Join(s.dir, "fullchain.pem"), "--gateway-tls-key", filepath.Join(s.dir, "privkey.pem"))
 	write(t, s.dir, map[string]string{
 		"fullchain.pem": string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: site.Certificate().Raw})),
@@ -156,15 +163,32 @@ func TestSoakServerReturnsWithTheCertificateInItsBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	s.runOwnBinary("restore", "--yes", backup, "--files-only", "--state-dir", s.dir)
+	s.fairlead("restore", "--yes", backup, "--files-only", "--state-dir", s.dir)
 	s.start()
-	s.runOwnBinary("restore", "--yes", backup)
+	s.fairlead("restore", "--yes", backup)
 	s.awaitPool("vendor", "Ready ready=1 updated=1 draining=0")
 	s.fairlead("connect", "--", "curl", "-fsS", "--noproxy", "", s.echo)
 
 	if diff := cmp.Diff(want, s.readFiles(files...)); diff != "" {
 		t.Errorf("after the restore (-want +got):\n%s", diff)
 	}
+}
+
+// newIsolatedServer returns a `fairlead server` with the provider "process". Only its own commands find it, so the test
+// may be parallel.
+func newIsolatedServer(t *testing.T) *stack {
+	site := httptest.NewServer(echo.Handler())
+	t.Cleanup(site.Close)
+
+	s := newStack(t)
+	s.asServer(site.URL)
+	s.env = append(s.env, "KUBECONFIG="+s.kubeconfig)
+
+	dir := t.TempDir()
+	write(t, dir, map[string]string{"providers.yaml": fmt.Sprintf("providers: [{name: process, type: process, process: {stateDir: %q}}]\n", proxiesDir(s.dir))})
+	s.flags = append(s.flags, "--providers", filepath.Join(dir, "providers.yaml"))
+
+	return s
 }
 
 func (s *stack) awaitBackupRow(state, message string) {

@@ -17,13 +17,15 @@ import (
 // TestSoakImportAndScaleUpOutliveAResetOfTemporal deletes the database of a running server's Temporal, as the server
 // does when that is too large. Both pools must then be completed without an edit or a restart of Fairlead.
 func TestSoakImportAndScaleUpOutliveAResetOfTemporal(t *testing.T) {
+	t.Parallel()
+
 	const (
 		entries  = 60
 		replicas = 20
 		identity = "{.metadata.uid}/{.status.instances[*].incarnation}"
 	)
 
-	s := newServer(t)
+	s := newIsolatedServer(t)
 	s.start()
 	s.createObject(`{apiVersion: crawl.example.com/v1alpha1, kind: ProxyPool, metadata: {name: own, namespace: default}, spec: {replicas: 1, template: {spec: {provider: process}}}}`)
 	s.awaitPool("own", "Ready ready=1 updated=1 draining=0")

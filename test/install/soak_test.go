@@ -27,12 +27,14 @@ import (
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 // Each round creates a batch of Proxies and deletes the previous batch. While both are in
 // progress it restarts the next replica. One leased Proxy per round lives until the end.
 func TestSoakRollingRestartLosesNothing(t *testing.T) {
-	const rounds, batch = 10, 10
+	rounds := testsize.Pick(6, 10) // there are six replicas
+	batch := testsize.Pick(3, 10)
 	in, replicas, api := startReplicated(t)
 	var previous, retained []*crawl.Proxy
 	var held []*fairlead.Lease
