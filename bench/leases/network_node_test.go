@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package main
 
@@ -29,7 +29,7 @@ func reaches(t *testing.T, n *network, namespace int, l net.Listener) bool {
 	return exec.CommandContext(ctx, line[0], line[1:]...).Run() == nil
 }
 
-func TestNodePartitionIsolatesOneNamespace(t *testing.T) {
+func TestSoakNodePartitionIsolatesOneNamespace(t *testing.T) {
 	localtest.Alone(t) // other tests check the host for leaked links
 	n, err := createNetwork(t.Context())
 	if err != nil {

@@ -5,23 +5,22 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakNodeFailingPodsNotify upgrades one add-on to a crash loop, and another to a missing image. The first
+// notifyOfFailingPods upgrades one add-on to a crash loop, and another to a missing image. The first
 // is still Syncing when it notifies, because it waits for its rollback.
-func TestSoakNodeFailingPodsNotify(t *testing.T) {
-	localtest.Alone(t)
-
+func notifyOfFailingPods(t *testing.T, s *stack, b *browser) {
 	var alerts sync.Map
 
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -30,17 +29,14 @@ func TestSoakNodeFailingPodsNotify(t *testing.T) {
 			alerts.Store(n.Cluster+"/"+n.Name, n.Message)
 		}
 	}))
-	defer receiver.Close()
+	t.Cleanup(receiver.Close)
 
-	s := newStack(t)
-	s.flags = append(s.flags, "--node", "--node-subnet=79", "--cluster-name=staging", "--notify=ops")
-	s.start()
 	s.kubectl("-n", "fairlead-system", "create", "secret", "generic", "ops", "--from-literal=url="+receiver.URL, "--from-literal=signingKey=whsec_"+strings.Repeat("A", 32))
 
 	url, _ := chartRepository(t, "test/e2e/testdata/crasher")
 	upgrades := map[string]string{"crashes": "crash: true", "missing": "tag: missing"}
 
-	for name := range upgrades {
+	for _, name := range slices.Sorted(maps.Keys(upgrades)) {
 		s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s}, spec: {namespace: %[1]s, createNamespace: true, remediation: {rollback: %t},
   source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, name, name == "crashes", url)
 	}
@@ -49,7 +45,9 @@ func TestSoakNodeFailingPodsNotify(t *testing.T) {
 
 	upgraded := time.Now()
 
-	for name, values := range upgrades {
+	for _, name := range slices.Sorted(maps.Keys(upgrades)) {
+		values := upgrades[name]
+
 		s.kubectl("patch", "radd", name, "--type=merge", fmt.Sprintf(`--patch={"spec":{"values":%q}}`, values))
 	}
 
@@ -69,11 +67,8 @@ func TestSoakNodeFailingPodsNotify(t *testing.T) {
 		return strings.Contains(out, "kubectl -n crashes logs web-"), out
 	})
 
-	b := newBrowser(t)
-	b.open(s.loginLink(), "staging")
 	b.open(s.http+"/addons?health=Degraded", "missing")
 	b.checkLayout("addons-degraded")
 	b.open(s.http+"/addons/crashes", "kubectl -n crashes logs web-")
 	b.checkLayout("addon-failing-pod")
-	s.stop()
 }

@@ -11,13 +11,30 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestSoakNodeRunsTheSquidExample follows the README's tour with a Squid pod.
-func TestSoakNodeRunsTheSquidExample(t *testing.T) {
+// TestSoakNodeDevRunsPods runs the scenarios that need real pods on one stack, which is expensive to start.
+func TestSoakNodeDevRunsPods(t *testing.T) {
 	localtest.Alone(t)
 	const subnet = 79
 	s := newStack(t)
-	s.flags = append(s.flags, "--node", fmt.Sprintf("--node-subnet=%d", subnet))
+	s.flags = append(s.flags, "--cluster-name=staging", "--notify=ops", "--node", fmt.Sprintf("--node-subnet=%d", subnet))
 	s.start()
+
+	runSquidExample(t, s, subnet)
+
+	b := newBrowser(t)
+	b.open(s.loginLink(), "staging")
+	notifyOfFailingPods(t, s, b)
+	runHooksInPods(t, s)
+	rollBackCrashingUpgrade(t, s, b)
+
+	s.stop()
+	if out, err := exec.Command("ip", "route", "show", fmt.Sprintf("10.244.%d.0/24", subnet)).CombinedOutput(); err != nil || len(out) > 0 {
+		t.Errorf("a route to pods is left: %s%v", out, err)
+	}
+}
+
+// runSquidExample leases and deletes the example proxy that is a Squid pod.
+func runSquidExample(t *testing.T, s *stack, subnet int) {
 	_, port, _ := strings.Cut(strings.TrimPrefix(s.echo, "http://"), ":")
 	echo := fmt.Sprintf("http://10.200.%d.2:%s", subnet, port)
 	if !strings.Contains(s.out.String(), "for pods     "+echo+"\n") {
@@ -34,9 +51,5 @@ func TestSoakNodeRunsTheSquidExample(t *testing.T) {
 	s.kubectl("delete", "proxy", "squid", "--timeout=3m")
 	if left := s.kubectl("get", "pods", "--output=name"); left != "" {
 		t.Errorf("pods are left: %s", left)
-	}
-	s.stop()
-	if out, err := exec.Command("ip", "route", "show", fmt.Sprintf("10.244.%d.0/24", subnet)).CombinedOutput(); err != nil || len(out) > 0 {
-		t.Errorf("a route to pods is left: %s%v", out, err)
 	}
 }

@@ -65,7 +65,8 @@ func (s *stack) checkPoolURL() {
 		return state
 	}
 	eventually.Within(s.t, "idle pools add no events across three downloads", poolTimeout, func() bool {
-		before, n := histories(), downloads.Load()
+		before := histories()
+		n := downloads.Load()
 		eventually.Until(s.t, "three downloads", func() bool { return downloads.Load() >= n+3 })
 		return histories() == before
 	})
@@ -77,7 +78,8 @@ func (s *stack) checkPoolURL() {
 // checkPoolBulkImport imports a list that is long enough to count as a bulk import, in which the members'
 // workflows start later.
 func (s *stack) checkPoolBulkImport() {
-	address, list := s.members("demo", "{.status.ip}:{.status.port}")[0], "password:dead:127.0.0.1:1\n"
+	address := s.members("demo", "{.status.ip}:{.status.port}")[0]
+	list := "password:dead:127.0.0.1:1\n"
 	for i := range 33 {
 		list += fmt.Sprintf("password:user-%d:%s\n", i, address)
 	}

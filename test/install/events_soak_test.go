@@ -4,6 +4,7 @@ package install
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,10 +20,14 @@ func (p *production) upgradeWithTypos() {
 
 	before := slices.Concat(p.pods("api", ".metadata.name"), p.pods("worker", ".metadata.name"))
 
-	for field, values := range map[string]string{
+	typos := map[string]string{
 		"perMinut": "api: {targets: [{target: shop.example, perMinut: 60}]}",
 		"imag":     "providers: [{name: squid, type: kubernetes, kubernetes: {imag: example.test/squid}}]",
-	} {
+	}
+
+	for _, field := range slices.Sorted(maps.Keys(typos)) {
+		values := typos[field]
+
 		out, err := p.try("helm", p.helmArgs("upgrade", chartDir, "--values", tempFile(p.t, values), "--timeout=1m")...)
 		p.t.Log(out)
 

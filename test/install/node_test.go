@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -72,6 +73,9 @@ type release struct {
 	values []string
 }
 
+// temporalImage is loaded once, because the tests share a node.
+var temporalImage sync.Once
+
 func newRelease(t *testing.T) *release {
 	cluster := localtest.Node(t)
 	disableBridgeNetfilter(t, cluster)
@@ -82,7 +86,7 @@ func newRelease(t *testing.T) *release {
 	}}
 	check(t, os.Chmod(r.vars["VOLUME"], 0o777)) // fsGroup does not apply to hostPath volumes
 	loadFairleadImage(t, localtest.Fairlead(t), "dev")
-	loadTemporalImage(t)
+	temporalImage.Do(func() { loadTemporalImage(t) })
 	r.removePrevious()
 	// Remove what the local cluster preinstalls, so that the chart has to provide it.
 	r.kubectl("delete", "--ignore-not-found", "--filename=../../deploy/crds")

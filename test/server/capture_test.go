@@ -4,6 +4,7 @@ package server
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 const (
@@ -29,10 +31,19 @@ type workstation struct {
 func TestSoakNodeNoClientCrawlsFromItsOwnAddress(t *testing.T) {
 	w := newWorkstation(t)
 
-	for name, wrapper := range map[string]string{"captured": "", "without pidfd_getfd": "tools/python-clients/bin/python no_getfd.py "} {
-		w.step(name, func(t *testing.T) {
-			for client, command := range clients() {
-				out, err := w.try(w.user + wrapper + w.connect + "-- " + command + " 2> stderr")
+	commands := clients()
+	all := slices.Sorted(maps.Keys(commands))
+
+	for _, mode := range []struct {
+		name, wrapper string
+		clients       []string
+	}{
+		{"captured", "", all},
+		{"without pidfd_getfd", "tools/python-clients/bin/python no_getfd.py ", testsize.Pick([]string{"Go", "curl without proxy", "children and orphans"}, all)},
+	} {
+		w.step(mode.name, func(t *testing.T) {
+			for _, client := range mode.clients {
+				out, err := w.try(w.user + mode.wrapper + w.connect + "-- " + commands[client] + " 2> stderr")
 				pages := strings.Fields(out)
 				notices := w.run("tail -n 20 stderr")
 
@@ -63,8 +74,16 @@ func TestSoakNodeNoClientCrawlsFromItsOwnAddress(t *testing.T) {
 		}
 	})
 	w.step("a signal to every process", w.checkBroadcastSignal)
-	w.step("overhead", w.checkOverhead)
+	w.checkOwnAddressUnseen(t)
+}
 
+func TestSoakNodeCaptureOverheadTimed(t *testing.T) {
+	w := newWorkstation(t)
+	w.checkOverhead(t)
+	w.checkOwnAddressUnseen(t)
+}
+
+func (w *workstation) checkOwnAddressUnseen(t *testing.T) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
@@ -162,11 +181,16 @@ func (w *workstation) checkBroadcastSignal(t *testing.T) {
 
 // checkOverhead compares the fastest of several crawls of 2,000 pages. Without capture, the client must use the variables.
 func (w *workstation) checkOverhead(t *testing.T) {
-	for _, client := range []string{"aiohttp", "aiohttp-close"} {
+	// Capture costs time for each connection, and aiohttp-close opens the most.
+	for _, client := range testsize.Pick([]string{"aiohttp-close"}, []string{"aiohttp", "aiohttp-close"}) {
 		best := map[string]time.Duration{}
 
 		for range 7 {
-			for flags, library := range map[string]string{"": client, "--no-capture": client + "-env"} {
+			libraries := map[string]string{"": client, "--no-capture": client + "-env"}
+
+			for _, flags := range slices.Sorted(maps.Keys(libraries)) {
+				library := libraries[flags]
+
 				started := time.Now()
 				w.run("%s%s %s -- tools/python-clients/bin/python fetch.py %s %s 2000 > /dev/null", w.user, w.connect, flags, library, siteURL)
 

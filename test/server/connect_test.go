@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -70,7 +71,11 @@ func TestSoakNodeCrawlersConnectFromAnotherMachine(t *testing.T) {
 			t.Errorf("%s: the site saw %q, want %v", name, seen, vendorIPs)
 		}
 	}
-	for name, crawler := range crawlers(t) {
+	commands := crawlers(t)
+
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		crawler := commands[name]
+
 		wantRotation(name, connect+"-- "+crawler)
 	}
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 func TestSoakNodeCrawlOutlivesEveryFault(t *testing.T) {
@@ -36,31 +37,45 @@ func TestSoakNodeCrawlOutlivesEveryFault(t *testing.T) {
 		}
 	})
 	m.step("the listeners follow a renewed certificate", m.renewListenerCertificate)
-	m.step("each server is killed five times", m.killServers)
+	m.step("each server is killed", m.killServers)
 	m.step("Temporal's database is damaged", func(*testing.T) {
 		defer m.crawl()()
 		m.run("cd %s/temporal && kill -STOP %d && for f in temporal.db*; do shred -n 1 $f; done && kill -KILL %[2]d", stateDir, m.pid("temporal"))
 		m.await(settle, "fairlead status | grep 'server/temporal .* Up .*damaged database was moved' && test -s %s/temporal/damaged/temporal.db", stateDir)
 		m.awaitWorking(settle)
 	})
-	m.step("the server is killed", func(t *testing.T) {
-		m.stop(syscall.SIGKILL)
-		restarted := time.Now()
-		m.start()
-		eventually.Until(t, "the crawl resumes", func() bool {
-			_, err := m.fetch("any")
-			return err == nil
-		})
-		took := time.Since(restarted)
-		t.Logf("the crawl resumed after %s", took)
-		if took > 20*time.Second {
-			t.Error("want at most 20 s")
-		}
-	})
+	m.step("the server is killed", func(*testing.T) { m.killAndResume() })
 	if now := m.objects(); now != objects {
 		t.Errorf("objects:\n%s\nwant:\n%s", now, objects)
 	}
 	m.stop(syscall.SIGTERM)
+}
+
+func TestSoakNodeCrawlResumesAfterAKillTimed(t *testing.T) {
+	m := newMachine(t, "")
+	m.start()
+	m.importVendors("vendor", 4)
+	m.sources("any")
+
+	if took := m.killAndResume(); took > 20*time.Second {
+		t.Errorf("the crawl resumed after %s, want at most 20 s", took)
+	}
+}
+
+// killAndResume kills and restarts the server, and returns the time from the restart to the first page.
+func (m *machine) killAndResume() time.Duration {
+	m.stop(syscall.SIGKILL)
+	restarted := time.Now()
+	m.start()
+	eventually.Until(m.t, "the crawl resumes", func() bool {
+		_, err := m.fetch("any")
+		return err == nil
+	})
+
+	took := time.Since(restarted)
+	m.t.Logf("the crawl resumed after %s", took)
+
+	return took
 }
 
 func (m *machine) checkExposure(t *testing.T) {
@@ -108,7 +123,8 @@ func (m *machine) killServers(t *testing.T) {
 	defer m.crawl()()
 	defer m.write()()
 	servers := []string{"etcd", "kube-apiserver", "kube-controller-manager", "temporal"}
-	for range 5 {
+
+	for range testsize.Pick(1, 5) {
 		for _, server := range servers {
 			pid := m.pid(server)
 			m.run("test %d -gt 0 && kill -KILL %[1]d", pid)

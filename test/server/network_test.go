@@ -67,10 +67,11 @@ func runIsolated() error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
+	// The archive has hundreds of megabytes and is unpacked at once, so it gets the fastest compression.
 	const script = `set -e
 		chmod 755 "$` + envScratch + `"; mkdir "$` + envScratch + `/prefix"
 		if [ -z "$` + envArchive + `" ]; then
-			DIST=$` + envScratch + ` ../../deploy/tools/dist.sh v9.9.9 linux/` + runtime.GOARCH + `
+			GZIP=-1 DIST=$` + envScratch + ` ../../deploy/tools/dist.sh v9.9.9 linux/` + runtime.GOARCH + `
 			` + envArchive + `=$(echo "$` + envScratch + `"/fairlead-server_*.tar.gz)
 		fi
 		tar -C "$` + envScratch + `/prefix" --strip-components=1 -xf "$` + envArchive + `"

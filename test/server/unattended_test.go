@@ -27,6 +27,7 @@ import (
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/fakes/hetzner"
 	"example.com/fairlead/internal/proxies/probes/probeplan"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
 const (
@@ -40,16 +41,20 @@ func TestSoakNodeSmallMachineCanBeLeftAlone(t *testing.T) {
 	t.Run("large fleet", func(t *testing.T) {
 		m := newUnattended(t)
 		m.start()
-		vendor := m.startCountingVendor(10000, 1000)
+		vendor := m.startCountingVendor(10000, testsize.Pick(100, 1000))
 		m.part("a further address is cheap", m.growOwnAddresses)
-		m.part("1,200 proxies serve a crawl", func(t *testing.T) { m.crawlLargeFleet(t, vendor) })
+		m.part("both pools serve a crawl", func(t *testing.T) { m.crawlLargeFleet(t, vendor) })
 		m.part("the own addresses are deleted", func(*testing.T) {
 			defer m.crawl()()
 			m.run("kubectl delete proxypool own --wait=false")
 			m.await(fleetTimeout, `test -z "$(ss -Hltn sport = :3128)" && left=$(kubectl get proxies -l crawl.example.com/pool=own -o name) && test -z "$left"`)
 			m.checkNothingRestarted()
 		})
-		m.part("the newest backup restores everything", m.restoreFromNewestBackup)
+
+		// The next subtest restores a small fleet.
+		if testsize.Long() {
+			m.part("the newest backup restores everything", m.restoreFromNewestBackup)
+		}
 	})
 	t.Run("changing list", func(t *testing.T) {
 		m := newUnattended(t)
@@ -59,15 +64,22 @@ func TestSoakNodeSmallMachineCanBeLeftAlone(t *testing.T) {
 		m.run(`kubectl patch proxypool metered --type merge -p '{"spec":{"price":{"currency":"USD","perGB":"3.50"}}}'`)
 		<-time.After(probeplan.DefaultInterval + 5*time.Second) // a probe may have been scheduled before the patch
 		idleSince, idleBytes, idleProbes := time.Now(), metered.bytes.Load(), metered.tunnels.Load()
-		m.part("the state directory levels off", func(t *testing.T) { m.changeList(t, vendor) })
+		m.part("the list changes under a crawl", func(t *testing.T) { m.changeList(t, vendor) })
 		m.part("metered probes are rare and counted", func(t *testing.T) {
 			// The full probes are spread over their interval, so some proxies have had one.
 			idle, used, probes := time.Since(idleSince), metered.bytes.Load()-idleBytes, metered.tunnels.Load()-idleProbes
 			month := float64(used) / 20 * 30 * 24 / idle.Hours()
 			t.Logf("20 proxies used %d bytes for %d probes in %s: %.1f MB each a month", used, probes, idle, month/1e6)
-			if size := idleBytes / idleProbes; probes > 20 || used > probes*size*21/20 || month > 25e6 {
-				t.Errorf("want at most one probe of %d bytes each, no other bytes, and at most 25 MB a month", size)
+
+			if size := idleBytes / idleProbes; probes > 20 || used > probes*size*21/20 {
+				t.Errorf("want at most one probe of %d bytes each, and no other bytes", size)
 			}
+
+			// Only a long run covers enough of that interval to extrapolate.
+			if testsize.Long() && month > 25e6 {
+				t.Error("want at most 25 MB a month")
+			}
+
 			m.compareUsage(metered)
 			m.sources("pool=metered")
 			m.compareUsage(metered)
@@ -136,11 +148,12 @@ func (m *smallMachine) crawlLargeFleet(t *testing.T, vendor *countingVendor) {
 		}
 		return err
 	})
-	m.run("fairlead pool import vendor %s --timeout 0", vendor.list(t, 0, 1000))
-	m.awaitReady("vendor", 1000)
+	m.run("fairlead pool import vendor %s --timeout 0", vendor.list(t, 0, vendor.ports))
+	m.awaitReady("vendor", vendor.ports)
 	endCrawl := m.crawl()
-	for i := range 6 {
-		m.run("fairlead pool import vendor %s --timeout 0", vendor.list(t, 10*i, 1000))
+
+	for i := range testsize.Pick(2, 6) {
+		m.run("fairlead pool import vendor %s --timeout 0", vendor.list(t, 10*i, vendor.ports))
 		<-time.After(15 * time.Second)
 	}
 	m.memory()
@@ -164,14 +177,15 @@ func (m *smallMachine) diskUsed() int {
 	return m.number("df -B1 --output=used %s | tail -n 1", stateDir)
 }
 
-// changeList replaces a quarter of a list every 10 seconds, for 18 minutes. etcd grows until its first
-// compaction, after 10 minutes.
+// changeList replaces a quarter of a list every 10 seconds, for a minute, or 18 in a long run. Only then can the state
+// directory level off: etcd grows until its first compaction, after 10 minutes.
 func (m *smallMachine) changeList(t *testing.T, vendor *countingVendor) {
 	const (
-		rounds        = 108
 		entries       = 10
 		bytesPerEntry = 74_000
 	)
+
+	rounds := testsize.Pick(6, 108)
 	m.run("fairlead pool import vendor %s --timeout 2m", vendor.list(t, 0, 4*entries))
 	defer m.crawl()()
 	var sizes []int
@@ -184,7 +198,8 @@ func (m *smallMachine) changeList(t *testing.T, vendor *countingVendor) {
 	growth := slices.Max(sizes[rounds*2/3:]) - slices.Max(sizes[:rounds*2/3])
 	untrimmed := rounds / 3 * entries * bytesPerEntry
 	t.Logf("the state directory has %d MB, and grew by %d kB in the last third", sizes[rounds-1]/1e6, growth/1000)
-	if growth > untrimmed/8 {
+
+	if testsize.Long() && growth > untrimmed/8 {
 		t.Errorf("want less than an eighth of the %d kB that the history adds", untrimmed/1000)
 	}
 	// A slow machine adds less history, and would pass that check without deleting any.

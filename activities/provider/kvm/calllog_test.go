@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package kvm_test
 
@@ -11,7 +11,7 @@ import (
 )
 
 // This test replaces the global logger, so it is not parallel.
-func TestNodeLibvirtCallsAreLogged(t *testing.T) {
+func TestSoakNodeLibvirtCallsAreLogged(t *testing.T) {
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	must(t, err)
 	defer slog.SetDefault(slog.Default())

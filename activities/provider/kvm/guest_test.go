@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package kvm_test
 

@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package kvm_test
 
@@ -6,10 +6,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,9 +20,10 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/internal/dev/kvmhost"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-func TestNodeHost(t *testing.T) {
+func TestSoakNodeHost(t *testing.T) {
 	t.Parallel()
 	shared := newLab(t)
 	for _, tt := range []struct {
@@ -34,20 +37,28 @@ func TestNodeHost(t *testing.T) {
 		{"the spec shapes the domain", testSpec},
 		{"damaged volumes are rebuilt", testDamagedVolumes},
 		{"a hung libvirtd blocks no caller", testHungLibvirtd},
-		{"the default user data runs Squid", func(t *testing.T, l lab) { l.testDefaultUserData(kvmhost.TinyImage) }},
 	} {
 		t.Run(tt.name, func(t *testing.T) { tt.run(t, shared.with(t)) })
+	}
+
+	// An emulated Debian guest takes minutes to boot. TestSoakNodeTinyGuestServesTimed runs the same user data.
+	if testsize.Long() {
+		t.Run("a Debian guest runs the default user data", func(t *testing.T) { shared.with(t).testDefaultUserData(kvmhost.DebianImage) })
 	}
 }
 
 func testCheck(t *testing.T, l lab) {
 	p := l.provider()
-	for script, want := range map[string]string{
+	faults := map[string]string{
 		`echo "$(cut -d' ' -f1 known_hosts) $(cat client_key.pub)" > known_hosts`: "HostKeyChanged",
 		`: > known_hosts`:            "HostKeyUnknown",
 		`cp host_key client_key`:     "InvalidCredentials",
 		`virsh pool-destroy default`: "PoolInactive",
-	} {
+	}
+
+	for _, script := range slices.Sorted(maps.Keys(faults)) {
+		want := faults[script]
+
 		status := p.Check(t.Context())[0]
 		if d := status.Details; !status.Ready || d["libvirtVersion"] != l.run("virsh --version") || d["hostname"] == "" || d["poolAvailableBytes"] == "" {
 			t.Errorf("Check = %+v", status)
@@ -107,11 +118,15 @@ func testBadImage(t *testing.T, l lab) {
 	defer server.Close()
 	text, err := kvmhost.FileImage("text", l.Settings.KnownHostsFile)
 	must(t, err)
-	for want, image := range map[string]kvmhost.Image{
+	images := map[string]kvmhost.Image{
 		"SHA-256 is": {Name: "a", File: l.image.File, SHA256: text.SHA256},
 		"404":        {Name: "a", URL: server.URL + "?signature=canary", SHA256: text.SHA256},
 		"qcow2":      text,
-	} {
+	}
+
+	for _, want := range slices.Sorted(maps.Keys(images)) {
+		image := images[want]
+
 		l.image = image
 		err := l.provider().Prepare(t.Context(), l.request("a"))
 		if !errors.Is(err, provider.ErrPermanent) || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "canary") {
@@ -129,10 +144,14 @@ func testRefusals(t *testing.T, l lab) {
 	_, err := p.Create(t.Context(), l.request("first"))
 	must(t, err)
 	before := len(l.left())
-	for network, want := range map[string]struct {
+	refusals := map[string]struct {
 		errorClass error
 		text       string
-	}{"default": {provider.ErrQuotaExceeded, "capacity"}, "bridged": {provider.ErrPermanent, "open proxy"}, "typo": {provider.ErrPermanent, "typo"}} {
+	}{"default": {provider.ErrQuotaExceeded, "capacity"}, "bridged": {provider.ErrPermanent, "open proxy"}, "typo": {provider.ErrPermanent, "typo"}}
+
+	for _, network := range slices.Sorted(maps.Keys(refusals)) {
+		want := refusals[network]
+
 		req := l.request("second")
 		req.Spec.KVM.Network = network
 		if _, err := p.Create(t.Context(), req); !errors.Is(err, want.errorClass) || !strings.Contains(err.Error(), want.text) || len(l.left()) != before {
@@ -145,13 +164,18 @@ func testSpec(t *testing.T, l lab) {
 	p, req := l.provider(), l.request("a")
 	req.Spec.KVM.CPUs, req.Spec.KVM.MemoryMiB = 2, 96
 	macs := map[string]bool{}
-	for requested, size := range map[int32]string{1: "2.00 GiB", 5: "5.00 GiB"} { // The image has 2 GiB.
+
+	// The image has 2 GiB.
+	for _, disk := range []struct {
+		requested int32
+		size      string
+	}{{1, "2.00 GiB"}, {5, "5.00 GiB"}} {
 		req.Incarnation++
-		req.Spec.KVM.DiskGiB = requested
+		req.Spec.KVM.DiskGiB = disk.requested
 		_, err := p.Create(t.Context(), req)
 		must(t, err)
 		described := l.run("virsh dumpxml " + req.Name + "; virsh vol-info /var/lib/libvirt/images/proxy-*.qcow2")
-		for _, want := range []string{">2</vcpu>", ">98304</memory>", size} {
+		for _, want := range []string{">2</vcpu>", ">98304</memory>", disk.size} {
 			if !strings.Contains(described, want) {
 				t.Errorf("missing %q in:\n%s", want, described)
 			}

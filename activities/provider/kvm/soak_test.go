@@ -14,13 +14,10 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/internal/dev/kvmhost"
 	"example.com/fairlead/internal/testutil/eventually"
+	"example.com/fairlead/internal/testutil/testsize"
 )
 
-func TestSoakNodeDebianGuestRunsTheDefaultUserData(t *testing.T) {
-	newLab(t).testDefaultUserData(kvmhost.DebianImage)
-}
-
-func TestSoakNodeTinyGuestServesWithin90Seconds(t *testing.T) {
+func TestSoakNodeTinyGuestServesTimed(t *testing.T) {
 	if elapsed := newLab(t).testDefaultUserData(kvmhost.TinyImage); elapsed > 90*time.Second {
 		t.Errorf("served after %s", elapsed)
 	}
@@ -72,9 +69,9 @@ func TestSoakNodeUploadSurvivesFaults(t *testing.T) {
 	l.verifyBase()
 }
 
-func TestSoakNodeUploadOf2GiBIsStreamed(t *testing.T) {
+func TestSoakNodeUploadIsStreamed(t *testing.T) {
 	l := newLab(t)
-	l.image = blankImage(t, 2<<30)
+	l.image = blankImage(t, testsize.Pick[int64](256<<20, 2<<30))
 	var peak uint64
 	must(t, l.provider().Prepare(provider.WithProgress(t.Context(), func(string) {
 		var stats runtime.MemStats
@@ -93,7 +90,8 @@ func TestSoakNodeCreateSurvivesKilledLibvirtd(t *testing.T) {
 	must(t, p.Prepare(t.Context(), req))
 	const steps = 5 // define, overlay, seed, upload, start
 	interrupted := 0
-	for round := range 3 * steps {
+
+	for round := range testsize.Pick(1, 3) * steps {
 		req.Incarnation++
 		delay := []time.Duration{0, 10 * time.Millisecond, 100 * time.Millisecond}[round/steps]
 		script := "kill -KILL $(cat libvirtd.pid)"

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -236,10 +237,14 @@ func testMissingExits(t *testing.T) {
 	// These settings make every bind succeed.
 	must(t, os.WriteFile("/proc/sys/net/ipv4/ip_nonlocal_bind", []byte("1"), 0o600))
 	must(t, os.WriteFile("/proc/sys/net/ipv6/ip_nonlocal_bind", []byte("1"), 0o600))
-	for exits, command := range map[string]string{
+	commands := map[string]string{
 		"203.0.113.20":     "address add 203.0.113.20/32 dev uplink",
 		"2001:db8:65::/64": "route add local 2001:db8:65::/64 dev lo",
-	} {
+	}
+
+	for _, exits := range slices.Sorted(maps.Keys(commands)) {
+		command := commands[exits]
+
 		b := newBackend(t)
 		p, says := b.withExits(exits), "`ip "+command+"`"
 		_, err := p.Create(t.Context(), b.request("a"))

@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/process"
+	"example.com/fairlead/deploy/local/localtest"
 )
 
 func TestNodeFullDiskIsAQuotaError(t *testing.T) {
@@ -33,6 +34,7 @@ func TestNodeFullDiskIsAQuotaError(t *testing.T) {
 // fullDisk mounts a small file system, calls before, and then fills the file system.
 func fullDisk(t *testing.T, before func(dir string)) string {
 	t.Helper()
+	localtest.Alone(t) // other tests check for leaked mounts
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=16k"); err != nil {
 		t.Fatalf("mount a small file system (this test needs root): %v", err)

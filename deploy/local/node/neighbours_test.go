@@ -1,9 +1,11 @@
-//go:build node
+//go:build soak && node
 
 package node_test
 
 import (
+	"fmt"
 	"os"
+	"strings"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -13,7 +15,7 @@ import (
 	"example.com/fairlead/deploy/local/node"
 )
 
-func TestNodeCloseDoesNotAffectOtherNodes(t *testing.T) {
+func TestSoakNodeCloseDoesNotAffectOtherNodes(t *testing.T) {
 	running := localtest.Node(t)
 	neighbour, err := node.Open(t.Context(), node.Options{Dir: t.TempDir(), BinDir: localtest.Dir(t), Subnet: 99})
 	if err != nil {
@@ -33,5 +35,19 @@ func TestNodeCloseDoesNotAffectOtherNodes(t *testing.T) {
 	}
 	if _, err := clients.CoreV1().Nodes().Get(t.Context(), "fairlead", metav1.GetOptions{}); err != nil {
 		t.Errorf("the first node's cluster no longer answers: %v", err)
+	}
+}
+
+func TestSoakNodeReportsASubnetConflict(t *testing.T) {
+	running := localtest.Node(t)
+	var subnet int
+	if _, err := fmt.Sscanf(running.Node.Address(), "10.200.%d.2", &subnet); err != nil {
+		t.Fatal(err)
+	}
+	_, err := node.Open(t.Context(), node.Options{
+		Dir: t.TempDir(), BinDir: localtest.Dir(t), Subnet: subnet, SubnetFlag: "--node-subnet",
+	})
+	if err == nil || !strings.Contains(err.Error(), "dev fairlead") || !strings.Contains(err.Error(), "--node-subnet") {
+		t.Errorf("a second node with the same addresses gave %v", err)
 	}
 }

@@ -3,29 +3,13 @@
 package node_test
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/node"
 )
-
-func TestNodeReportsASubnetConflict(t *testing.T) {
-	running := localtest.Node(t)
-	var subnet int
-	if _, err := fmt.Sscanf(running.Node.Address(), "10.200.%d.2", &subnet); err != nil {
-		t.Fatal(err)
-	}
-	_, err := node.Open(t.Context(), node.Options{
-		Dir: t.TempDir(), BinDir: localtest.Dir(t), Subnet: subnet, SubnetFlag: "--node-subnet",
-	})
-	if err == nil || !strings.Contains(err.Error(), "dev fairlead") || !strings.Contains(err.Error(), "--node-subnet") {
-		t.Errorf("a second node with the same addresses gave %v", err)
-	}
-}
 
 func TestNodeListsMissingPrograms(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())

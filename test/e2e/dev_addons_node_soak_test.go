@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package e2e
 
@@ -9,21 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/testutil/eventually"
 	"example.com/fairlead/temporal/wire"
 )
-
-// TestNodeAddons runs the scenarios that need real pods on one stack, which is expensive to start.
-func TestNodeAddons(t *testing.T) {
-	localtest.Alone(t)
-	s := newStack(t)
-	s.flags = append(s.flags, "--node", "--node-subnet=78")
-	s.start()
-	runHooksInPods(t, s)
-	rollBackCrashingUpgrade(t, s)
-	s.stop()
-}
 
 // runHooksInPods takes an add-on from install to uninstall, with hooks that run in real pods.
 func runHooksInPods(t *testing.T, s *stack) {

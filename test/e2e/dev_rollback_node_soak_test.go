@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package e2e
 
@@ -11,7 +11,7 @@ import (
 
 // rollBackCrashingUpgrade uses a container that has no readiness probe and runs briefly
 // before it exits, so its Deployment is available between crashes.
-func rollBackCrashingUpgrade(t *testing.T, s *stack) {
+func rollBackCrashingUpgrade(t *testing.T, s *stack, b *browser) {
 	url, _ := chartRepository(t, "test/e2e/testdata/crasher")
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: crasher}, spec: {namespace: crasher, createNamespace: true,
   remediation: {rollback: true, timeout: 30s}, source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, url)
@@ -27,14 +27,13 @@ func rollBackCrashingUpgrade(t *testing.T, s *stack) {
 	if strings.TrimSpace(image) != "localhost/pause:dev" {
 		t.Errorf("the Deployment runs %q", image)
 	}
-	findCrashInConsole(s)
+	findCrashInConsole(s, b)
 }
 
 // findCrashInConsole navigates from the add-on's page to the crashing container. It does so twice: after the
 // rollback has deleted the pod, and after an upgrade that is not rolled back.
-func findCrashInConsole(s *stack) {
-	b := newBrowser(s.t)
-	b.open(s.loginLink(), "crasher")
+func findCrashInConsole(s *stack, b *browser) {
+	b.open(s.http, "crasher")
 	b.click(`.name[href="/addons/crasher"]`, "Rolled back to revision 1", "container web exited with code 1")
 	b.click(`#inventory [href*="/Deployment.apps/web"]`, "Running", "Live YAML")
 	browse(b, chromedp.Evaluate[bool](`document.getElementById("all-events").open = true`))

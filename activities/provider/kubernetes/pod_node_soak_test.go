@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package kubernetes_test
 
@@ -111,7 +111,9 @@ func getThrough(t *testing.T, inst provider.Instance, user *url.Userinfo, target
 	return resp.StatusCode, string(body)
 }
 
-func TestNodePodAddsNoProxyHeaders(t *testing.T) {
+func TestSoakNodePodAddsNoProxyHeaders(t *testing.T) {
+	t.Parallel()
+
 	cluster, namespace, p := nodeBackend(t)
 	inst := run(t, p, providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a"))
 	want := inst.Host + " via= for= auth="
@@ -123,7 +125,9 @@ func TestNodePodAddsNoProxyHeaders(t *testing.T) {
 	}
 }
 
-func TestNodePodRequiresLogin(t *testing.T) {
+func TestSoakNodePodRequiresLogin(t *testing.T) {
+	t.Parallel()
+
 	cluster, namespace, p := nodeBackend(t)
 	req := providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a")
 	req.Spec.Port = 8888
@@ -150,7 +154,9 @@ func TestNodePodRequiresLogin(t *testing.T) {
 	}
 }
 
-func TestNodePodReportsMissingImage(t *testing.T) {
+func TestSoakNodePodReportsMissingImage(t *testing.T) {
+	t.Parallel()
+
 	_, namespace, p := nodeBackend(t)
 	req := providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a")
 	req.Spec.Kubernetes = &crawl.KubernetesSettings{Image: "localhost:1/none:none"}
